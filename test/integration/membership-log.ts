@@ -12,6 +12,7 @@ export interface MembershipLog {
   readonly overlaps: readonly string[];
   /** Pairs of different committed entries that two members have at the same index. */
   readonly conflicts: readonly string[];
+  /** Whether every joint configuration that was entered has also been left. */
   readonly isLeft: boolean;
   readonly lines: readonly string[];
 }

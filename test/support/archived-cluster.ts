@@ -46,6 +46,7 @@ export class ArchivedCluster {
   folder = tempFolder();
   root = join(this.folder, "store");
   keyFile = join(this.folder, "key.txt");
+  /** The dependencies of a backup Job, such as the disk. */
   world = createJobDependencies(() => {});
   store = new TieredStore(this.world.disk, this.root);
   isStoreDown = false;

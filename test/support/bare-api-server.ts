@@ -13,6 +13,7 @@ const START_TIMEOUT_MS = 180_000;
 
 /** The result of a kubectl command. */
 export interface KubectlResult {
+  /** Whether the command succeeded, with exit code 0. */
   readonly isDone: boolean;
   /** Standard output, followed by standard error. */
   readonly text: string;

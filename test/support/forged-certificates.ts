@@ -12,9 +12,12 @@ const EC_KEY = der(6, "2a8648ce3d0201");
 const SIGNATURE = der(0x30, der(6, "2a8648ce3d040302"));
 export const CA_EXTENSION = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
 export const LOOPBACK_SAN_EXTENSION = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
+/** A CRL distribution point extension with a name that is relative to the CRL's issuer. */
 export const RELATIVE_CRL = der(0x30, der(6, "551d1f"), der(4, der(0x30, der(0x30, der(0xa0, der(0xa1))))));
+/** A malformed extended key usage extension. */
 export const BROKEN_PURPOSES = der(0x30, der(6, "551d25"), der(4, der(0x30, "0500")));
 
+/** The subject or the issuer of a certificate, with its keys. */
 export interface Party {
   /** Common names, separated by commas. */
   readonly name: string;

@@ -70,6 +70,7 @@ export async function expectDevToWork(command: readonly string[], env = userEnvi
   return dev;
 }
 
+/** Returns the first of 22 consecutive free ports. */
 async function freeFirstPort(): Promise<number> {
   for (;;) {
     const ports = await freePorts(22);

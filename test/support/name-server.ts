@@ -15,6 +15,7 @@ const TYPE = { a: 1, srv: 33 } as const;
 const CLASS_INTERNET = 1;
 /** The header flags of an authoritative response, followed by the response code for a name that does not exist. */
 const AUTHORITATIVE_RESPONSE = 0x8400;
+/** The response code for a name that does not exist (NXDOMAIN). */
 const NO_SUCH_NAME = 3;
 const HEADER_LENGTH = 12;
 const TTL_SECONDS = 1;

@@ -53,6 +53,7 @@ export function etcdBackupStore(spec: EtcdBackupStoreSpecInput, name = "s"): Etc
 export const BUCKET: EtcdBackupStoreSpecInput = {
   s3: { bucket: "backups", prefix: "team", endpoint: "http://s3:7070", credentialsSecretRef: { name: "keys" } },
 };
+/** The spec of a backup store on a volume. */
 export const VOLUME: EtcdBackupStoreSpecInput = { persistentVolumeClaim: { claimName: "backups", path: "etcd" } };
 
 /** Builds an EtcdBackupSchedule that backs up cluster x to store s every hour. */

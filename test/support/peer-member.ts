@@ -18,6 +18,7 @@ import { PeerNetwork } from "../../server/transport/peer-network.ts";
 import { recordingGuard } from "./strict-guard.ts";
 
 export const CLUSTER = 0xddf4329fc855aa38n;
+/** `N1`, `N2` and `N3` are the IDs of three members. */
 export const N1 = 0x9ee4bcfe6709567fn;
 export const N2 = 0xc1dda8f7168399ban;
 export const N3 = 0x69aa302db9d76d0an;
@@ -131,6 +132,7 @@ export class TestMember {
   readonly members = new Set<Socket>();
   readonly url: string;
   network: PeerNetwork;
+  /** The exceptions that the request handler has thrown. */
   readonly bugs: unknown[] = [];
 
   private constructor(id: NodeId, server: Server, options: TestMemberOptions, earlyRequests: readonly EarlyRequest[]) {

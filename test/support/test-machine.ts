@@ -110,6 +110,7 @@ export class TestMachine {
     return this.apply({ deleteRange: { key: bytes(key), rangeEnd: bytes(rangeEnd) } });
   }
 
+  /** Reads a range directly from the state machine, without a log entry. */
   range(init: MessageInitShape<typeof RangeRequestSchema>): RangeResponse {
     const { mvcc } = this.machine;
     const response = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, init)));
@@ -118,6 +119,7 @@ export class TestMachine {
     return { $typeName, header, kvs, more, count };
   }
 
+  /** Returns the value of a deferred response, which is a response that may be built only when it is needed. */
   resolve<T>(deferred: Deferred<T>): T {
     return this.run(resolveDeferred(deferred));
   }
@@ -147,6 +149,7 @@ export class TestMachine {
     return outcome;
   }
 
+  /** Runs all scheduled compactions to completion. */
   finishCompactions(): void {
     const { mvcc } = this.machine;
     for (const job of mvcc.compactionJobs) {
@@ -163,6 +166,7 @@ export class TestMachine {
     buffer.onFlushed();
   }
 
+  /** Writes puts and deletions directly to the store. */
   write(operations: readonly StoreOperation[]): void {
     for (const { key, value } of operations) {
       if (value) this.store.set(byteString(key), value);
@@ -185,6 +189,7 @@ export class TestMachine {
     return new TestMachine(options, this.rows());
   }
 
+  /** Returns the result of the HashKV RPC at a revision. */
   hashKv(revision = 0): HashKvResult {
     const { mvcc } = this.machine;
     const cached = mvcc.cachedHash(revision);
@@ -193,6 +198,7 @@ export class TestMachine {
     return this.#hash(point.revision, point.compactRevision);
   }
 
+  /** Returns the hash of all buckets. The scope "replicated" excludes member-local rows. */
   hashAll(scope: "everything" | "replicated"): number {
     const hash = new BackendHash(scope);
     const rows = this.rows().map(([key, value]) => ({ ...splitBucketKey(key), value }));

@@ -19,6 +19,7 @@ export interface Axis {
   readonly defaultPoints: () => readonly number[];
   /** The smallest allowed point. If it is a fraction, points may be fractions too. */
   readonly minPoint: number;
+  /** Whether the chart's x-axis is linear. By default it is logarithmic. */
   readonly isLinear?: boolean;
   readonly isKvorumOnly?: boolean;
   readonly curves: readonly Curve[];

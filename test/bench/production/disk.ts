@@ -6,7 +6,9 @@ import type { Workload } from "./driver.ts";
 const GIB = 1024 ** 3;
 /** Allowances for the estimate: a row's key and framing, the rate of the two steps that overwrite keys, and preallocated files. */
 const ROW_OVERHEAD_BYTES = 256;
+/** The assumed write rate of the two benchmark steps that overwrite keys. */
 const WRITES_PER_SECOND = 10_000;
+/** The estimated size of a member's preallocated files. */
 export const FIXED_BYTES = GIB / 4;
 
 /** An estimate of the bytes that one store holds before its compaction. */

@@ -51,6 +51,7 @@ export interface Options extends Workload {
   /** etcd comes first. */
   readonly contenders: readonly Contender[];
   readonly memoryLimitMib: number | undefined;
+  /** Whether each server runs all its steps before the next server starts. */
   readonly isApart: boolean;
   readonly out: string | undefined;
 }

@@ -25,6 +25,7 @@ const watching = (async () => {
 const lease = await KeptLease.grant(client, { ttlSeconds: 10 });
 await keys.put("leased", "x", { leaseId: lease.id });
 const firstLock = await acquireLock(client, "enduring-lock", { ttlSeconds: 10 });
+/** Whether the second request for the lock has been granted. */
 let isSecondGiven = false;
 const pendingLock = acquireLock(client, "enduring-lock", { ttlSeconds: 10 }).then((lock) => {
   isSecondGiven = true;
@@ -53,6 +54,7 @@ clearTimeout(timer);
 const distinct = watchedValues.filter((n, index) => n !== watchedValues[index - 1]);
 const isInOrder = distinct.length === WRITES && distinct.every((n, index) => n === index + 1);
 const isLeaseAlive = !lease.lost.aborted && (await keys.get("leased")) !== undefined;
+/** Whether the first request held the lock exclusively throughout the writes. */
 const wasHeld = !firstLock.lost.aborted && !isSecondGiven;
 await firstLock.release();
 const secondLock = await pendingLock;

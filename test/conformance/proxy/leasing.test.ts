@@ -20,6 +20,7 @@ import type { RunningProxy } from "./running-proxy.ts";
  * The number of reads that must be served from the cache. The session itself sends one request every twenty seconds.
  */
 const CACHED_READS = 50;
+/** The maximum number of unrelated requests during those reads. The proxy's session sends one every twenty seconds. */
 const MAX_BACKGROUND_REQUESTS = 2;
 
 /** The combinations of member and proxy implementations to test. */

@@ -11,6 +11,7 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
+/** The names under which Kvorum lists the single bytes 0xfe, 0xff and 0xfd, which are not valid UTF-8. */
 const [FE, FF, FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];
 
 async function createCluster(server: string, flags: readonly string[] = []): Promise<Cluster> {

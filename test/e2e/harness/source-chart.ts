@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from "node:crypto";
 
+/** The root user of the source etcd, which is the existing etcd that a scenario imports or takes over. */
 export const ROOT = { name: "root", password: "a secret" };
 /** A second client port, for the scenarios with TLS. */
 export const TLS_PORT = 2389;

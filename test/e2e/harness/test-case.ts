@@ -42,6 +42,7 @@ export class TestCase {
     this.objects = new NamespaceObjects(environment.reader, namespace);
   }
 
+  /** Whether the run uses `--plain`, which makes clusters default to plaintext connections without authentication. */
   get isPlain(): boolean {
     return this.#environment.isPlain;
   }

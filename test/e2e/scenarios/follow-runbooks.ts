@@ -56,6 +56,10 @@ async function repairClientProblems(test: TestCase): Promise<void> {
   }
 }
 
+/**
+ * Waits until the Ready condition reports `reason`, runs the commands of the runbook section `link`, and waits until
+ * the cluster is available.
+ */
 async function repair(test: TestCase, reason: string, link: string, variables = {}): Promise<void> {
   await waitForReason(test, "Ready", reason);
   await followRunbook(test, link, variables);

@@ -12,6 +12,11 @@ import { AppendingClient, readAppendedKeys } from "../observer/appending-client.
 
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 
+/**
+ * Tests the continuous archive, which stores every change of a cluster in a series of objects called segments. The
+ * scenario deletes two segments and checks that archiving recovers. It then runs a rehearsal, which is a trial restore
+ * in a temporary Job. Finally it restores the cluster in place to an earlier time, and reverses that restore.
+ */
 export const healArchive: Scenario = {
   id: "archive-gap",
   title:

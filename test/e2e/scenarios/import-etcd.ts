@@ -8,6 +8,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import { TLS_PORT } from "../harness/source-chart.ts";
 import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
 
+/** Imports the data of an existing etcd, which is installed like Bitnami's Helm chart, into a new EtcdCluster. */
 export const importEtcd: Scenario = {
   id: "import",
   title: "kubectl kvorum import copies a default Bitnami-style release, as the manual describes",

@@ -11,6 +11,10 @@ async function checkPluginSucceeds(test, args, expected) {
   test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
 }
 
+/**
+ * Tests point-in-time recovery from the continuous archive, which stores every change of a cluster. It first undoes a
+ * deletion in the running cluster, and then restores into a new cluster after the original is deleted.
+ */
 export const pointInTime: Scenario = {
   id: "point-in-time",
   title: "a prefix is deleted under load, undone, deleted again, and restored after the loss of the whole cluster",

@@ -5,6 +5,10 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
+/**
+ * Tests rehearsals, which are trial restores of a backup in a temporary Job. The schedule's Restorable condition must
+ * report a success and each kind of failure.
+ */
 export const rehearseRestores: Scenario = {
   id: "rehearsal",
   title: "a rehearsal passes, and reports a lost key, too little memory, a damaged object and an unschedulable Job",

@@ -10,6 +10,7 @@ const volumes = (test) =>
     "--output=jsonpath={range .items[*]}{.spec.storageClassName}/{.status.capacity.storage} {end}",
   );
 
+/** Tests a volume renewal, in which the operator replaces the members one at a time to give them new volumes. */
 export const renewVolumes: Scenario = {
   id: "renewal",
   title: "changing to another StorageClass and a smaller size replaces the volumes under writes",

@@ -186,6 +186,11 @@ const documentedTakeover: Scenario = {
   },
 };
 
+/**
+ * The scenarios for a takeover, in which the members of an EtcdCluster join a running etcd cluster and replace its
+ * members. The takeover pauses in the Holding phase until the user either finishes it or reverts it with the goal
+ * GiveBack.
+ */
 export const takeovers = [
   documentedTakeover,
   finishScenario("takeover", "3.6"),

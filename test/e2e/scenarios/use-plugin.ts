@@ -14,6 +14,7 @@ async function checkPluginSucceeds(test, args, expected, options) {
   test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
 }
 
+/** Tests the `kubectl kvorum` commands that inspect a cluster or run etcdctl against it. */
 export const inspectWithPlugin: Scenario = {
   id: "plugin-inspect",
   title: "kubectl kvorum status, etcdctl, top and report, and etcdctl in a pod",

@@ -62,6 +62,7 @@ const OPERATOR: Series = {
   [reason("Degraded", "AllMembersHealthy")]: always(1),
 };
 
+/** The series of a healthy cluster. Each case overrides some of them. */
 export const HEALTHY: Series = { ...MEMBERS, ...OPERATOR };
 
 const memberDown = (pod: string) => ({

@@ -5,6 +5,7 @@ type PodState = "running" | "deleting" | "deleted";
 export class PodLedger {
   readonly #pods = new Map<string, { readonly name: string; readonly state: PodState }>();
 
+  /** The number of pods that have been recorded, including those that were later deleted. */
   get started(): number {
     return this.#pods.size;
   }

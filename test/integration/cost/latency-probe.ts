@@ -6,6 +6,7 @@ import { EtcdClient } from "../../support/etcd-client.ts";
  * later calls.
  */
 const INTERVAL_MS = 20;
+/** How long the probe continues after `stop`, because the expensive request may still delay later calls. */
 const LINGER_MS = 500;
 const TIMEOUT_MS = 120_000;
 

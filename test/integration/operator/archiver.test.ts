@@ -8,6 +8,10 @@ import { manifestKey } from "../../../operator/types/backup/backup-layout.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
+/**
+ * Starts a cluster to archive. The archiver writes every change of the cluster to the backup store, in files called
+ * segments. With a target revision or time, `backUp` rebuilds a snapshot from a backup and the segments.
+ */
 const start = () => ArchivedCluster.start(serverBinary("kvorum"));
 const put = async ({ client }, key, value = "v", lease = 0n) =>
   Number((await client.kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease })).header.revision);

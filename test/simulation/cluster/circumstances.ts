@@ -14,6 +14,7 @@ export interface Circumstances {
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   readonly walSegmentBytes: number;
+  /** The minimum number of records at which a member saves its key index to the store. */
   readonly savedIndexRecords: number;
 }
 

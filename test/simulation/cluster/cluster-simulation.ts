@@ -33,6 +33,7 @@ export interface SimulationOptions {
   readonly seed: number;
   /** How long the simulation injects faults. */
   readonly lengthMs?: number;
+  /** Deliberate bugs to add to the members, in order to test the checkers. */
   readonly planted?: PlantedFaults;
   /** Overrides for the settings that the seed would select. */
   readonly circumstances?: Partial<Circumstances>;
@@ -44,11 +45,13 @@ export interface SimulationOptions {
 export interface SimulationStats {
   readonly events: number;
   readonly operations: number;
+  /** The number of deliveries to watchers. */
   readonly watched: number;
   readonly faults: number;
   readonly starts: number;
   readonly snapshots: number;
   readonly configurations: number;
+  /** The number of applied configurations that were joint. */
   readonly joint: number;
   readonly details: Readonly<Record<string, number>>;
 }

@@ -4,6 +4,7 @@ import { formatChanges, Violation, type Change, type History, type KeyState } fr
 /** A call that received a response. Its revision is the store's revision right after the call. */
 export interface CompletedCall {
   readonly caller: string;
+  /** The logical timestamp at which the call was issued. */
   readonly calledAt: number;
   readonly revision: Revision;
   /** The changes that the response reported. Empty if the call only read. */

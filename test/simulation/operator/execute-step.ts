@@ -223,6 +223,7 @@ function recordSeedStarted({ recorded }: World): void {
 
 /** The member that a permit is for. */
 interface Grantee {
+  /** The generation of the cluster's data. Each in-place restore starts a new incarnation. */
   readonly incarnation: number;
   /** Undefined for the seed, which bootstraps the cluster. */
   readonly memberId: string | undefined;

@@ -48,6 +48,7 @@ export interface World {
   isAdopting: boolean;
   /** The Job that restores a backup into the first volume. */
   job: ModelJob | undefined;
+  /** The status of the EtcdCluster. */
   recorded: ModelStatus;
   /** A membership change that was proposed but got no response. It may still take effect. */
   pending: MemberStep | undefined;
@@ -156,6 +157,7 @@ export interface ModelStatus {
   /** The in-place restore in progress, and the incarnation that it can roll back to, if any. */
   restoring: { readonly formerIncarnation: number | undefined } | undefined;
   clusterId: boolean;
+  /** The pod of the seed, which is the member that bootstraps the cluster, and whether that member has started. */
   seed: { podUid: string; started: boolean } | undefined;
   operation: Operation | undefined;
 }

@@ -6,6 +6,7 @@ import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
  * unavailable.
  */
 export class SimulatedStorage extends MemoryStorage {
+  /** Returns a snapshot of the application's latest state, or undefined if it is unavailable. */
   latest: () => Snapshot | undefined = () => undefined;
 
   /** The state from which a restart begins. */

@@ -47,6 +47,7 @@ function faultFor(username: string, request: Command): Fault | undefined {
   return member.apply(asUser(username, request)).fault;
 }
 
+/** Applies a request as root and returns its facts, which are the state changes that the state machine reports. */
 function factsFor(request: Command) {
   return member.apply(asUser("root", request)).applyEvents;
 }

@@ -11,6 +11,7 @@ import { loadStore } from "../../../server/data-dir/store/load-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
 
+/** A small data memory limit. The key index and the leases may use a fixed share of it. */
 const SMALL = { dataMemoryBytes: 128 * 1024 };
 
 function nthKey(n: number): string {

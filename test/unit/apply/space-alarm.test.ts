@@ -6,6 +6,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { TestMachine } from "../../support/test-machine.ts";
 
+/** Simulates the member catching up with the cluster's log, which it does before it raises the NOSPACE alarm. */
 type CatchUp = (clock: ManualClock) => Promise<void>;
 
 const LIMITS = { quota: { quotaBytes: 200_000 }, memory: { dataMemoryBytes: 128 * 1024 } };

@@ -15,6 +15,7 @@ import { RevisionRows } from "../../../server/backend/revision-rows.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
+/** The log position for `seal`, which closes the buffered writes into a batch that is then flushed to the store. */
 const POSITION = { index: 7, term: 3, confState: undefined };
 
 function putRevision(buffer: WriteBuffer, main: number, sub = 0): void {

@@ -9,6 +9,10 @@ describe("PauseDetector", () => {
   let clock: ManualClock;
   let confirmations: PromiseWithResolvers<void>[];
   let events: string[];
+  /**
+   * The detector is "current" (`isCurrent`) unless it is waiting for the cluster to confirm the leader, as it does
+   * after a process pause.
+   */
   let pauseDetector: PauseDetector;
 
   beforeEach(() => {

@@ -7,6 +7,10 @@ import type { BoundMethod } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const MB = 1_000_000;
+/**
+ * Tracks the memory that the server holds for its clients. Unsent responses count against the response budget, which is
+ * divided into shares for hosts and connections. Above `maxClientBytes`, connections are evicted.
+ */
 let memory: ClientMemory;
 let clock: ManualClock;
 

@@ -38,6 +38,10 @@ const UNIT = 100_000;
 
 const clock = new ManualClock();
 
+/**
+ * Creates a budget that limits the memory of responses that clients have not read yet. Each client host gets a share of
+ * it. The overdraft allows one response at a time to exceed its host's share.
+ */
 function createBudget(units: number): ResponseBudget {
   return new ResponseBudget({ responseBudgetBytes: units * UNIT, maxResponseBytes: 1000 * UNIT }, clock);
 }

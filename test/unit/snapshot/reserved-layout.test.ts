@@ -20,6 +20,10 @@ function countPages(lengths: readonly number[], otherLengths: readonly number[],
   return writer.nextPage;
 }
 
+/**
+ * Checks that `reservedLayout`, which knows only the records' count and total size, reserves enough pages and few extra
+ * ones.
+ */
 function expectCloseFit(lengths: readonly number[], otherLengths: readonly number[]) {
   const root = countPages([], otherLengths, 0);
   const bytes = lengths.reduce((sum, length) => sum + KEY.length + length, 0);

@@ -40,6 +40,7 @@ const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
   },
 ];
 
+/** The introduction of the recorded table, which describes the test setup and each caller. */
 const TABLE_HEADER = `Who gets which answer from Kvorum, made by callers.test.ts, which compares each with etcd's.
 Both ports have TLS, ask for a certificate and trust the same authority; users and roles are on. The peer port takes those that name a
 member or root, as the operator has it.

@@ -27,6 +27,11 @@ test(
   },
 );
 
+/**
+ * Violations that the explorer reports. A CA rotation first announces the new CA by adding it to every Secret. An
+ * introduction period follows, in which programs load the new CA while the previous CA still signs. The previous CA is
+ * dropped once its certificates have expired.
+ */
 const SIGNED_TOO_EARLY = "an authority signs before it is trusted";
 const DROPPED_TOO_EARLY = "an authority leaves while it is in use";
 

@@ -28,7 +28,9 @@ export interface TrustWorld {
   readonly cas: ClusterCAs | undefined;
   /** The members' Secret, followed by the clients' Secrets. A deleted Secret is undefined. */
   readonly secrets: readonly (SecretVersion | undefined)[];
+  /** Replaced or deleted versions of the Secrets whose certificates have not expired yet. */
   readonly stale: readonly SecretVersion[];
+  /** Whether the members have a new host name that their certificate does not include yet. */
   readonly needsHost: boolean;
   /** The number of CAs created so far. */
   readonly caCount: number;

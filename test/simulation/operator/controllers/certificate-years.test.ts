@@ -46,6 +46,10 @@ function acceptEachOther(contents: readonly SecretData[]): boolean {
   });
 }
 
+/**
+ * The events that the tests combine: a switch to another CA, a new host name, the loss of a Secret, and 80 days
+ * passing.
+ */
 const EVENTS = {
   authority: async (name: string) => {
     const metadata = { name, namespace: "ns", labels: { "kvorum.io/authority-of": "x" } };

@@ -30,6 +30,7 @@ async function advanceAndPoll(days) {
   for (let polls = 0; polls < 3; polls++) await simulation.advanceDays(4 / 86_400);
 }
 
+/** Creates a schedule with an hourly rehearsal, which is a trial restore of a backup in a throwaway Job. */
 async function createRehearsingSchedule(spec = {}) {
   const rehearsal = { schedule: "@hourly" };
   simulation.objects.create(

@@ -22,6 +22,7 @@ const quotas = () => [...simulation.members.processes.values()].map(({ quotaByte
 const ready = () => findCondition(simulation.cluster().status.conditions, "Ready");
 const renewedCount = () => raft().membersCreated - 3;
 const setStorage = (storage) => simulation.objects.patch("clusters", "x", { spec: { storage } });
+/** Requests the renewal of one volume. A renewal replaces a member with a new one that has a new volume. */
 const requestRenewal = (ordinal) =>
   simulation.objects.patch("claims", `data-x-${ordinal}`, { metadata: { annotations: { "kvorum.io/renew": "true" } } });
 const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));

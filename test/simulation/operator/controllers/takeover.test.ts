@@ -22,12 +22,20 @@ function setSourceUp(isUp) {
   for (const member of simulation.members.source.values()) member.isUp = isUp;
 }
 
+/**
+ * Starts an etcd, and creates an EtcdCluster that takes it over. In a takeover, the EtcdCluster's members join that
+ * etcd, which is called the source, and finally replace its members.
+ */
 function requestTakeover({ size = 1, scheme = "http", ...spec } = {}) {
   const bootstrap = { takeOver: { endpoints: ENDPOINTS } };
   simulation.objects.create("clusters", etcdCluster({ replicas: size + 1, bootstrap, ...PLAIN, ...spec }));
   raft = simulation.members.startSource(simulation.cluster().metadata.uid, size, scheme);
 }
 
+/**
+ * Starts a takeover, and waits for the Holding phase. In that phase the new members have a majority and the leader, and
+ * the source's members are still voters.
+ */
 async function startAndHold(options) {
   requestTakeover(options);
   await waitForPhase("Holding");

@@ -5,6 +5,10 @@ import type { DataMismatch } from "../../../../server/ports/peer-handlers.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { RawNodeGroup } from "../../raft/raw-node-group.ts";
 
+/**
+ * Reports each peer's data mismatch to member 1. Returns whether the member was outvoted at each mismatch of initial
+ * data (`verdicts`), the peers whose data superseded the member's, and the number of logged errors.
+ */
 function reportMismatches(
   voters: readonly NodeId[],
   mismatches: readonly (readonly [NodeId, DataMismatch])[],

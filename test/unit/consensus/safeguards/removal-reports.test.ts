@@ -6,6 +6,11 @@ import { RawNodeGroup } from "../../raft/raw-node-group.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 
+/**
+ * Sets up member 1, which collects reports from peers that it has been removed. A report is refuted if the cluster
+ * keeps working with this member after the report. `refuted` lists the peers whose reports were refuted before the
+ * restart.
+ */
 function setUp(
   voters: readonly NodeId[],
   connected: readonly NodeId[] = [],

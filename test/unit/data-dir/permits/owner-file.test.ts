@@ -9,6 +9,10 @@ import { SimulatedDisk } from "../../../support/simulated-disk.ts";
 import { JOIN, NEW, PREVIOUS_MEMBER } from "../permit-table.ts";
 
 const folder = dataFolder("/data", undefined);
+/**
+ * An owner file records the permit, which is the operator's permission to start a member on the volume, and whether
+ * that member has started.
+ */
 const GRANTED: OwnerFile = { state: "granted", permit: NEW };
 const STARTED: OwnerFile = { state: "started", permit: NEW, member: PREVIOUS_MEMBER };
 

@@ -8,6 +8,10 @@ import {
 import { isSameMember, permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
 import { ADOPT, JOIN, NEW } from "../permit-table.ts";
 
+/**
+ * Returns the JSON of a Join permit with some fields changed. A permit is the operator's signed, single-use permission
+ * for a pod to start a member on its volume.
+ */
 const permitText = (change: Readonly<Record<string, unknown>> = {}): string =>
   JSON.stringify({ ...permitJson(JOIN), ...change });
 

@@ -16,6 +16,10 @@ import {
   USED,
 } from "../permit-table.ts";
 
+/**
+ * A row of `TABLE`: a volume state, the expected verdict, and the expected result for each permit. A permit is the
+ * operator's signed, single-use permission for a pod to start a member on its volume.
+ */
 interface Line {
   readonly owner: string;
   readonly data: string;

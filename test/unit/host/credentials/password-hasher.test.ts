@@ -3,6 +3,7 @@ import { MAX_WAITERS, WorkerPasswordHasher } from "../../../../server/host/crede
 import { goldenFile } from "../../../support/golden.ts";
 import { text } from "../../../support/test-machine.ts";
 
+/** Reports that the caller is still waiting for the result, so the hasher does not skip its request. */
 const alwaysWaiting = (): boolean => true;
 
 function createHasher(cost: number): WorkerPasswordHasher {

@@ -40,6 +40,10 @@ async function send(url: string, method = "GET", body?: string) {
   return { status: response.status, text };
 }
 
+/**
+ * Returns a request body with a permit and a dummy signature. A permit is the operator's permission for a pod to start
+ * a member on its volume.
+ */
 const signed = (permit: unknown): string =>
   JSON.stringify({ payload: Buffer.from(JSON.stringify(permit)).toString("base64"), signature: "AA==" });
 

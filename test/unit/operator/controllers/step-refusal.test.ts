@@ -4,6 +4,7 @@ import { stepRefusal } from "../../../../operator/controllers/step-refusal.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
 
+/** A step of a reconcile. A refusal is a failure of a step that persists until a user intervenes. */
 const SCALE = { kind: "ScaleStatefulSet", replicas: 3 } as const;
 const kubeError = (fault: KubeFault, status?: number): KubeError =>
   new KubeError(fault, "patch services a/x: no", status === undefined ? {} : { status });

@@ -18,6 +18,10 @@ async function startPeerServer(respond: (request: IncomingMessage, response: Ser
   return `http://127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}`;
 }
 
+/**
+ * The identity that a pod reports while it waits for a permit, which is the operator's signed permission to start a
+ * member.
+ */
 const waiting = { podName: "x-0", podUid: "u0", clusterUid: "c", phase: "Waiting", volume: "Empty" };
 const running = { ...waiting, phase: "Running", volume: "Owned", memberId: "a0", etcdClusterId: "c1" };
 

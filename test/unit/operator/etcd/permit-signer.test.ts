@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { Permit } from "../../../../operator/etcd/permit.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
 
+/** A permit, which is the operator's signed permission for a pod to start a member on its volume. */
 const permit: Permit = {
   clusterUid: "c-uid",
   podName: "x-1",

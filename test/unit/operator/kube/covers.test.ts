@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { covers } from "../../../../operator/kube/covers.ts";
 
+/**
+ * An object as the API server returns it. It covers a desired object if it has all of that object's fields with the
+ * same values.
+ */
 const LIVE = {
   spec: { ports: [{ name: "client", port: 2379, protocol: "TCP" }], type: "ClusterIP" },
   labels: { a: "1" },

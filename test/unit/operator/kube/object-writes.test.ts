@@ -28,6 +28,7 @@ beforeEach(async () => {
 });
 afterEach(() => harness.stop());
 
+/** Returns the number of API writes, excluding the one that created the cluster. */
 const writes = () => harness.kube.writes.length - 1;
 
 describe("a status", () => {

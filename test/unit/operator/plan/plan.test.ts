@@ -46,6 +46,11 @@ const deleting = (overrides: Partial<NonNullable<Observation["cluster"]["deletio
   return { ...observed(3).cluster, deletion: { ...DELETION, ...overrides } };
 };
 
+/**
+ * The planner's expected decisions, grouped by topic. The seed is the first member of a new cluster. A permit is the
+ * operator's single-use permission for a pod to start a member on its volume. A foreign member, volume or claim does
+ * not belong to this EtcdCluster.
+ */
 const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
   [
     "pause",

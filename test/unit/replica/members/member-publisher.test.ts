@@ -5,6 +5,10 @@ import { silentLogger } from "../../../support/peer-member.ts";
 
 const OWN_ATTRIBUTES = { name: "m1", clientUrls: ["http://m1:2379"] };
 
+/**
+ * Sets up a publisher, which records the member's name and client URLs in the cluster's membership. `attributes` are
+ * the ones that the membership initially has for this member.
+ */
 function setUp(attributes: typeof OWN_ATTRIBUTES | undefined) {
   const clock = new ManualClock();
   const state = { attributes, leader: 0n };

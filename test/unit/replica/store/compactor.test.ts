@@ -17,6 +17,10 @@ function machineAt(revision: number): TestMachine {
   return testMachine;
 }
 
+/**
+ * Sets up a compactor. A read in progress holds a pin in `pins`, and a snapshot that is being read holds one in
+ * `views`. A pin can delay a compaction until it is released.
+ */
 function setUp() {
   const clock = new ManualClock();
   const failures: unknown[] = [];

@@ -39,6 +39,7 @@ class ArchiveSimulation {
     this.period = period;
   }
 
+  /** Simulates a period in which the archiver is running. */
   Run({ seconds: count, writes }) {
     for (let second = 0; second < count; second++) {
       this.#advanceOneSecond(writes);
@@ -95,6 +96,7 @@ async function buildStore({ stored, untimed, bases }, lost) {
   return { from: { store: { read } }, catalog: { timeline: {}, segments, untimed, bases, unreadable, skipped: [] } };
 }
 
+/** Checks whether the archive's status lists a time as recoverable. */
 function isOffered({ recoverableFrom, time, untimed = [] }, ms) {
   const isInWindow = Date.parse(recoverableFrom) <= ms && ms <= Date.parse(time);
   return isInWindow && !untimed.some(({ from, to }) => Date.parse(from) < ms && ms < Date.parse(to));

@@ -6,6 +6,10 @@ import { OpenSegment } from "../../../../../operator/backup/archive/open-segment
 import { pointAtTime, resolveTarget } from "../../../../../operator/backup/archive/resolve-target.ts";
 import { decodeSegment, encodeRows, encodeSegment } from "../../../../../operator/backup/archive/segment-format.ts";
 
+/**
+ * The header of a segment, which is an archive file with the changes of consecutive revisions. Each time mark `[timeMs,
+ * revision]` records the cluster's revision at a point in time.
+ */
 const HEADER = { clusterID: "c1", first: 5, last: 6, marks: [[1000, 6]], leases: { 7: 30 }, authRevision: 1 };
 const ROWS = [
   { main: 5, sub: 0, isTombstone: false, record: Buffer.from("a") },
@@ -74,12 +78,17 @@ test("the time marks of a segment without rows carry over to the next segment", 
 
 const HOUR = 3_600_000;
 const segment = (first, last, hour) => ({ first, last, timeMs: hour * HOUR, key: `/c1/${first}-${last}-${hour}` });
+/** Returns a base backup, which is a snapshot from which a restore replays the archived changes. */
 const base = (revision, hour) => {
   const time = new Date(hour * HOUR).toISOString();
   return { revision, startedAt: time, completedAt: time };
 };
 const SEGMENTS = [segment(2, 10, 1), segment(11, 20, 2), segment(15, 30, 3), segment(31, 30, 5), segment(41, 50, 7)];
 
+/**
+ * Returns the listing of an archive. An untimed span is a period between two distant time marks in which the revision
+ * changed, so its times cannot be resolved to revisions.
+ */
 const catalog = (overrides) => ({
   timeline: {},
   segments: SEGMENTS,

@@ -19,6 +19,7 @@ import { testJobDependencies } from "../../../../support/test-job-dependencies.t
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
 const KEY = "snapshot.db";
+/** The ID of the cluster's next incarnation, which is its data after an in-place restore. */
 const INCARNATION = "uid.restore";
 const MEMBER = { name: "x-0", peerUrl: "http://x-0.x-peers.ns.svc:2380" };
 const NOW_MS = Date.UTC(2026, 0, 1);
@@ -38,11 +39,13 @@ const optionsFor = (data: string, clusterUid: string, dependencies: JobDependenc
   dependencies,
 });
 
+/** Restores the snapshot next to the member's current data. This copy is the replacement. */
 const prepare = (data: string, dependencies = testJobDependencies(), incarnation = INCARNATION, key = KEY) =>
   prepareReplacement(optionsFor(data, incarnation, dependencies, key));
 
 const podIdentity = (clusterUid: string) => ({ clusterUid, podName: "x-0", podUid: "p", peerUrl: MEMBER.peerUrl });
 
+/** Returns a permit, which is the operator's permission for a pod to start a member on its volume. */
 function permitFor(clusterUid: string, mode: "New" | "Restore" = "Restore"): Permit {
   return {
     mode,

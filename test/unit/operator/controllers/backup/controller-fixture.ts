@@ -183,6 +183,7 @@ export class ControllerFixture {
       .map((event) => `${String(event["reason"])}: ${String(event["note"])}`);
   }
 
+  /** Returns the reason of each event that `events` returns. */
   async reasons(): Promise<readonly string[]> {
     return (await this.events()).map((text) => text.split(":")[0] ?? "");
   }

@@ -4,6 +4,10 @@ import { hasDefaultNetworkPolicy } from "../../../../../operator/controllers/clu
 import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
+/**
+ * Dependencies whose cache holds no NetworkPolicy. A cluster is restricted if its members get a NetworkPolicy by
+ * default.
+ */
 const WITHOUT_POLICY = {
   informers: { networkPolicies: { get: () => undefined } },
 } as unknown as ControllerDependencies;

@@ -3,6 +3,7 @@ import { RefusalTracker } from "../../../../../operator/controllers/cluster/refu
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
 const STEP = { kind: "DeletePod", name: "x-1", uid: "u" } as const;
+/** A refusal, which records why a step of a reconcile was rejected, for example by the API server. */
 const REFUSAL = { reason: "ObjectRefused", message: "no" } as const;
 const cluster = etcdCluster();
 const neverResolved = (): boolean => false;

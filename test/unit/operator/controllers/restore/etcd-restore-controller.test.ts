@@ -21,6 +21,7 @@ afterEach(() => fixture.stop());
 const createController = (dependencies: ControllerDependencies) => new EtcdRestoreController(dependencies);
 const drive = () => fixture.drive(createController(fixture.dependencies), "ns/r");
 const status = () => fixture.status("restores", "r");
+/** Returns the API writes to objects other than EtcdRestores and events. */
 const otherWrites = () => fixture.harness.kube.writes.filter(({ resource }) => !/etcdrestores|events/.test(resource));
 const message = () => String(status()["message"]);
 const condition = (type: string) => fixture.condition("restores", "r", type);
