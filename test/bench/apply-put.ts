@@ -8,8 +8,8 @@ import { StateMachine } from "../../server/apply/state-machine.ts";
  * Measures the cost of applying a Put with a 16-byte key and a 256-byte value, and of loading the resulting store.
  * Usage: `node test/bench/apply-put.ts [puts] [distinct keys]`.
  */
-const puts = Number(process.argv[2] ?? 1_000_000);
-const keys = Number(process.argv[3] ?? puts);
+const putCount = Number(process.argv[2] ?? 1_000_000);
+const keyCount = Number(process.argv[3] ?? putCount);
 
 const options = {
   memberId: 1n,
@@ -37,18 +37,18 @@ function print(line: string): void {
 function request(sequence: number): ReturnType<typeof fromBinary<typeof InternalRaftRequestSchema>> {
   const entry = template.slice();
   // Scatter the keys over the key space.
-  const key = Math.imul(sequence % keys, 0x9e3779b1) >>> 0;
+  const key = Math.imul(sequence % keyCount, 0x9e3779b1) >>> 0;
   for (let i = 0; i < 8; i++) entry[keyOffset + i] = 0x61 + ((key >>> (4 * i)) & 0xf);
   return fromBinary(InternalRaftRequestSchema, entry);
 }
 
 /** Applies all puts, and passes the resulting store operations to `onFlush`. */
-function run(onFlush: (operations: readonly StoreOperation[]) => void): void {
+function applyPuts(onFlush: (operations: readonly StoreOperation[]) => void): void {
   const machine = new StateMachine(options);
   let index = 0;
   let applyMs = 0;
   let slowestMs = 0;
-  while (index < puts) {
+  while (index < putCount) {
     const requests = Array.from({ length: BATCH_SIZE }, (_, i) => request(index + i));
     const start = performance.now();
     for (const putRequest of requests)
@@ -60,18 +60,18 @@ function run(onFlush: (operations: readonly StoreOperation[]) => void): void {
     onFlush(runToCompletion(machine.buffer.seal({ index, term: 2, confState: undefined })));
     machine.buffer.onFlushed();
   }
-  const perPut = ((applyMs * 1000) / puts).toFixed(2);
-  print(`apply: ${perPut} µs per put, slowest batch of ${BATCH_SIZE}: ${slowestMs.toFixed(1)} ms`);
+  const microsPerPut = ((applyMs * 1000) / putCount).toFixed(2);
+  print(`apply: ${microsPerPut} µs per put, slowest batch of ${BATCH_SIZE}: ${slowestMs.toFixed(1)} ms`);
 }
 
-run(() => undefined);
+applyPuts(() => undefined);
 const store: StoreOperation[] = [];
 print("again, with all rows kept in memory for the load that follows:");
-run((operations) => store.push(...operations));
+applyPuts((operations) => store.push(...operations));
 
 const rows = store.filter(({ key }) => key[0] === 0x15);
 global.gc?.();
-const before = process.memoryUsage();
+const memoryBefore = process.memoryUsage();
 const start = performance.now();
 const reloaded = new StateMachine(options);
 const loader = reloaded.loader();
@@ -79,22 +79,22 @@ for (const { key, value } of rows) if (value) loader.loadRow(key, value);
 runToCompletion(loader.finish());
 const loadMs = performance.now() - start;
 global.gc?.();
-const heap = (process.memoryUsage().heapUsed - before.heapUsed) / 1e6;
+const heapMb = (process.memoryUsage().heapUsed - memoryBefore.heapUsed) / 1e6;
 print(
-  `load: ${rows.length} rows in ${loadMs.toFixed(0)} ms, ${heap.toFixed(0)} MB of heap, ${reloaded.mvcc.keyCount} keys`,
+  `load: ${rows.length} rows in ${loadMs.toFixed(0)} ms, ${heapMb.toFixed(0)} MB of heap, ${reloaded.mvcc.keyCount} keys`,
 );
 
 const compactStart = performance.now();
 const job = reloaded.mvcc.scheduleCompaction(reloaded.mvcc.currentRevision);
-let longest = 0;
-let last = performance.now();
-let dropped = 0;
+let longestSliceMs = 0;
+let sliceStartMs = performance.now();
+let droppedRows = 0;
 for (const slice of reloaded.mvcc.compactionSlices(job)) {
-  dropped += slice.length;
-  longest = Math.max(longest, performance.now() - last);
-  last = performance.now();
+  droppedRows += slice.length;
+  longestSliceMs = Math.max(longestSliceMs, performance.now() - sliceStartMs);
+  sliceStartMs = performance.now();
 }
 reloaded.mvcc.finishCompaction(job);
 print(
-  `compact: ${(performance.now() - compactStart).toFixed(0)} ms, ${dropped} rows, longest slice ${longest.toFixed(1)} ms`,
+  `compact: ${(performance.now() - compactStart).toFixed(0)} ms, ${droppedRows} rows, longest slice ${longestSliceMs.toFixed(1)} ms`,
 );

@@ -8,7 +8,7 @@ import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
  * Measures the archiver's memory for an archive with one segment every ten seconds.
  * Usage: `npm run suite -- archive-inventory [DAYS]`.
  */
-const COUNT = Number(process.argv[2] ?? 30) * 8640;
+const SEGMENT_COUNT = Number(process.argv[2] ?? 30) * 8640;
 const LISTINGS = 5;
 const timeline = {
   namespace: "production",
@@ -18,7 +18,7 @@ const timeline = {
 };
 
 async function* list() {
-  for (let index = 0; index < COUNT; index++) {
+  for (let index = 0; index < SEGMENT_COUNT; index++) {
     const span = { first: 1000 * index + 1, last: 1000 * (index + 1), timeMs: 1.8e12 + index * 10_000 };
     // Copy the key, because a key parsed from a real response is a new, flat string.
     yield { key: Buffer.from(segmentKey(timeline, span, "0123abcd")).toString(), size: 50_000 };
@@ -28,14 +28,14 @@ async function* list() {
 const peakMib = () => process.resourceUsage().maxRSS / 1024;
 
 async function measure() {
-  const before = peakMib();
+  const initialPeakMib = peakMib();
   const inventory = new Inventory(timeline, console.log);
   for (let round = 0; round < LISTINGS; round++) {
     await inventory.listSegments({ store: { list } });
     archiveState(inventory.catalog, 1);
   }
   console.log(
-    `${inventory.catalog.segments.length} segments add ${(peakMib() - before).toFixed(0)} MiB to the peak RSS`,
+    `${inventory.catalog.segments.length} segments add ${(peakMib() - initialPeakMib).toFixed(0)} MiB to the peak RSS`,
   );
 }
 

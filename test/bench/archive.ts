@@ -26,14 +26,14 @@ Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store
 2. The writes that are lost when the members and the archiver are killed under that load.
 3. The time and memory of a rebuild from a backup of --keys keys and --events later puts.`;
 
-const number = (value) => ({ type: "string", default: String(value) });
+const numberOption = (value) => ({ type: "string", default: String(value) });
 const { values } = parseArgs({
   options: {
-    keys: number(1e6),
-    events: number(1e6),
-    rate: number(5000),
-    seconds: number(20),
-    members: number(1),
+    keys: numberOption(1e6),
+    events: numberOption(1e6),
+    rate: numberOption(5000),
+    seconds: numberOption(20),
+    members: numberOption(1),
     only: { type: "string" },
     help: { type: "boolean" },
   },
@@ -52,10 +52,10 @@ using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
 const [root, keyFile] = [join(folder.path, "store"), join(folder.path, "key.txt")];
 mkdirSync(root);
 writeFileSync(keyFile, await generateIdentity());
-const STORE = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
+const STORE_FLAGS = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
 
-if (values.only !== "rebuild") await withCluster("load", size, underLoad);
-if (values.only !== "load") await withCluster("rebuild", 1, rebuild);
+if (values.only !== "rebuild") await withCluster("load", size, measureUnderLoad);
+if (values.only !== "load") await withCluster("rebuild", 1, measureRebuild);
 
 async function withCluster(name, members, use) {
   const cluster = await Cluster.create({
@@ -75,7 +75,7 @@ async function withCluster(name, members, use) {
 }
 
 /** Starts the operator's program, and samples its resident memory. */
-function start(...args) {
+function startOperatorCommand(...args) {
   const child = spawn(OPERATOR, args, { stdio: ["ignore", "inherit", "inherit"] });
   const program = { child, peakMib: 0, exit: once(child, "exit") };
   const timer = setInterval(
@@ -92,11 +92,11 @@ function start(...args) {
 
 async function startArchiver({ name, cluster, clusterId }, uid) {
   const [port] = await freePorts(1);
-  const names = ["--namespace=ns", `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
-  const archiver = start(
+  const identityFlags = ["--namespace=ns", `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
+  const archiver = startOperatorCommand(
     "archive",
-    ...STORE,
-    ...names,
+    ...STORE_FLAGS,
+    ...identityFlags,
     `--endpoint=${cluster.endpoints.at(-1)}`,
     "--period=10s",
     "--keep=1h",
@@ -123,23 +123,23 @@ function startLoad({ cluster }, total) {
 }
 
 /** Runs the load, and describes the members' CPU time per put in microseconds and the achieved rate. */
-async function timedLoad(bench, length = seconds) {
-  const cpu = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
-  const [before, startMs] = [cpu(), performance.now()];
-  await once(startLoad(bench, rate * length), "exit");
-  const perSecond = (rate * length * 1000) / (performance.now() - startMs);
-  return `${((1e6 * (cpu() - before)) / (rate * length)).toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
+async function timedLoad(bench, durationSeconds = seconds) {
+  const totalCpuSeconds = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
+  const [cpuSecondsBefore, startMs] = [totalCpuSeconds(), performance.now()];
+  await once(startLoad(bench, rate * durationSeconds), "exit");
+  const perSecond = (rate * durationSeconds * 1000) / (performance.now() - startMs);
+  return `${((1e6 * (totalCpuSeconds() - cpuSecondsBefore)) / (rate * durationSeconds)).toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
 }
 
-async function underLoad(bench) {
+async function measureUnderLoad(bench) {
   await timedLoad(bench, 10);
   for (const round of [1, 2]) {
     console.log(`without the archiver: ${await timedLoad(bench)}`);
     const archiver = await startArchiver(bench, `round-${round}`);
     const cost = await timedLoad(bench);
-    const behind = (await currentRevision(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
+    const lagRevisions = (await currentRevision(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
     console.log(
-      `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${behind} writes behind`,
+      `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${lagRevisions} writes behind`,
     );
     archiver.child.kill("SIGTERM");
     await archiver.exit;
@@ -164,10 +164,10 @@ async function write({ client }, count, keyForIndex) {
   let next = 0;
   const writer = async () => {
     while (next < count) {
-      const [from, noise] = [(next += 100) - 100, randomBytes(512 * 100)];
+      const [from, randomData] = [(next += 100) - 100, randomBytes(512 * 100)];
       const success = Array.from({ length: 100 }, (_, index) => {
         const value = Buffer.alloc(1024, "text");
-        noise.copy(value, 0, index * 512, (index + 1) * 512);
+        randomData.copy(value, 0, index * 512, (index + 1) * 512);
         return {
           request: { case: "requestPut", value: { key: Buffer.from(`/key/${keyForIndex(from + index)}`), value } },
         };
@@ -181,13 +181,19 @@ async function write({ client }, count, keyForIndex) {
 
 async function backUp({ name }, backup, uid, source) {
   const startMs = performance.now();
-  const names = [`--key=ns/${name}/${uid}/${backup}/snapshot.db`, `--backup=${backup}`, `--cluster-uid=${uid}`];
-  const job = start("backup-upload", ...STORE, ...names, source, `--work-folder=${folder.path}`);
+  const identityFlags = [`--key=ns/${name}/${uid}/${backup}/snapshot.db`, `--backup=${backup}`, `--cluster-uid=${uid}`];
+  const job = startOperatorCommand(
+    "backup-upload",
+    ...STORE_FLAGS,
+    ...identityFlags,
+    source,
+    `--work-folder=${folder.path}`,
+  );
   if ((await job.exit)[0] !== 0) throw new Error(`the backup ${backup} failed`);
   return `${((performance.now() - startMs) / 1000).toFixed(0)} s, peak ${job.peakMib.toFixed(0)} MiB`;
 }
 
-async function rebuild(bench) {
+async function measureRebuild(bench) {
   await write(bench, keys, (n) => n);
   await bench.client.kv.compact(
     { revision: BigInt(await currentRevision(bench.client)), physical: true },

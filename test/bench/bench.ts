@@ -55,7 +55,7 @@ if (values.help) {
   process.exit(0);
 }
 
-const KV = ["put", "range", "range-serializable"] as const;
+const KV_OPERATIONS = ["put", "range", "range-serializable"] as const;
 
 const isShort = values.short;
 const filter = new RegExp(values.only);
@@ -71,7 +71,7 @@ async function bench(): Promise<void> {
   try {
     const ca = await TestCA.make(folder, "bench");
     const certificate = { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
-    for (const loads of plan()) summaries.push(...(await compare(loads, certificate)));
+    for (const loads of planLoads()) summaries.push(...(await compare(loads, certificate)));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -80,41 +80,41 @@ async function bench(): Promise<void> {
   for (const summary of summaries) checkTargets(summary);
   const extra = await runOtherExperiments();
   if (extra.table !== "") console.log(`\n${extra.table}\n`);
-  if (values.out !== "none" && values.only === "") save(summaries, table, extra);
+  if (values.out !== "none" && values.only === "") saveResults(summaries, table, extra);
 }
 
-function plan(): readonly Loads[] {
-  const shortRuns = KV.map((operation) => load(operation, 100, 20_000));
+function planLoads(): readonly Loads[] {
+  const shortRuns = KV_OPERATIONS.map((operation) => benchmarkRun(operation, 100, 20_000));
   const all: readonly Loads[] = isShort
     ? [
         { members: 1, access: "open", runs: shortRuns },
-        { members: 3, access: "open", runs: [load("put", 100, 15_000)] },
+        { members: 3, access: "open", runs: [benchmarkRun("put", 100, 15_000)] },
       ]
     : [
         ...[1, 3].map((members): Loads => ({
           members,
           access: "open",
-          runs: KV.flatMap((operation) => [
-            load(operation, 1, 4000),
-            load(operation, 100, 50_000),
-            load(operation, 1000, 60_000),
+          runs: KV_OPERATIONS.flatMap((operation) => [
+            benchmarkRun(operation, 1, 4000),
+            benchmarkRun(operation, 100, 50_000),
+            benchmarkRun(operation, 1000, 60_000),
           ]),
         })),
         ...(["TLS", "TLS, own HTTP port"] as const).map((access): Loads => ({
           members: 1,
           access,
-          runs: [load("put", 100, 40_000), load("range", 100, 40_000)],
+          runs: [benchmarkRun("put", 100, 40_000), benchmarkRun("range", 100, 40_000)],
         })),
         {
           members: 1,
           access: "open",
           runs: [
-            load("list", 100, 2000),
-            load("txn-mixed", 100, 5000),
-            load("watch", 10, 5000),
-            load("watch-latency", 10, 1000),
-            load("lease-keepalive", 100, 60_000),
-            load("stm", 100, 20_000),
+            benchmarkRun("list", 100, 2000),
+            benchmarkRun("txn-mixed", 100, 5000),
+            benchmarkRun("watch", 10, 5000),
+            benchmarkRun("watch-latency", 10, 1000),
+            benchmarkRun("lease-keepalive", 100, 60_000),
+            benchmarkRun("stm", 100, 20_000),
           ],
         },
       ];
@@ -124,7 +124,7 @@ function plan(): readonly Loads[] {
 }
 
 /** Describes one run. 1, 100 and 1000 clients use 1, 10 and 100 connections respectively. */
-function load(operation: Operation, clients: number, total: number): BenchmarkRun {
+function benchmarkRun(operation: Operation, clients: number, total: number): BenchmarkRun {
   return { operation, clients, connections: Math.max(1, clients / 10), total: Math.ceil(total * Number(values.scale)) };
 }
 
@@ -136,13 +136,13 @@ function caseName({ members, access }: Pick<Loads, "members" | "access">, run: B
 async function compare(loads: Loads, certificate: ClientTls): Promise<readonly CaseSummary[]> {
   const { members, access, runs } = loads;
   const cases = runs.map((run): Mutable<Case> => ({ members, access, run, etcd: [], kvorum: [], ceiling: [] }));
-  const warmUp = Math.ceil((isShort ? 6000 : 30_000) * Number(values.scale));
-  const hasCeiling =
-    access === "open" && runs.every(({ operation }) => KV.some((kvOperation) => kvOperation === operation));
+  const warmUpRequests = Math.ceil((isShort ? 6000 : 30_000) * Number(values.scale));
+  const measuresTransportCeiling =
+    access === "open" && runs.every(({ operation }) => KV_OPERATIONS.some((kvOperation) => kvOperation === operation));
   for (let round = 1; round <= rounds; round++) {
     const started = performance.now();
-    await using etcdCluster = await LoadedCluster.start(etcd, loads, warmUp, certificate);
-    await using kvorumCluster = await LoadedCluster.start(kvorum, loads, warmUp, certificate);
+    await using etcdCluster = await LoadedCluster.start(etcd, loads, warmUpRequests, certificate);
+    await using kvorumCluster = await LoadedCluster.start(kvorum, loads, warmUpRequests, certificate);
     for (const benchCase of cases) {
       // Measure both servers seconds apart and alternate their order, so that drift in the machine's speed favors
       // neither.
@@ -151,7 +151,7 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
       const kvorumResult = earlyResult ?? (await kvorumCluster.measure(benchCase.run));
       benchCase.etcd.push(etcdResult);
       benchCase.kvorum.push(kvorumResult);
-      if (hasCeiling && round === 1) benchCase.ceiling.push(...(await ceiling([benchCase.run])));
+      if (measuresTransportCeiling && round === 1) benchCase.ceiling.push(...(await ceiling([benchCase.run])));
       const comparison = `etcd ${formatMeasurement(etcdResult)}; ${kvorum.name} ${formatMeasurement(kvorumResult)}`;
       console.log(`round ${String(round)}, ${caseName(loads, benchCase.run)}: ${comparison}`);
     }
@@ -192,14 +192,14 @@ async function runOtherExperiments(): Promise<{ readonly table: string; readonly
     const [etcdResults, kvorumResults] = [await run(etcd), await run(kvorum)];
     for (const [index, { name, digits, bound, limit }] of figures.entries()) {
       const [etcdResult = Number.NaN, kvorumResult = Number.NaN] = [etcdResults[index], kvorumResults[index]];
-      const floor = `${bound} ${limit(etcdResult).toFixed(digits)}`;
+      const limitText = `${bound} ${limit(etcdResult).toFixed(digits)}`;
       const isMet = bound === "at most" ? kvorumResult <= limit(etcdResult) : kvorumResult >= limit(etcdResult);
-      verdicts.check(isMet, `${name}: ${kvorumResult.toFixed(digits)}, ${floor}`);
+      verdicts.check(isMet, `${name}: ${kvorumResult.toFixed(digits)}, ${limitText}`);
       rows.push([
         name,
         etcdResult.toFixed(digits),
         kvorumResult.toFixed(digits),
-        isMet ? floor : `${floor}: **missed**`,
+        isMet ? limitText : `${limitText}: **missed**`,
       ]);
       results[name] = { etcd: etcdResult, kvorum: kvorumResult };
     }
@@ -210,7 +210,11 @@ async function runOtherExperiments(): Promise<{ readonly table: string; readonly
   };
 }
 
-function save(summaries: readonly CaseSummary[], table: string, extra: { table: string; figures: object }): void {
+function saveResults(
+  summaries: readonly CaseSummary[],
+  table: string,
+  extra: { table: string; figures: object },
+): void {
   mkdirSync(values.out, { recursive: true });
   const name = isShort ? "short" : "full";
   const machine = `${cpus()[0]?.model ?? "unknown"}, ${String(cpus().length)} cores, client included; Node ${process.version}`;

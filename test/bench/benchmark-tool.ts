@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { etcdBinaries } from "../../tools/etcd-binaries.ts";
 import type { ClientTls } from "../support/etcd-client.ts";
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 const RUN_TIMEOUT_MS = 180_000;
 
 export const VALUE_BYTES = 256;
@@ -65,10 +65,14 @@ export async function benchmark(endpoints: string, load: BenchmarkRun, tls?: Cli
   const { args, total: totalFlag, rate } = COMMANDS[operation];
   const flags = ["--endpoints", endpoints, "--clients", String(clients), "--conns", String(connections)];
   if (tls) flags.push("--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile);
-  const { stdout } = await run(join(etcdBinaries(), "benchmark"), [...args, ...flags, totalFlag, String(total)], {
-    maxBuffer: 1 << 26,
-    timeout: RUN_TIMEOUT_MS,
-  }).catch((error: unknown) => {
+  const { stdout } = await execFileAsync(
+    join(etcdBinaries(), "benchmark"),
+    [...args, ...flags, totalFlag, String(total)],
+    {
+      maxBuffer: 1 << 26,
+      timeout: RUN_TIMEOUT_MS,
+    },
+  ).catch((error: unknown) => {
     // The tool logs thousands of lines before the one with the cause.
     const { stderr = "" } = error as { readonly stderr?: string };
     throw new Error(`benchmark ${operation} failed: ${stderr.trimEnd().split("\n").slice(-3).join("\n")}`);
@@ -80,9 +84,9 @@ function parse(text: string, rate: Command["rate"]): BenchmarkResult {
   const errors = /Error distribution:([\s\S]*)/.exec(text);
   if (errors) throw new Error(`calls failed:${errors[1]?.trimEnd() ?? ""}`);
   const numbers = (pattern: RegExp): readonly number[] => {
-    const found = [...text.matchAll(pattern)].map((match) => Number(match[1]));
-    if (found.length === 0) throw new Error(`no ${String(pattern)} in the output of benchmark:\n${text}`);
-    return found;
+    const values = [...text.matchAll(pattern)].map((match) => Number(match[1]));
+    if (values.length === 0) throw new Error(`no ${String(pattern)} in the output of benchmark:\n${text}`);
+    return values;
   };
   const rates = numbers(/Requests\/sec:\s+([\d.]+)/g);
   return {

@@ -27,9 +27,9 @@ export async function syncsPerPut(binary: ServerBinary, size: number, puts: numb
     const trace = join(leader.folder, "trace");
     const load = { operation: "put", clients: 100, connections: 10 } as const;
     await benchmark(cluster.endpointsFlag, { ...load, total: Math.ceil(puts / 10) });
-    const before = countSyncs(trace);
+    const syncsBefore = countSyncs(trace);
     await benchmark(cluster.endpointsFlag, { ...load, total: puts });
-    const syncs = countSyncs(trace) - before;
+    const syncs = countSyncs(trace) - syncsBefore;
     return { puts, syncs, perPut: syncs / puts };
   } finally {
     await cluster.destroy();

@@ -24,11 +24,11 @@ export async function measureIdleCluster(binary: ServerBinary, durationMs: numbe
     await sleep(SETTLE_MS);
     const pids = cluster.members.map((member) => member.pid);
     const startMs = performance.now();
-    const before = pids.map(processCpuSeconds);
+    const cpuSecondsBefore = pids.map(processCpuSeconds);
     await sleep(durationMs);
     const seconds = (performance.now() - startMs) / 1000;
     return {
-      cpuPercent: pids.map((pid, i) => ((processCpuSeconds(pid) - (before[i] ?? 0)) / seconds) * 100),
+      cpuPercent: pids.map((pid, i) => ((processCpuSeconds(pid) - (cpuSecondsBefore[i] ?? 0)) / seconds) * 100),
       rss: pids.map((pid) => processMemory(pid).rss),
     };
   } finally {

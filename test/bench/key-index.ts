@@ -4,7 +4,7 @@ import { TreeIndex } from "../../server/mvcc/tree-index.ts";
  * Measures the time, memory and garbage collection cost of the key index.
  * Usage: `node --expose-gc test/bench/key-index.ts [keys] [ascending|random]`.
  */
-const keys = Number(process.argv[2] ?? 1_000_000);
+const keyCount = Number(process.argv[2] ?? 1_000_000);
 const isRandom = process.argv[3] === "random";
 const READS = 1_000_000;
 const COLLECTIONS = 5;
@@ -25,8 +25,8 @@ function keyName(n: number): string {
 }
 
 /** Permutes the numbers below `keys` into a scattered order. */
-function scattered(i: number): number {
-  return (i * 7_368_787) % keys;
+function scatteredIndex(i: number): number {
+  return (i * 7_368_787) % keyCount;
 }
 
 /** Returns the key as a new, flat string, like a key decoded from a request. */
@@ -37,11 +37,11 @@ function flatKey(n: number): string {
 /**
  * Returns the CPU time of `count` calls. The keys are generated beforehand in batches, so that only the index is timed.
  */
-function timeCalls(count: number, name: (i: number) => string, operation: (key: string, i: number) => void): number {
+function timeCalls(count: number, keyAt: (i: number) => string, operation: (key: string, i: number) => void): number {
   const batchSize = 10_000;
   let elapsedMs = 0;
   for (let start = 0; start < count; start += batchSize) {
-    const batch = Array.from({ length: Math.min(batchSize, count - start) }, (_, i) => name(start + i));
+    const batch = Array.from({ length: Math.min(batchSize, count - start) }, (_, i) => keyAt(start + i));
     const from = threadCpuMs();
     for (let i = 0; i < batch.length; i++) operation(batch[i] as string, start + i);
     elapsedMs += threadCpuMs() - from;
@@ -67,14 +67,14 @@ function printRate(label: string, count: number, elapsedMs: number): void {
   print(`${label}: ${Math.round((count / elapsedMs) * 1000).toLocaleString("en")}/s`);
 }
 
-function memory(): { heapUsed: number; external: number; rss: number } {
+function memoryUsageMib(): { heapUsed: number; external: number; rss: number } {
   const { heapUsed, external, rss } = process.memoryUsage();
   return { heapUsed: heapUsed / MIB, external: external / MIB, rss: rss / MIB };
 }
 
-function report(label: string, before: ReturnType<typeof memory>): void {
+function report(label: string, before: ReturnType<typeof memoryUsageMib>): void {
   const gcMs = timeFullCollections();
-  const after = memory();
+  const after = memoryUsageMib();
   const increases = (Object.keys(after) as (keyof typeof after)[]).map(
     (name) => `${name} +${(after[name] - before[name]).toFixed(1)} MiB`,
   );
@@ -88,25 +88,25 @@ function put(index: TreeIndex, key: string, main: number): void {
   index.add(key, existing, { main, sub: 0, isTombstone: false, createRevision, version, rowBytes: 300 });
 }
 
-const emptyMs = timeFullCollections();
-const before = memory();
-print(`empty heap: full collection ${emptyMs.map((ms) => ms.toFixed(1)).join(" ")} ms`);
+const emptyHeapGcMs = timeFullCollections();
+const before = memoryUsageMib();
+print(`empty heap: full collection ${emptyHeapGcMs.map((ms) => ms.toFixed(1)).join(" ")} ms`);
 
 const index = new TreeIndex();
 const insertMs = timeCalls(
-  keys,
-  (i) => flatKey(isRandom ? scattered(i) : i),
+  keyCount,
+  (i) => flatKey(isRandom ? scatteredIndex(i) : i),
   (key, i) => put(index, key, i + 2),
 );
-printRate(`get and insert, ${isRandom ? "random" : "ascending"}`, keys, insertMs);
+printRate(`get and insert, ${isRandom ? "random" : "ascending"}`, keyCount, insertMs);
 report("after inserts", before);
 
-let sum = 0;
+let checksum = 0;
 const getMs = timeCalls(
   READS,
-  (i) => flatKey(scattered(i * 31)),
+  (i) => flatKey(scatteredIndex(i * 31)),
   (key) => {
-    sum += index.get(key)?.version ?? 0;
+    checksum += index.get(key)?.version ?? 0;
   },
 );
 printRate("get, random", READS, getMs);
@@ -114,27 +114,27 @@ printRate("get, random", READS, getMs);
 for (const round of [1, 2]) {
   const from = threadCpuMs();
   index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
-    sum += history.isAliveAt(1e9) ? 1 : 0;
+    checksum += history.isAliveAt(1e9) ? 1 : 0;
   });
-  printRate(`scan ${round}`, keys, threadCpuMs() - from);
+  printRate(`scan ${round}`, keyCount, threadCpuMs() - from);
 }
 
 const updateMs = timeCalls(
-  keys,
-  (i) => flatKey(scattered(i)),
-  (key, i) => put(index, key, keys + i + 2),
+  keyCount,
+  (i) => flatKey(scatteredIndex(i)),
+  (key, i) => put(index, key, keyCount + i + 2),
 );
-printRate("get and add a version, random", keys, updateMs);
+printRate("get and add a version, random", keyCount, updateMs);
 report("with a past version per key", before);
 
 const compactFrom = threadCpuMs();
 let from: string | undefined = "";
-let slowest = 0;
+let slowestSliceMs = 0;
 while (from !== undefined) {
   const start = threadCpuMs();
-  from = index.compact(from, 2 * keys + 2, 5000, []);
-  slowest = Math.max(slowest, threadCpuMs() - start);
+  from = index.compact(from, 2 * keyCount + 2, 5000, []);
+  slowestSliceMs = Math.max(slowestSliceMs, threadCpuMs() - start);
 }
-printRate(`compact (slowest slice ${slowest.toFixed(1)} ms)`, keys, threadCpuMs() - compactFrom);
+printRate(`compact (slowest slice ${slowestSliceMs.toFixed(1)} ms)`, keyCount, threadCpuMs() - compactFrom);
 report("after the compaction", before);
-print(`checksum ${sum}`);
+print(`checksum ${checksum}`);

@@ -46,7 +46,7 @@ export class LoadedCluster implements AsyncDisposable {
   static async start(
     binary: ServerBinary,
     { members: size, access, runs }: Loads,
-    warmUp: number,
+    warmUpRequests: number,
     certificate: ClientTls,
   ): Promise<LoadedCluster> {
     const tls = access === "open" ? undefined : certificate;
@@ -57,7 +57,7 @@ export class LoadedCluster implements AsyncDisposable {
       await cluster.start();
       await cluster.leader();
       await prepare(cluster, runs);
-      for (const run of warmUps(runs, warmUp)) await loaded.measure(run);
+      for (const run of warmUpRuns(runs, warmUpRequests)) await loaded.measure(run);
       return loaded;
     } catch (error) {
       await cluster.destroy();
@@ -71,11 +71,11 @@ export class LoadedCluster implements AsyncDisposable {
    */
   async measure(run: BenchmarkRun): Promise<Measurement> {
     const { members, endpointsFlag } = this.#cluster;
-    const before = cpuSeconds(this.#cluster);
+    const cpuSecondsBefore = cpuSeconds(this.#cluster);
     const result = await benchmark(endpointsFlag, run, this.#tls);
     const rss = members.reduce((sum, { pid }) => sum + processMemory(pid).rss, 0) / members.length;
     await waitUntilIdle(this.#cluster);
-    return { ...result, rss, cpuMicros: ((cpuSeconds(this.#cluster) - before) * 1e6) / run.total };
+    return { ...result, rss, cpuMicros: ((cpuSeconds(this.#cluster) - cpuSecondsBefore) * 1e6) / run.total };
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -83,7 +83,7 @@ export class LoadedCluster implements AsyncDisposable {
   }
 }
 
-function warmUps(runs: readonly BenchmarkRun[], total: number): readonly BenchmarkRun[] {
+function warmUpRuns(runs: readonly BenchmarkRun[], total: number): readonly BenchmarkRun[] {
   const kinds = [...new Map(runs.map((run) => [run.operation, run])).values()];
   return [
     // V8 discards compiled code when the first connections close, so a short warm-up precedes the long one.
@@ -103,9 +103,9 @@ function warmUps(runs: readonly BenchmarkRun[], total: number): readonly Benchma
 
 async function waitUntilIdle(cluster: Cluster): Promise<void> {
   for (let attempt = 0; attempt < MAX_IDLE_CHECKS; attempt++) {
-    const before = cpuSeconds(cluster);
+    const cpuSecondsBefore = cpuSeconds(cluster);
     await sleep(IDLE_WINDOW_MS);
-    if ((cpuSeconds(cluster) - before) * 1000 < (cluster.members.length * IDLE_WINDOW_MS) / 10) return;
+    if ((cpuSeconds(cluster) - cpuSecondsBefore) * 1000 < (cluster.members.length * IDLE_WINDOW_MS) / 10) return;
   }
 }
 

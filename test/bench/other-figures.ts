@@ -27,7 +27,7 @@ function atMost(name: string, limit: Figure["limit"], digits = 0): Figure {
 /** Returns the experiments for disk syncs, idle usage, memory, startup time and writes while members are killed. */
 export function otherExperiments(isShort: boolean): readonly Experiment[] {
   const times = isShort ? 2 : 5;
-  const always: readonly Experiment[] = [
+  const commonExperiments: readonly Experiment[] = [
     ...(isShort ? [1] : [1, 3]).map((size): Experiment => ({
       figures: [atMost(`the leader's syncs per put, 100 clients, ${String(size)} members`, () => 0.1, 4)],
       run: async (server) => [(await syncsPerPut(server, size, isShort ? 10_000 : 30_000)).perPut],
@@ -47,9 +47,9 @@ export function otherExperiments(isShort: boolean): readonly Experiment[] {
       run: async (server) => [median(await measureStartupTimes(server, times))],
     },
   ];
-  if (isShort) return always;
+  if (isShort) return commonExperiments;
   return [
-    ...always,
+    ...commonExperiments,
     {
       figures: [atMost("RSS after 100,000 puts, MiB", (etcd) => 2 * etcd)],
       run: async (server) => [(await rssAfterPuts(server, 100_000)) / MIB],

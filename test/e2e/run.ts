@@ -75,7 +75,7 @@ async function prepare(): Promise<TestEnvironment> {
   const reader = await KubeReader.open(kubeconfigPath);
   const operator = new OperatorDeployment(reader);
   const image = values.installed ? KVORUM_IMAGE : await install(operator);
-  console.log(`the cluster runs and the operator is installed (${seconds(startMs)} s)`);
+  console.log(`the cluster runs and the operator is installed (${secondsSince(startMs)} s)`);
   return { reader, operator, verdicts, image, isPlain: values.plain, enforcesTimeLimits: values["judge-time"] };
 }
 
@@ -107,10 +107,10 @@ async function runScenario(environment: TestEnvironment, { id, title, needsS3 = 
     .catch((error: unknown) => test.check(false, `the observer checked the invariants: ${formatError(error)}`));
   await test.close();
   if (!values.keep) await test.remove();
-  console.log(`${test.hasFailed ? "FAIL" : "ok  "} ${id}: ${title} (${seconds(startMs)} s)`);
+  console.log(`${test.hasFailed ? "FAIL" : "ok  "} ${id}: ${title} (${secondsSince(startMs)} s)`);
 }
 
-function seconds(sinceMs: number): string {
+function secondsSince(sinceMs: number): string {
   return ((performance.now() - sinceMs) / 1000).toFixed(1);
 }
 

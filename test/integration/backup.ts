@@ -51,10 +51,10 @@ const TXNS_IN_FLIGHT = 4;
 const SMALL_KEYS = 20_000;
 const KEYS_PER_TXN = 100;
 /** The minimum snapshot size that this test must cover. */
-const DATA_MIN_BYTES = 200 * MEBIBYTE;
-const PARTS_MIN = 5;
+const MIN_SNAPSHOT_BYTES = 200 * MEBIBYTE;
+const MIN_PARTS = 5;
 /** Allows for the program itself, an S3 client, gRPC, and 32 MiB of parts in flight. */
-const RSS_MAX = 320 * MEBIBYTE;
+const MAX_RSS_BYTES = 320 * MEBIBYTE;
 /** Falls in the middle of an 8 MiB part. */
 const CUT_AFTER_BYTES = 3 * MEBIBYTE;
 const CUTS = 2;
@@ -65,10 +65,10 @@ const FLAGS = ["--quota-backend-bytes=8589934592"];
 const binary = asEtcd36(serverBinary(values.server));
 const verdicts = new Verdicts();
 const folder = mkdtempSync(join(tmpdir(), "kvorum-backup-"));
-let folders = 0;
+let folderCount = 0;
 
 function freshFolder(name: string): string {
-  const path = join(folder, `${name}-${String(folders++)}`);
+  const path = join(folder, `${name}-${String(folderCount++)}`);
   mkdirSync(path);
   return path;
 }
@@ -102,7 +102,7 @@ interface Fixture {
   readonly cutter: ConnectionCutter;
 }
 
-function keyOf(backup: string): string {
+function backupKey(backup: string): string {
   return snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "uid-x", backup });
 }
 
@@ -139,7 +139,7 @@ function upload(
   const { cluster } = fixture;
   const flags = ["--backup", backup, "--cluster-uid", "uid-x", "--endpoint", cluster.endpoints.join(",")];
   const work = ["--work-folder", freshFolder("work")];
-  const args = ["backup-upload", ...storeFlags(fixture, overrides), "--key", keyOf(backup), ...flags, ...work];
+  const args = ["backup-upload", ...storeFlags(fixture, overrides), "--key", backupKey(backup), ...flags, ...work];
   return operatorTool(args, options);
 }
 
@@ -360,18 +360,18 @@ async function backupUnderWrites(fixture: Fixture): Promise<StoredBackup> {
   const backup = requireUploaded(outcome);
   console.log(`uploaded and read back in ${seconds} s; ${memoryText(outcome)}`);
   verdicts.check(
-    backup.sizeBytes >= DATA_MIN_BYTES,
+    backup.sizeBytes >= MIN_SNAPSHOT_BYTES,
     `the snapshot has at least 200 MiB: ${mebibytes(backup.sizeBytes)}`,
   );
-  verdicts.check(backup.parts >= PARTS_MIN, `it was sent in at least 5 parts: ${String(backup.parts)}`);
+  verdicts.check(backup.parts >= MIN_PARTS, `it was sent in at least 5 parts: ${String(backup.parts)}`);
   const retries = outcome.lines.filter((line) => /^sending part .*; attempt \d+ in/.test(line));
   verdicts.check(
     cutter.cuts === CUTS && retries.length >= CUTS,
     `connections were cut in the middle of a part, and those parts were sent again: ${String(cutter.cuts)} cuts, ${String(retries.length)} parts`,
   );
   verdicts.check(
-    outcome.rssMax < RSS_MAX,
-    `RSS of the uploader: ${mebibytes(outcome.rssMax)}, limit ${mebibytes(RSS_MAX)}`,
+    outcome.rssMax < MAX_RSS_BYTES,
+    `RSS of the uploader: ${mebibytes(outcome.rssMax)}, limit ${mebibytes(MAX_RSS_BYTES)}`,
   );
   const leaderId = (await leader.client.status()).leader.toString(16);
   verdicts.check(backup.memberID !== leaderId, `it was taken from a follower: ${backup.endpoint}`);
@@ -442,10 +442,10 @@ async function checkRestores(fixture: Fixture): Promise<void> {
   const etcd = await withServer(serverBinary("etcd"), etcdDir, (client) => readState(client, BigInt(backup.revision)));
   verdicts.check(isSameState(source, etcd), "real etcd on the backup: HashKV, keys and leases are the source's");
 
-  const before = listPaths(dataDir);
+  const pathsBefore = listPaths(dataDir);
   const secondRestore = await restore(fixture, backup.key, dataDir);
   verdicts.check(
-    secondRestore.result?.ok === true && listPaths(dataDir) === before,
+    secondRestore.result?.ok === true && listPaths(dataDir) === pathsBefore,
     "a second restore into it does nothing",
   );
 }
@@ -543,7 +543,7 @@ async function checkInvalidBackups(fixture: Fixture, backup: StoredBackup): Prom
   await checkRejected("an empty file", storeFile("empty.db", ""), "Foreign", /is not an etcd or Kvorum snapshot/);
   await checkRejected(
     "a missing backup",
-    keyOf("never-taken"),
+    backupKey("never-taken"),
     "BackupNotFound",
     /^ns\/x\/uid-x\/never-taken\S* does not exist/,
   );
@@ -592,7 +592,7 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   );
   const dataDir = freshFolder("untouched");
   checkFailure(
-    await restore(fixture, keyOf("first"), dataDir, wrong),
+    await restore(fixture, backupKey("first"), dataDir, wrong),
     "a restore with a wrong key",
     "StoreRefused",
     /SignatureDoesNotMatch/,
@@ -608,7 +608,7 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   checkFailure(broken, "a store that goes down in the middle", "StoreUnreachable", /sending part|aborting|starting/, 1);
   checkFailure(await upload(fixture, "fourth"), "a store that is down", "StoreUnreachable", /looking up .* failed/, 1);
   checkFailure(
-    await restore(fixture, keyOf("first"), dataDir),
+    await restore(fixture, backupKey("first"), dataDir),
     "a restore from a store that is down",
     "StoreUnreachable",
     /looking up/,
@@ -617,15 +617,18 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   verdicts.check(readdirSync(dataDir).length === 0, "no volume was touched");
   await gateway.restart();
   const outcome = await upload(fixture, "third", {}, { keyFile: goldenPath("snapshots/keys100.key.txt") });
-  const later = requireUploaded(outcome);
+  const encryptedBackup = requireUploaded(outcome);
   verdicts.check(
-    later.revision > 0,
+    encryptedBackup.revision > 0,
     `when the store is back, the same backup is taken, encrypted; ${memoryText(outcome)}`,
   );
-  const opening = readFileSync(gateway.file(`team-a/${later.key}`))
+  const fileHeader = readFileSync(gateway.file(`team-a/${encryptedBackup.key}`))
     .subarray(0, 18)
     .toString();
-  verdicts.check(opening === "age-encryption.org" && outcome.rssMax < RSS_MAX, "the backup is not stored in plaintext");
+  verdicts.check(
+    fileHeader === "age-encryption.org" && outcome.rssMax < MAX_RSS_BYTES,
+    "the backup is not stored in plaintext",
+  );
 }
 
 /** Kills uploads at several lines of their log and runs them again. */
@@ -643,8 +646,8 @@ async function checkKilledUploads(fixture: Fixture): Promise<void> {
       `killed at ${String(killPoint)}, run again, and not repeated by a third run: ${retried.completedAt}`,
     );
   }
-  const file = fixture.gateway.file(`team-a/${keyOf("killed-1")}`);
-  const deletion = ["backup-delete", ...storeFlags(fixture), "--key", keyOf("killed-1")];
+  const file = fixture.gateway.file(`team-a/${backupKey("killed-1")}`);
+  const deletion = ["backup-delete", ...storeFlags(fixture), "--key", backupKey("killed-1")];
   for (let attempt = 1; attempt <= 2; attempt++) {
     const { result } = await operatorTool(deletion);
     verdicts.check(result?.ok === true, `deleted, attempt ${String(attempt)}`);

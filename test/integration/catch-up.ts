@@ -144,17 +144,17 @@ async function checkCatchUp(
   });
   load.start();
   const memory = new MemorySampler(leader.pid);
-  const watch = await EventLoopMonitor.start(leader, { isPreferred: values.priority });
+  const monitor = await EventLoopMonitor.start(leader, { hasHighPriority: values.priority });
   const baseline = await measureBaseline(leader, memory);
-  await watch.begin();
+  await monitor.begin();
   const startMs = performance.now();
   follower.start();
   await waitForCatchUp(follower, leader);
   const tookMs = performance.now() - startMs;
   const peak = memory.takeMax();
   memory.stop();
-  const lateness = await watch.end();
-  watch.stop();
+  const loopDelay = await monitor.end();
+  monitor.stop();
   const isSameLeader = (await cluster.leader()) === leader;
   await load.stop();
 
@@ -167,7 +167,10 @@ async function checkCatchUp(
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
   else console.log(`     ${memoryText}`);
   if (binary.isKvorum) {
-    verdicts.check(lateness.isInTime || values["shared-machine"], `the leader's event loop was ${lateness.text}`);
+    verdicts.check(
+      loopDelay.isWithinLimits || values["shared-machine"],
+      `the leader's event loop was ${loopDelay.text}`,
+    );
   }
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   verdicts.check(

@@ -21,7 +21,7 @@ import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts"
  * KVORUM_KUBERNETES selects the version of the API server.
  */
 const EXAMPLES = join(CHART, "examples");
-const WATCHED = ["team-a", "team-b"];
+const WATCHED_NAMESPACES = ["team-a", "team-b"];
 const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
 const ALL_NAMESPACES = /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/;
 
@@ -38,7 +38,7 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ],
   [
     "namespaces to watch",
-    [`watchNamespaces={${WATCHED.join(",")}}`],
+    [`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`],
     /namespace: "team-b"[^]*--watch-namespaces=team-a,team-b/,
   ],
   ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
@@ -103,7 +103,7 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
 ];
 
 /** Returns a minimal CRD for one of the Prometheus operator's kinds that the chart uses. */
-const monitoringKind = (kind: string, singular = kind.toLowerCase()): object => ({
+const monitoringCrd = (kind: string, singular = kind.toLowerCase()): object => ({
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
   metadata: { name: `${singular}s.monitoring.coreos.com` },
@@ -158,9 +158,9 @@ await verdicts.conclude(async () => {
 
 /** Creates the namespaces, the chart's CRDs, and two CRDs of the Prometheus operator, which some clusters have. */
 async function prepare(server: BareApiServer): Promise<void> {
-  for (const namespace of [NAMESPACE, ...WATCHED]) server.kubectl(["create", "namespace", namespace]);
+  for (const namespace of [NAMESPACE, ...WATCHED_NAMESPACES]) server.kubectl(["create", "namespace", namespace]);
   for (const kind of ["PodMonitor", "PrometheusRule"])
-    server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringKind(kind)));
+    server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringCrd(kind)));
   const { isDone, text } = server.kubectl(["apply", "-f", join(repositoryRoot, "crds")]);
   verdicts.check(isDone, `the CRDs are installed${isDone ? "" : `: ${text}`}`);
   const wait = ["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"];
@@ -187,7 +187,7 @@ function checkChangedCharts(server: BareApiServer): void {
     /chart: "[^"]*_a{49}"/,
   );
   checkAccepted(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
-  const listed = withFirstValues([`watchNamespaces={${WATCHED.join(",")}}`, "podMonitor.enabled=true"]);
+  const listed = withFirstValues([`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`, "podMonitor.enabled=true"]);
   checkAccepted(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
   const { isDone, text } = withFirstValues(["watchNamespaces=null"]);
   verdicts.check(
@@ -198,7 +198,7 @@ function checkChangedCharts(server: BareApiServer): void {
 
 /** Checks the messages that the admission policies return for watched and unwatched namespaces. */
 async function checkPolicies(server: BareApiServer): Promise<void> {
-  const [watched = "", other = ""] = WATCHED;
+  const [watched = "", other = ""] = WATCHED_NAMESPACES;
   server.kubectl(
     ["apply", "--server-side", "--force-conflicts", "-f", "-"],
     template([`watchNamespaces={${watched}}`]).text,

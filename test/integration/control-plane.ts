@@ -124,27 +124,27 @@ async function testControlPlane(cluster: Cluster, plane: ControlPlane): Promise<
  * remaining checks still run.
  */
 async function scale({ scaling }: Run, startMs: number): Promise<void> {
-  const tookMs: number[] = [];
+  const roundDurationsMs: number[] = [];
   const rounds = options.rounds;
   let reason = "";
   try {
-    while (tookMs.length < rounds) {
-      const dueMs = startMs + (tookMs.length * minutes * MINUTE_MS) / rounds;
+    while (roundDurationsMs.length < rounds) {
+      const dueMs = startMs + (roundDurationsMs.length * minutes * MINUTE_MS) / rounds;
       await sleep(Math.max(0, dueMs - performance.now()));
-      tookMs.push(await scaling.round(options.replicas));
+      roundDurationsMs.push(await scaling.round(options.replicas));
       const minute = ((performance.now() - startMs) / MINUTE_MS).toFixed(1);
-      const took = formatSeconds(tookMs.at(-1));
+      const took = formatSeconds(roundDurationsMs.at(-1));
       console.log(
-        `  minute ${minute}: round ${String(tookMs.length)} settled after ${took}, ${String(scaling.pods)} pods`,
+        `  minute ${minute}: round ${String(roundDurationsMs.length)} settled after ${took}, ${String(scaling.pods)} pods`,
       );
     }
   } catch (error) {
     reason = ` (${(error as Error).message})`;
   }
-  const sorted = tookMs.toSorted((a, b) => a - b);
+  const sorted = roundDurationsMs.toSorted((a, b) => a - b);
   verdicts.check(
-    tookMs.length === rounds,
-    `${String(tookMs.length)} of ${String(rounds)} rounds of scaling ${values.deployments} deployments settled: ` +
+    roundDurationsMs.length === rounds,
+    `${String(roundDurationsMs.length)} of ${String(rounds)} rounds of scaling ${values.deployments} deployments settled: ` +
       `median ${formatSeconds(sorted[sorted.length >> 1])}, longest ${formatSeconds(sorted.at(-1))}${reason}`,
   );
 }

@@ -91,10 +91,10 @@ async function measureAll(server: string): Promise<readonly Measurement[]> {
     );
     await fill(cluster);
     console.log(`${binary.name}: ${String(KEYS)} keys are written`);
-    const before = largestRss(cluster);
+    const rssBefore = largestRss(cluster);
     const measurements: Measurement[] = [];
     for (const request of requests) measurements.push(await measure(cluster, request));
-    if (binary.isKvorum) await checkMemory(cluster, before);
+    if (binary.isKvorum) await checkMemory(cluster, rssBefore);
     return measurements;
   } finally {
     await cluster.destroy();
@@ -109,8 +109,8 @@ async function measure(cluster: Cluster, request: ExpensiveRequest): Promise<Mea
   const response = await request.send(leader.client, leader.clientUrl);
   const tookMs = performance.now() - startMs;
   const waitMs = await otherClient.stop();
-  const after = await (await cluster.leader()).client.status();
-  const hasLeaderStayed = after.header?.raftTerm === raftTerm;
+  const statusAfter = await (await cluster.leader()).client.status();
+  const hasLeaderStayed = statusAfter.header?.raftTerm === raftTerm;
   console.log(
     `  ${request.name}: ${response} after ${tookMs.toFixed(0)} ms, others waited for ${waitMs.toFixed(0)} ms at most`,
   );
@@ -121,19 +121,19 @@ function largestRss(cluster: Cluster): number {
   return Math.max(...cluster.members.map(({ pid }) => processMemory(pid).rss));
 }
 
-async function checkMemory(cluster: Cluster, before: number): Promise<void> {
-  let after = Infinity;
+async function checkMemory(cluster: Cluster, rssBefore: number): Promise<void> {
+  let rssAfter = Infinity;
   await waitUntil(
     "memory is released",
     () => {
-      after = largestRss(cluster);
-      return after - before <= MAX_MEMORY_GROWTH_BYTES ? true : undefined;
+      rssAfter = largestRss(cluster);
+      return rssAfter - rssBefore <= MAX_MEMORY_GROWTH_BYTES ? true : undefined;
     },
     { timeoutMs: 60_000, everyMs: 1000 },
   ).catch(() => undefined);
-  const [beforeText, afterText] = [mebibytes(before), mebibytes(after)];
+  const [beforeText, afterText] = [mebibytes(rssBefore), mebibytes(rssAfter)];
   verdicts.check(
-    after - before <= MAX_MEMORY_GROWTH_BYTES,
+    rssAfter - rssBefore <= MAX_MEMORY_GROWTH_BYTES,
     `the largest member's memory is released (${beforeText}, ${afterText})`,
   );
 }

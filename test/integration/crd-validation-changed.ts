@@ -34,14 +34,14 @@ const row = (
   status,
 });
 
-const RESTORED = { bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } };
-const CLASS = "storage.storageClassName is immutable: revert the change";
-const SHRINK = "storage.size must not be less than the current volume size, because volumes cannot shrink";
-const BOOTSTRAP = "bootstrap.restore is immutable after the cluster is created";
-const RESTORE = "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created";
-const BACKUP = "clusterRef, storeRef and member are immutable";
-const USER = "clusterRef and name are immutable";
-const MOVE = "a store cannot switch between s3, azure and persistentVolumeClaim";
+const RESTORE_BOOTSTRAP = { bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } };
+const STORAGE_CLASS_ERROR = "storage.storageClassName is immutable: revert the change";
+const SHRINK_ERROR = "storage.size must not be less than the current volume size, because volumes cannot shrink";
+const BOOTSTRAP_ERROR = "bootstrap.restore is immutable after the cluster is created";
+const RESTORE_ERROR = "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created";
+const BACKUP_ERROR = "clusterRef, storeRef and member are immutable";
+const USER_ERROR = "clusterRef and name are immutable";
+const STORE_TYPE_ERROR = "a store cannot switch between s3, azure and persistentVolumeClaim";
 
 /** All updates that the API server must reject. */
 export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
@@ -49,28 +49,28 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     "storage that shrinks",
     cluster({ storage: { size: "20Gi" } }, "c1"),
     { spec: { storage: { size: "10Gi" } } },
-    SHRINK,
+    SHRINK_ERROR,
     { volumeSize: "20Gi" },
   ),
   row(
     "storage that shrinks, with volumes above the limit of autoGrow",
     cluster({ storage: { size: "20Gi" } }, "c1g"),
     { spec: { storage: { size: "10Gi", autoGrow: { limit: "15Gi" } } } },
-    SHRINK,
+    SHRINK_ERROR,
     { volumeSize: "20Gi" },
   ),
   row(
     "storage that shrinks in another unit",
     cluster({ storage: { size: "20G" } }, "c2"),
     { spec: { storage: { size: 19_999_999_999 } } },
-    SHRINK,
+    SHRINK_ERROR,
     { volumeSize: "20G" },
   ),
   row(
     "storage that falls back to the default",
     cluster({ storage: { size: "20Gi" } }, "c3"),
     { spec: { storage: { size: null } } },
-    SHRINK,
+    SHRINK_ERROR,
     { volumeSize: "20Gi" },
   ),
   row(
@@ -100,7 +100,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     "another StorageClass",
     cluster({ storage: { storageClassName: "fast" } }, "c4"),
     { spec: { storage: { storageClassName: "slow" } } },
-    CLASS,
+    STORAGE_CLASS_ERROR,
   ),
   row(
     "another load balancer class",
@@ -108,16 +108,26 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     { spec: { service: { loadBalancerClass: "example.com/inner" } } },
     "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first",
   ),
-  row("adding a StorageClass", cluster({}, "c5"), { spec: { storage: { storageClassName: "fast" } } }, CLASS),
+  row(
+    "adding a StorageClass",
+    cluster({}, "c5"),
+    { spec: { storage: { storageClassName: "fast" } } },
+    STORAGE_CLASS_ERROR,
+  ),
   row(
     "removing the StorageClass",
     cluster({ storage: { storageClassName: "fast" } }, "c6"),
     { spec: { storage: { storageClassName: null } } },
-    CLASS,
+    STORAGE_CLASS_ERROR,
   ),
-  row("adding a bootstrap", cluster({}, "c7"), { spec: RESTORED }, BOOTSTRAP),
-  row("removing the bootstrap", cluster(RESTORED, "c8"), { spec: { bootstrap: null } }, BOOTSTRAP),
-  row("another bootstrap", cluster(RESTORED, "c9"), { spec: { bootstrap: { restore: { key: "other" } } } }, BOOTSTRAP),
+  row("adding a bootstrap", cluster({}, "c7"), { spec: RESTORE_BOOTSTRAP }, BOOTSTRAP_ERROR),
+  row("removing the bootstrap", cluster(RESTORE_BOOTSTRAP, "c8"), { spec: { bootstrap: null } }, BOOTSTRAP_ERROR),
+  row(
+    "another bootstrap",
+    cluster(RESTORE_BOOTSTRAP, "c9"),
+    { spec: { bootstrap: { restore: { key: "other" } } } },
+    BOOTSTRAP_ERROR,
+  ),
   row("scaling to too many replicas", cluster({}, "c10"), { spec: { replicas: 8 } }, "replicas must be 0 to 7"),
   row(
     "storage that shrinks below the quota",
@@ -125,7 +135,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     { spec: { server: { quotaBackendBytes: "7Gi" } } },
     "server.quotaBackendBytes must be greater than 0 and at most half of storage.size",
   ),
-  row("a backup of another cluster", backup({}, "b1"), { spec: { clusterRef: { name: "y" } } }, BACKUP),
+  row("a backup of another cluster", backup({}, "b1"), { spec: { clusterRef: { name: "y" } } }, BACKUP_ERROR),
   row(
     "switching a backup to fromVolume",
     backup({ member: "x-1" }, "b3"),
@@ -145,7 +155,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     "a takeover is in progress",
     { takeOver: { phase: "Holding" } },
   ),
-  row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP),
+  row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP_ERROR),
   row(
     "another bucket",
     bucket({}, "s1"),
@@ -174,19 +184,24 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     "a store that moves to a volume",
     bucket({}, "s5"),
     { spec: { s3: null, persistentVolumeClaim: { claimName: "backups" } } },
-    MOVE,
+    STORE_TYPE_ERROR,
   ),
   row(
     "a store that moves from Azure to a volume",
     container({}, "s6"),
     { spec: { azure: null, persistentVolumeClaim: { claimName: "backups" } } },
-    MOVE,
+    STORE_TYPE_ERROR,
   ),
   row("another container", container({}, "s7"), { spec: { azure: { container: "other" } } }, "container is immutable"),
-  row("another source of a restore", restore({}, "r1"), { spec: { source: { backupRef: { name: "c" } } } }, RESTORE),
-  row("another target of a restore", restore({}, "r2"), { spec: { clusterName: "z" } }, RESTORE),
-  row("another template of a restore", restore({}, "r3"), { spec: { template: { replicas: 5 } } }, RESTORE),
-  row("a user of another cluster", user({}, "u1"), { spec: { clusterRef: { name: "y" } } }, USER),
-  row("another name of a user", user({}, "u2"), { spec: { name: "other" } }, USER),
+  row(
+    "another source of a restore",
+    restore({}, "r1"),
+    { spec: { source: { backupRef: { name: "c" } } } },
+    RESTORE_ERROR,
+  ),
+  row("another target of a restore", restore({}, "r2"), { spec: { clusterName: "z" } }, RESTORE_ERROR),
+  row("another template of a restore", restore({}, "r3"), { spec: { template: { replicas: 5 } } }, RESTORE_ERROR),
+  row("a user of another cluster", user({}, "u1"), { spec: { clusterRef: { name: "y" } } }, USER_ERROR),
+  row("another name of a user", user({}, "u2"), { spec: { name: "other" } }, USER_ERROR),
   row("another login of a user", user({}, "u3"), { spec: { login: "Password" } }, "login is immutable"),
 ];

@@ -14,15 +14,16 @@ export const row = (title: string, manifest: Manifest, expectedMessage: string):
 });
 const flag = (name: string, value = "1"): Manifest => cluster({ server: { extraArgs: [{ name, value }] } });
 
-const CLUSTER_NAME =
+const CLUSTER_NAME_ERROR =
   "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter";
-const REPLICAS = "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate";
-const SIZE = "storage.size must be a quantity of at least 256Mi, such as 10Gi";
-const QUOTA = "server.quotaBackendBytes must be greater than 0 and at most half of storage.size";
-const ELECTION = "electionTimeout must be at least 5 times heartbeatInterval and at most 50s";
-const DURATION = "must be a duration such as 100ms, 30s, 5m or 720h";
-const CRON = "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *'";
-const RESTORE_NAME = "clusterName must be a valid EtcdCluster name: at most 52";
+const REPLICAS_ERROR = "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate";
+const SIZE_ERROR = "storage.size must be a quantity of at least 256Mi, such as 10Gi";
+const QUOTA_ERROR = "server.quotaBackendBytes must be greater than 0 and at most half of storage.size";
+const ELECTION_ERROR = "electionTimeout must be at least 5 times heartbeatInterval and at most 50s";
+const DURATION_ERROR = "must be a duration such as 100ms, 30s, 5m or 720h";
+const CRON_ERROR =
+  "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *'";
+const RESTORE_NAME_ERROR = "clusterName must be a valid EtcdCluster name: at most 52";
 
 const CLUSTERS: readonly InvalidRow[] = [
   row(
@@ -30,15 +31,15 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ storage: { autoGrow: { limit: "50Gi" } }, server: { quotaBackendBytes: "1Gi" } }),
     "remove server.quotaBackendBytes",
   ),
-  row("a cluster whose name is too long for its pods' labels", cluster({}, "x".repeat(53)), CLUSTER_NAME),
-  row("a cluster whose name has a dot", cluster({}, "x.y"), CLUSTER_NAME),
-  row("a cluster whose name begins with a digit", cluster({}, "3x"), CLUSTER_NAME),
+  row("a cluster whose name is too long for its pods' labels", cluster({}, "x".repeat(53)), CLUSTER_NAME_ERROR),
+  row("a cluster whose name has a dot", cluster({}, "x.y"), CLUSTER_NAME_ERROR),
+  row("a cluster whose name begins with a digit", cluster({}, "3x"), CLUSTER_NAME_ERROR),
   ...["default", "kubernetes"].map((name) =>
     row(`a new cluster named ${name}`, cluster({}, name), "a new EtcdCluster cannot be named default or kubernetes"),
   ),
   row("a cluster without a spec", { ...cluster({}), spec: undefined }, "spec: Required value"),
-  row("-1 replicas", cluster({ replicas: -1 }), REPLICAS),
-  row("8 replicas", cluster({ replicas: 8 }), REPLICAS),
+  row("-1 replicas", cluster({ replicas: -1 }), REPLICAS_ERROR),
+  row("8 replicas", cluster({ replicas: 8 }), REPLICAS_ERROR),
   row("replicas as text", cluster({ replicas: "3" }), 'must be of type integer: "string"'),
   row("an unknown field", cluster({ replica: 3 }), 'unknown field "spec.replica"'),
   row("an unknown nested field", cluster({ storage: { sizeGi: 3 } }), 'unknown field "spec.storage.sizeGi"'),
@@ -69,12 +70,12 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ image: { pullPolicy: "Sometimes" } }),
     'supported values: "IfNotPresent", "Always", "Never"',
   ),
-  row("a storage size of 0", cluster({ storage: { size: "0" } }), SIZE),
-  row("storage of a negative size", cluster({ storage: { size: "-10Gi" } }), SIZE),
-  row("a storage size that is not a quantity", cluster({ storage: { size: "10 GB" } }), SIZE),
-  row("storage of a size in bytes that is too small", cluster({ storage: { size: 1000 } }), SIZE),
-  row("a quota larger than half of the storage", cluster({ server: { quotaBackendBytes: "6Gi" } }), QUOTA),
-  row("a quota of 0", cluster({ server: { quotaBackendBytes: 0 } }), QUOTA),
+  row("a storage size of 0", cluster({ storage: { size: "0" } }), SIZE_ERROR),
+  row("storage of a negative size", cluster({ storage: { size: "-10Gi" } }), SIZE_ERROR),
+  row("a storage size that is not a quantity", cluster({ storage: { size: "10 GB" } }), SIZE_ERROR),
+  row("storage of a size in bytes that is too small", cluster({ storage: { size: 1000 } }), SIZE_ERROR),
+  row("a quota larger than half of the storage", cluster({ server: { quotaBackendBytes: "6Gi" } }), QUOTA_ERROR),
+  row("a quota of 0", cluster({ server: { quotaBackendBytes: 0 } }), QUOTA_ERROR),
   row(
     "a quota that is not a quantity",
     cluster({ server: { quotaBackendBytes: "auto" } }),
@@ -120,11 +121,11 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ tls: { issuerRef: { name: "a" }, secrets: { members: { name: "m" }, operator: { name: "o" } } } }),
     "secrets cannot be combined with issuerRef or authoritySecretRef",
   ),
-  row("an election timeout of 4 heartbeats", cluster({ server: { heartbeatInterval: "250ms" } }), ELECTION),
-  row("an election timeout above 50 s", cluster({ server: { electionTimeout: "51s" } }), ELECTION),
+  row("an election timeout of 4 heartbeats", cluster({ server: { heartbeatInterval: "250ms" } }), ELECTION_ERROR),
+  row("an election timeout above 50 s", cluster({ server: { electionTimeout: "51s" } }), ELECTION_ERROR),
   row("a heartbeat of 1 ms", cluster({ server: { heartbeatInterval: "1ms" } }), "heartbeatInterval must be 10ms to 5s"),
-  row("a heartbeat without a unit", cluster({ server: { heartbeatInterval: "100" } }), DURATION),
-  row("an election timeout written in words", cluster({ server: { electionTimeout: "1 minute" } }), DURATION),
+  row("a heartbeat without a unit", cluster({ server: { heartbeatInterval: "100" } }), DURATION_ERROR),
+  row("an election timeout written in words", cluster({ server: { electionTimeout: "1 minute" } }), DURATION_ERROR),
   row("a snapshot count of 0", cluster({ server: { snapshotCount: 0 } }), "snapshotCount must be 100 to 10000000"),
   row(
     "revisions to keep with mode Periodic",
@@ -256,23 +257,23 @@ const BACKUPS: readonly InvalidRow[] = [
 ];
 
 const SCHEDULES: readonly InvalidRow[] = [
-  row("a schedule of four fields", schedule({ schedule: "0 * * *" }), CRON),
+  row("a schedule of four fields", schedule({ schedule: "0 * * *" }), CRON_ERROR),
   row(
     "an archive of an external etcd",
     schedule({ external: { endpoints: ["http://a:1"] }, archive: {} }),
     "an archive needs an EtcdCluster",
   ),
-  row("a rehearsal of four fields", schedule({ rehearsal: { schedule: "0 * * *" } }), CRON),
-  row("a schedule with seconds", schedule({ schedule: "0 0 * * * *" }), CRON),
-  row("minute 60", schedule({ schedule: "60 * * * *" }), CRON),
-  row("hour 24", schedule({ schedule: "0 24 * * *" }), CRON),
-  row("day of month 0", schedule({ schedule: "0 0 0 * *" }), CRON),
-  row("month 13", schedule({ schedule: "0 0 1 13 *" }), CRON),
-  row("a step of 0", schedule({ schedule: "*/0 * * * *" }), CRON),
-  row("@reboot", schedule({ schedule: "@reboot" }), CRON),
-  row("@every 5m", schedule({ schedule: "@every 5m" }), CRON),
-  row("a time zone within the schedule", schedule({ schedule: "CRON_TZ=UTC 0 * * * *" }), CRON),
-  row("no schedule", schedule({ schedule: "" }), CRON),
+  row("a rehearsal of four fields", schedule({ rehearsal: { schedule: "0 * * *" } }), CRON_ERROR),
+  row("a schedule with seconds", schedule({ schedule: "0 0 * * * *" }), CRON_ERROR),
+  row("minute 60", schedule({ schedule: "60 * * * *" }), CRON_ERROR),
+  row("hour 24", schedule({ schedule: "0 24 * * *" }), CRON_ERROR),
+  row("day of month 0", schedule({ schedule: "0 0 0 * *" }), CRON_ERROR),
+  row("month 13", schedule({ schedule: "0 0 1 13 *" }), CRON_ERROR),
+  row("a step of 0", schedule({ schedule: "*/0 * * * *" }), CRON_ERROR),
+  row("@reboot", schedule({ schedule: "@reboot" }), CRON_ERROR),
+  row("@every 5m", schedule({ schedule: "@every 5m" }), CRON_ERROR),
+  row("a time zone within the schedule", schedule({ schedule: "CRON_TZ=UTC 0 * * * *" }), CRON_ERROR),
+  row("no schedule", schedule({ schedule: "" }), CRON_ERROR),
   row(
     "an invalid time zone",
     schedule({ timeZone: "Berlin time" }),
@@ -314,9 +315,9 @@ const RESTORES: readonly InvalidRow[] = [
     restore({ source: { backupRef: { name: "b" }, snapshot: { storeRef: { name: "s" }, key: "k" } } }),
     "set exactly one of source.backupRef, source.snapshot and source.latest",
   ),
-  row("a restore into an invalid cluster name", restore({ clusterName: "X" }), RESTORE_NAME),
-  row("a restore into a name that is too long", restore({ clusterName: "y".repeat(53) }), RESTORE_NAME),
-  row("a restore into a cluster of 9", restore({ template: { replicas: 9 } }), REPLICAS),
+  row("a restore into an invalid cluster name", restore({ clusterName: "X" }), RESTORE_NAME_ERROR),
+  row("a restore into a name that is too long", restore({ clusterName: "y".repeat(53) }), RESTORE_NAME_ERROR),
+  row("a restore into a cluster of 9", restore({ template: { replicas: 9 } }), REPLICAS_ERROR),
   row(
     "a restore into a cluster with a bootstrap of its own",
     restore({ template: { bootstrap: {} } }),
@@ -330,28 +331,28 @@ const RESTORES: readonly InvalidRow[] = [
 ];
 
 const permission = (fields: object): Manifest => user({ permissions: [{ access: "Read", ...fields }] });
-const ONE_SET = "a permission must set exactly one of key, prefix, range and everything";
-const AUTH = "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate";
-const ROOT = "the user root is reserved for the operator: choose another spec.name";
+const KEY_SELECTOR_ERROR = "a permission must set exactly one of key, prefix, range and everything";
+const AUTH_ERROR = "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate";
+const ROOT_ERROR = "the user root is reserved for the operator: choose another spec.name";
 
 const USERS: readonly InvalidRow[] = [
-  row("authentication without TLS", cluster({ auth: { enabled: true }, tls: { mode: "Disabled" } }), AUTH),
-  row("authentication with optional TLS", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH),
-  row("an EtcdUser named root", user({}, "root"), ROOT),
+  row("authentication without TLS", cluster({ auth: { enabled: true }, tls: { mode: "Disabled" } }), AUTH_ERROR),
+  row("authentication with optional TLS", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH_ERROR),
+  row("an EtcdUser named root", user({}, "root"), ROOT_ERROR),
   row(
     "a user named like a member's Secret",
     user({}, "db-kvorum-member-3"),
     "the user's Secret would have a name that is reserved",
   ),
-  row("the user root", user({ name: "root" }), ROOT),
+  row("the user root", user({ name: "root" }), ROOT_ERROR),
   row(
     "a user name that is reserved for members",
     user({ name: "member of x" }),
     "this name is reserved for the members' certificates",
   ),
   row("a user with a comma in its name", user({ name: "a,b" }), "name must consist of letters, digits, spaces and"),
-  row("a permission for no keys", permission({}), ONE_SET),
-  row("a permission for two sets of keys", permission({ key: "a", prefix: "a" }), ONE_SET),
+  row("a permission for no keys", permission({}), KEY_SELECTOR_ERROR),
+  row("a permission for two sets of keys", permission({ key: "a", prefix: "a" }), KEY_SELECTOR_ERROR),
   row(
     "a permission with everything set to false",
     permission({ everything: false }),

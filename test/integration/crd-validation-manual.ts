@@ -8,7 +8,7 @@ import { template } from "./chart/helm.ts";
 import { backup, bucket, cluster, restore, schedule, user } from "./crd-validation-manifests.ts";
 
 /** The objects that a block is merged into if its first line names a kind, as in `# EtcdCluster`. */
-const MINIMAL = {
+const MINIMAL_MANIFESTS = {
   EtcdCluster: cluster({}, "manual"),
   EtcdBackup: backup({}, "manual"),
   EtcdBackupSchedule: schedule({}, "manual"),
@@ -31,7 +31,7 @@ export function checkManual(server, verdicts) {
 }
 
 function createDryRun(server, text) {
-  const base = MINIMAL[/^# (Etcd\w+)\n/.exec(text)?.[1]];
+  const base = MINIMAL_MANIFESTS[/^# (Etcd\w+)\n/.exec(text)?.[1]];
   const items = parseAllDocuments(text).map((document) => {
     if (document.errors.length > 0) throw document.errors[0];
     return base ? deepMerge(base, document.toJS()) : document.toJS();

@@ -1,10 +1,10 @@
 import { row, type InvalidRow } from "./crd-validation-invalid.ts";
 import { bucket, container, store, volume } from "./crd-validation-manifests.ts";
 
-const BUCKET = "bucket must be a bucket name of 3 to 63 lower-case letters";
-const USER = "s3 requires credentials: set exactly one of credentialsSecretRef and serviceAccountName";
-const ENDPOINT = "endpoint must be a URL without a path, such as https://s3.example.com:9000";
-const PREFIX = "prefix must be a path without a leading or trailing '/' and without '..'";
+const BUCKET_ERROR = "bucket must be a bucket name of 3 to 63 lower-case letters";
+const CREDENTIALS_ERROR = "s3 requires credentials: set exactly one of credentialsSecretRef and serviceAccountName";
+const ENDPOINT_ERROR = "endpoint must be a URL without a path, such as https://s3.example.com:9000";
+const PREFIX_ERROR = "prefix must be a path without a leading or trailing '/' and without '..'";
 
 /** The EtcdBackupStores that the API server must reject. */
 export const INVALID_STORES: readonly InvalidRow[] = [
@@ -22,12 +22,12 @@ export const INVALID_STORES: readonly InvalidRow[] = [
     bucket({ proxy: { url: "http://a:b@proxy:3128" } }),
     "put credentials in credentialsSecretRef",
   ),
-  row("a bucket in upper case", bucket({ bucket: "Backups" }), BUCKET),
-  row("a bucket of two letters", bucket({ bucket: "ab" }), BUCKET),
-  row("a bucket with its prefix", bucket({ bucket: "backups/etcd" }), BUCKET),
-  row("a bucket that looks like an address", bucket({ bucket: "10.0.0.1" }), BUCKET),
-  row("a bucket without credentials", bucket({ credentialsSecretRef: undefined }), USER),
-  row("a bucket with keys and a role", bucket({ serviceAccountName: "etcd-backups" }), USER),
+  row("a bucket in upper case", bucket({ bucket: "Backups" }), BUCKET_ERROR),
+  row("a bucket of two letters", bucket({ bucket: "ab" }), BUCKET_ERROR),
+  row("a bucket with its prefix", bucket({ bucket: "backups/etcd" }), BUCKET_ERROR),
+  row("a bucket that looks like an address", bucket({ bucket: "10.0.0.1" }), BUCKET_ERROR),
+  row("a bucket without credentials", bucket({ credentialsSecretRef: undefined }), CREDENTIALS_ERROR),
+  row("a bucket with keys and a role", bucket({ serviceAccountName: "etcd-backups" }), CREDENTIALS_ERROR),
   row(
     "a ServiceAccount with an invalid name",
     bucket({ credentialsSecretRef: undefined, serviceAccountName: "Etcd Backups" }),
@@ -43,9 +43,9 @@ export const INVALID_STORES: readonly InvalidRow[] = [
     bucket({ credentialsSecretRef: undefined, serviceAccountName: "s", stsEndpoint: "http://sts.example.com" }),
     "stsEndpoint must be an https URL",
   ),
-  row("an endpoint without a scheme", bucket({ endpoint: "s3.example.com" }), ENDPOINT),
-  row("an endpoint of another protocol", bucket({ endpoint: "ftp://s3.example.com" }), ENDPOINT),
-  row("an endpoint with the bucket", bucket({ endpoint: "https://s3.example.com/backups" }), ENDPOINT),
+  row("an endpoint without a scheme", bucket({ endpoint: "s3.example.com" }), ENDPOINT_ERROR),
+  row("an endpoint of another protocol", bucket({ endpoint: "ftp://s3.example.com" }), ENDPOINT_ERROR),
+  row("an endpoint with the bucket", bucket({ endpoint: "https://s3.example.com/backups" }), ENDPOINT_ERROR),
   row(
     "a CA for an endpoint without TLS",
     bucket({ endpoint: "http://s3.example.com", caCertificateRef: { name: "authority" } }),
@@ -57,8 +57,8 @@ export const INVALID_STORES: readonly InvalidRow[] = [
     "spec.encryption.keySecretRef: Required value",
   ),
   row("a region with spaces", bucket({ region: "EU West" }), "region must be a name such as us-east-1"),
-  row("a prefix that is absolute", bucket({ prefix: "/etcd" }), PREFIX),
-  row("a prefix that contains '..'", bucket({ prefix: "a/../b" }), PREFIX),
+  row("a prefix that is absolute", bucket({ prefix: "/etcd" }), PREFIX_ERROR),
+  row("a prefix that contains '..'", bucket({ prefix: "a/../b" }), PREFIX_ERROR),
   row("a path that contains '..'", volume({ path: "../other" }), "path must be a directory within the volume"),
   row(
     "a claim with an invalid name",

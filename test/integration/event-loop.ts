@@ -44,9 +44,9 @@ const READERS = 10;
 /** 5 MB of keys and values. */
 const KEYS_PER_RANGE = 5000;
 const READING_MS = 20_000;
-const STREAM_HEAP_BYTES = 16 * 1024 * 1024;
+const MAX_STREAM_HEAP_GROWTH_BYTES = 16 * 1024 * 1024;
 const IDLE_MS = 5000;
-const LONG_CALL_MS = 600_000;
+const LONG_CALL_TIMEOUT_MS = 600_000;
 /** A quota that is large enough to hold all keys twice. */
 const FLAGS = ["--quota-backend-bytes=8589934592"];
 
@@ -64,18 +64,18 @@ async function main(): Promise<void> {
     await cluster.start();
     const [member] = cluster.members;
     if (!member) throw new Error("the cluster has no member");
-    const watch = await EventLoopMonitor.start(member, { isPreferred: values.priority });
-    hasPassed = await measure(member, watch).finally(() => {
-      watch.stop();
+    const monitor = await EventLoopMonitor.start(member, { hasHighPriority: values.priority });
+    hasPassed = await measure(member, monitor).finally(() => {
+      monitor.stop();
     });
   } finally {
     await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
-async function measure(member: ClusterMember, watch: EventLoopMonitor): Promise<boolean> {
+async function measure(member: ClusterMember, monitor: EventLoopMonitor): Promise<boolean> {
   const measureDuring = (name: string, work: () => Promise<unknown>): Promise<void> =>
-    measureWork({ member, watch, name, work });
+    measureWorkload({ member, monitor, name, work });
   await fillKeys(member.client, keys);
   // Write half of the keys again, so that there is history to compact.
   await fillKeys(member.client, keys / 2);
@@ -98,17 +98,21 @@ async function measure(member: ClusterMember, watch: EventLoopMonitor): Promise<
     await measureDuring("RangeStream of all keys", () => streamAll(member));
     const { header } = await member.client.status();
     await measureDuring("compaction", () =>
-      client.kv.compact({ revision: header?.revision ?? 0n, physical: true }, { timeoutMs: LONG_CALL_MS }),
+      client.kv.compact({ revision: header?.revision ?? 0n, physical: true }, { timeoutMs: LONG_CALL_TIMEOUT_MS }),
     );
-    await measureDuring("HashKV", () => client.maintenance.hashKV({ revision: 0n }, { timeoutMs: LONG_CALL_MS }));
+    await measureDuring("HashKV", () =>
+      client.maintenance.hashKV({ revision: 0n }, { timeoutMs: LONG_CALL_TIMEOUT_MS }),
+    );
     await measureDuring(`${String(READERS)} clients reading 5 MB ranges`, () => readRanges(member));
     await measureDuring("one range over all keys, keys only, sorted", () =>
       client.kv.range(
         { key: bytes("filled/"), rangeEnd: bytes("filled0"), keysOnly: true, sortOrder: 2, sortTarget: 3, limit: 100n },
-        { timeoutMs: LONG_CALL_MS },
+        { timeoutMs: LONG_CALL_TIMEOUT_MS },
       ),
     );
-    await measureDuring("defragmentation", () => client.maintenance.defragment({}, { timeoutMs: LONG_CALL_MS }));
+    await measureDuring("defragmentation", () =>
+      client.maintenance.defragment({}, { timeoutMs: LONG_CALL_TIMEOUT_MS }),
+    );
   } finally {
     client.close();
     await load.stop();
@@ -133,7 +137,7 @@ async function streamAll({ client, clientUrl }: ClusterMember): Promise<void> {
     peakBytes = Math.max(peakBytes, await heapBytes());
   }
   verdicts.check(
-    count === keys && peakBytes - before < STREAM_HEAP_BYTES,
+    count === keys && peakBytes - before < MAX_STREAM_HEAP_GROWTH_BYTES,
     `${String(count)} keys are streamed with at most ${mebibytes(peakBytes - before)} more in the heap`,
   );
 }
@@ -148,7 +152,7 @@ async function readRanges(member: ClusterMember): Promise<void> {
       const from = (position * 7919 + count * KEYS_PER_RANGE) % Math.max(1, keys - KEYS_PER_RANGE);
       const { kvs } = await client.kv.range(
         { key: filledKey(from), rangeEnd: filledKey(from + KEYS_PER_RANGE) },
-        { timeoutMs: LONG_CALL_MS },
+        { timeoutMs: LONG_CALL_TIMEOUT_MS },
       );
       count++;
       received += kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
@@ -162,22 +166,22 @@ async function readRanges(member: ClusterMember): Promise<void> {
 /**
  * Runs a workload and checks the event-loop delay between the last reading of the metrics and the end of the workload.
  */
-async function measureWork(options: {
+async function measureWorkload(options: {
   readonly member: ClusterMember;
-  readonly watch: EventLoopMonitor;
+  readonly monitor: EventLoopMonitor;
   readonly name: string;
   readonly work: () => Promise<unknown>;
 }): Promise<void> {
-  const { member, watch, name, work } = options;
-  await watch.begin();
+  const { member, monitor, name, work } = options;
+  await monitor.begin();
   const startMs = performance.now();
   const before = processMemory(member.pid).anonymous;
   await work();
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-  const { isInTime, text } = await watch.end();
+  const { isWithinLimits, text } = await monitor.end();
   const after = processMemory(member.pid).anonymous;
   verdicts.check(
-    isInTime || values["shared-machine"],
+    isWithinLimits || values["shared-machine"],
     `${name} (${seconds} s): the event loop was ${text}; RssAnon ${mebibytes(before)} → ${mebibytes(after)}`,
   );
 }

@@ -34,10 +34,10 @@ if (values.help) {
   process.exit(0);
 }
 
-const SMALL_MIB = 40;
-const LARGE_MIB = 1024;
+const SMALL_DISK_MIB = 40;
+const LARGE_DISK_MIB = 1024;
 const VALUE_BYTES = 16 * 1024;
-const PER_SECOND = 400;
+const WRITES_PER_SECOND = 400;
 const FULL_TIMEOUT_MS = 120_000;
 const STEP_TIMEOUT_MS = 30_000;
 /** Keeps the log short, so that a follower that was down needs a snapshot. */
@@ -63,7 +63,7 @@ await verdicts.conclude(async () => {
 async function checkFullDisk(label: string, size: number): Promise<void> {
   await withCluster(size, [], async (cluster) => {
     const victim = cluster.member(size - 1);
-    mount(victim, SMALL_MIB);
+    mount(victim, SMALL_DISK_MIB);
     await cluster.start();
     const load = await startLoad(cluster, label);
     const hasExited = await exitsWithin(victim, FULL_TIMEOUT_MS);
@@ -84,16 +84,16 @@ async function checkOversizedSnapshot(): Promise<void> {
   const label = "a snapshot that does not fit";
   await withCluster(3, SHORT_LOG, async (cluster) => {
     const victim = cluster.member(2);
-    mount(victim, SMALL_MIB);
+    mount(victim, SMALL_DISK_MIB);
     await cluster.start();
     await victim.kill();
     const load = await startLoad(cluster, label);
-    while (load.acknowledged * VALUE_BYTES < 2 * SMALL_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
+    while (load.acknowledged * VALUE_BYTES < 2 * SMALL_DISK_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
     victim.start();
     await victim.logged("not enough disk space for the leader's snapshot", FULL_TIMEOUT_MS);
     verdicts.check(true, `${label}: the member logs the problem`);
     await load.progress(STEP_TIMEOUT_MS);
-    resize(victim, LARGE_MIB);
+    resize(victim, LARGE_DISK_MIB);
     await victim.logged("applied snapshot", FULL_TIMEOUT_MS);
     verdicts.check(victim.isRunning, `${label}: the member keeps running, and catches up once there is free space`);
     await load.stop();
@@ -104,7 +104,7 @@ async function checkOversizedSnapshot(): Promise<void> {
 /** Checks that the member's last log line is a clear error and that its exit code is 1. */
 function checkExit(member: ClusterMember, label: string): void {
   const lastLine = member.lastLog(1);
-  const { level, msg = "" } = parse(lastLine);
+  const { level, msg = "" } = parseLogLine(lastLine);
   const isClear = level === "error" && msg.includes(member.dataDir) && msg.includes("free up disk space");
   verdicts.check(isClear, `${label}: the last line names the file and says what to do: ${msg || lastLine}`);
   verdicts.check(member.exit === 1, `${label}: exit code ${String(member.exit)}`);
@@ -118,7 +118,7 @@ async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string):
   member.start();
   if (await exitsWithin(member, STEP_TIMEOUT_MS)) checkExit(member, `${label}, started on the full disk`);
   else await member.kill();
-  resize(member, LARGE_MIB);
+  resize(member, LARGE_DISK_MIB);
   member.start();
   await member.ready();
   verdicts.check(true, `${label}: the member serves once there is free space`);
@@ -137,7 +137,7 @@ async function checkData(cluster: Cluster, load: WriteLoad, label: string): Prom
 async function startLoad(cluster: Cluster, label: string): Promise<WriteLoad> {
   const load = new WriteLoad({
     endpoints: () => cluster.members.filter((member) => member.isRunning).map((member) => member.client),
-    perSecond: PER_SECOND,
+    perSecond: WRITES_PER_SECOND,
     prefix: label.replaceAll(" ", "-"),
     valueBytes: VALUE_BYTES,
   });
@@ -172,7 +172,7 @@ async function exitsWithin(member: ClusterMember, timeoutMs: number): Promise<bo
   return hasExited;
 }
 
-function parse(line: string): { readonly level?: string; readonly msg?: string } {
+function parseLogLine(line: string): { readonly level?: string; readonly msg?: string } {
   try {
     return JSON.parse(line) as { level?: string; msg?: string };
   } catch {

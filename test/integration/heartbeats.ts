@@ -10,7 +10,7 @@ import { WriteLoad } from "../support/write-load.ts";
 import { expensiveRequests, fill, type ExpensiveRequest } from "./cost/expensive-requests.ts";
 import { floods } from "./cost/floods.ts";
 import { largeWorkloads, logins } from "./heartbeats/large-workloads.ts";
-import { Listener } from "./heartbeats/listener.ts";
+import { HeartbeatListener } from "./heartbeats/heartbeat-listener.ts";
 import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
 const HELP = `npm run suite -- heartbeats [options]
@@ -36,7 +36,7 @@ const HEARTBEAT_MS = 10;
 /** How long the measurement continues after a workload, so that its aftereffects are included. */
 const SETTLE_MS = 1000;
 /** The valid outcomes of a workload. A workload that timed out, or was rejected for another reason, proves nothing. */
-const OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
+const VALID_OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
 
 const keys = Number(values.keys);
@@ -60,7 +60,7 @@ await verdicts.conclude(async () => {
 });
 
 async function measureAll(leader: ClusterMember): Promise<void> {
-  const listener = await Listener.join(leader);
+  const listener = await HeartbeatListener.join(leader);
   // Raise the leader's priority, because in production it has a dedicated machine.
   raisePriority(leader.pid);
   const load = new WriteLoad({ endpoints: () => [leader.client], perSecond: 200, prefix: "going-on", valueBytes: 256 });
@@ -90,7 +90,11 @@ function garbageCollection(leader: ClusterMember): ExpensiveRequest {
   };
 }
 
-async function checkWorkload(workload: ExpensiveRequest, leader: ClusterMember, listener: Listener): Promise<void> {
+async function checkWorkload(
+  workload: ExpensiveRequest,
+  leader: ClusterMember,
+  listener: HeartbeatListener,
+): Promise<void> {
   await listener.takeStats();
   const startMs = performance.now();
   const outcome = await workload.send(leader.client, leader.clientUrl);
@@ -99,7 +103,7 @@ async function checkWorkload(workload: ExpensiveRequest, leader: ClusterMember, 
   const { longestGapMs, ownDelayMs, terms } = await listener.takeStats();
   const lateMs = longestGapMs - HEARTBEAT_MS;
   verdicts.check(
-    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && OUTCOMES.test(outcome),
+    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && VALID_OUTCOMES.test(outcome),
     `${workload.name} (${outcome}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
       `${ownDelayMs.toFixed(0)}; ${terms === 1 ? "the same term" : "another term"}`,
   );

@@ -10,7 +10,7 @@ import { WriteLoad } from "../support/write-load.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
 /** The message that the leader logs when it has entered or left a joint configuration. */
-const APPLIED = "applied a configuration change through raft";
+const CONFIG_CHANGE_MESSAGE = "applied a configuration change through raft";
 
 /**
  * The time for the leader to learn that all members support joint changes. It cannot query them once they are paused.
@@ -135,7 +135,7 @@ function configChangeLines(member: ClusterMember): readonly string[] {
   return member
     .lastLog(10_000)
     .split("\n")
-    .filter((line) => line.includes(APPLIED));
+    .filter((line) => line.includes(CONFIG_CHANGE_MESSAGE));
 }
 
 function configChangeCount(member: ClusterMember): number {

@@ -60,8 +60,8 @@ await verdicts.conclude(async () => {
     `a list takes ${String(medianMs(tested))} ms, over etcd ${String(medianMs(etcd))} ms`,
   );
   verdicts.check(
-    growth(tested) <= growth(etcd),
-    `memory grows by ${mebibytes(growth(tested))}, etcd's by ${mebibytes(growth(etcd))}`,
+    memoryGrowthBytes(tested) <= memoryGrowthBytes(etcd),
+    `memory grows by ${mebibytes(memoryGrowthBytes(tested))}, etcd's by ${mebibytes(memoryGrowthBytes(etcd))}`,
   );
 });
 
@@ -117,6 +117,6 @@ function medianMs({ timesMs }: Backend): number {
   return timesMs.toSorted((a, b) => a - b)[timesMs.length >> 1] ?? Number.NaN;
 }
 
-function growth({ memory }: Backend): number {
+function memoryGrowthBytes({ memory }: Backend): number {
   return memory.reduce((a, b) => Math.max(a, b)) - (memory[0] ?? 0);
 }

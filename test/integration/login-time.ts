@@ -12,14 +12,14 @@ Logs in to Kvorum and to etcd in turn while other processes keep every core busy
 
 const LOGINS = 21;
 const MAX_RATIO = 2;
-const BUSY_PER_CORE = 2;
+const BUSY_PROCESSES_PER_CORE = 2;
 const TIMEOUT_MS = 60_000;
 const ROOT = { name: "root", password: "secret" };
 
 const { binary } = harnessArguments(HELP, {});
 const clusters = [await startWithAuth(binary), await startWithAuth(serverBinary("etcd"))];
 // Each busy process also exits by itself, in case this process is killed.
-const busy = Array.from({ length: BUSY_PER_CORE * availableParallelism() }, () =>
+const busyProcesses = Array.from({ length: BUSY_PROCESSES_PER_CORE * availableParallelism() }, () =>
   spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
 );
 try {
@@ -37,7 +37,7 @@ try {
   console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
   process.exitCode = ratio <= MAX_RATIO ? 0 : 1;
 } finally {
-  for (const child of busy) child.kill("SIGKILL");
+  for (const child of busyProcesses) child.kill("SIGKILL");
   for (const cluster of clusters) await cluster.destroy();
 }
 

@@ -74,7 +74,7 @@ function checkSyncOrder(calls: readonly SystemCall[], { written, replied }: PutM
       WAL_FILE.test(call.text) &&
       write &&
       (call === write || call.startLine > write.endLine) &&
-      covers(call, write),
+      makesDurable(call, write),
   );
   const isInOrder = sync !== undefined && reply !== undefined && sync.endLine < reply.startLine;
   verdicts.check(
@@ -85,6 +85,6 @@ function checkSyncOrder(calls: readonly SystemCall[], { written, replied }: PutM
 }
 
 /** Checks whether a sync makes a write durable. A write with O_DSYNC persists only its own bytes. */
-function covers(sync: SystemCall, write: SystemCall): boolean {
+function makesDurable(sync: SystemCall, write: SystemCall): boolean {
   return sync === write || !sync.text.startsWith("pwrite");
 }

@@ -48,7 +48,7 @@ const REMOVED_EXIT_TIMEOUT_MS = 60_000;
 
 const verdicts = new Verdicts();
 const binary = serverBinary(values.server);
-async function changesUnderLoad(): Promise<void> {
+async function testChangesUnderLoad(): Promise<void> {
   const cluster = await Cluster.create({ binary, size: 1 });
   const allMembers = new Set(cluster.members);
   let hasPassed = false;
@@ -202,7 +202,7 @@ class Steps {
 }
 
 await verdicts.conclude(async () => {
-  if (values.only !== "kills") await changesUnderLoad();
+  if (values.only !== "kills") await testChangesUnderLoad();
   if (values.only === "steps" || values.only === "replaces") return;
   if (binary.isKvorum) await killBetweenEnterAndLeave(binary, Number(values.kills), verdicts, values.keep);
   else console.log("real etcd has no joint changes: no leader is killed between enter and leave");

@@ -51,14 +51,14 @@ await verdicts.conclude(async () => {
 async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   await restart(member);
   const keys = await fill(member);
-  await waitUntil("the metric names memory", async () => (await metric(member, "alarm")) === 1 || undefined);
+  await waitUntil("the metric names memory", async () => (await indexMemoryMetric(member, "alarm")) === 1 || undefined);
   await member.logged("the key index has reached its memory limit");
   await checkStillRunning(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
 
   await member.stop();
   if (Number(values.mib) >= 2 * SMALLEST_MIB) await checkStartWithTooLittleMemory(member.dataDir);
   await restart(member);
-  verdicts.check((await metric(member, "alarm")) === 1, "the metric names memory after a restart");
+  verdicts.check((await indexMemoryMetric(member, "alarm")) === 1, "the metric names memory after a restart");
 
   await runMaintenance(member);
 
@@ -72,7 +72,7 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   await checkStillRunning(member, "the member starts with every key deleted and nothing compacted");
 
   await compactAndDisarm(member);
-  verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
+  verdicts.check((await indexMemoryMetric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
   await checkStillRunning(member, "the member compacts");
   const refilledKeys = await fill(member);
   verdicts.check(refilledKeys > keys * 0.9, `the member accepts ${refilledKeys} keys again`);
@@ -80,18 +80,18 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
 
 async function restartNearTheLimit(member: ClusterMember): Promise<void> {
   await restart(member);
-  const limit = await metric(member, "limit_bytes");
+  const limit = await indexMemoryMetric(member, "limit_bytes");
   let keys = 0;
   const putRandom = async (txns: number): Promise<void> => {
     for (let n = 0; n < txns; n++) await putKeys(member, () => bytes(`/jobs/${hash("sha256", String(keys++))}`));
   };
-  while ((await metric(member, "bytes")) < 0.96 * limit)
+  while ((await indexMemoryMetric(member, "bytes")) < 0.96 * limit)
     await Promise.all(Array.from({ length: WRITERS }, () => putRandom(5)));
-  const before = await metric(member, "bytes");
+  const before = await indexMemoryMetric(member, "bytes");
   await checkStillRunning(member, `${keys} random keys fill ${Math.round((100 * before) / limit)}% of the limit`);
   await member.stop();
   await restart(member);
-  verdicts.check((await metric(member, "bytes")) <= before, "the index is no larger after a restart");
+  verdicts.check((await indexMemoryMetric(member, "bytes")) <= before, "the index is no larger after a restart");
   await putRandom(Math.floor(keys / 50 / KEYS_PER_TXN));
   await checkStillRunning(member, "the member accepts 2% more keys");
   await runMaintenance(member);
@@ -103,7 +103,7 @@ async function runMaintenance(member: ClusterMember): Promise<void> {
   for await (const _ of client.stream(Maintenance.method.snapshot, {}));
   await checkStillRunning(member, "the member sends a snapshot");
   let limit = Number((await client.range({ ...ALL_KEYS, countOnly: true }, TIMEOUT_MS)).count);
-  while (!(await servesList(member, limit))) limit = Math.floor(limit * 0.8);
+  while (!(await canList(member, limit))) limit = Math.floor(limit * 0.8);
   await checkStillRunning(member, `the member serves a list of ${limit} keys, and refuses larger ones`);
   const { header } = await client.status();
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
@@ -112,7 +112,7 @@ async function runMaintenance(member: ClusterMember): Promise<void> {
   await checkStillRunning(member, "the member defragments");
 }
 
-async function servesList({ client }: ClusterMember, limit: number): Promise<boolean> {
+async function canList({ client }: ClusterMember, limit: number): Promise<boolean> {
   try {
     await client.range({ ...ALL_KEYS, limit: BigInt(limit) }, TIMEOUT_MS);
     return true;
@@ -157,7 +157,7 @@ function checkStartWithTooLittleMemory(dataDir: string): Promise<void> {
 }
 
 /** Returns a key that sorts by its number. The rest of the key shares nothing with its neighbors. */
-function keyOf(n: number): Uint8Array {
+function numberedKey(n: number): Uint8Array {
   return bytes(
     String(n)
       .padStart(9, "0")
@@ -173,7 +173,7 @@ async function fill(member: ClusterMember): Promise<number> {
     try {
       for (;;) {
         const lease = values.leases ? (await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS)).ID : 0n;
-        await putKeys(member, () => keyOf(keys++), lease);
+        await putKeys(member, () => numberedKey(keys++), lease);
       }
     } catch (error) {
       if (!String(error).includes("database space exceeded")) throw error;
@@ -193,7 +193,7 @@ async function putKeys({ client }: ClusterMember, nextKey: () => Uint8Array, lea
 /** Deletes as many keys as the member accepts in one request, and returns whether that was all of them. */
 async function deleteBelow(member: ClusterMember, end: number): Promise<boolean> {
   try {
-    await member.client.call(KV.method.deleteRange, { key: keyOf(1), rangeEnd: keyOf(end) }, TIMEOUT_MS);
+    await member.client.call(KV.method.deleteRange, { key: numberedKey(1), rangeEnd: numberedKey(end) }, TIMEOUT_MS);
     return true;
   } catch (error) {
     const [, requested, allowed] = /would delete (\d+) keys.* delete (\d+) at once/.exec(String(error)) ?? [];
@@ -205,20 +205,23 @@ async function deleteBelow(member: ClusterMember, end: number): Promise<boolean>
 
 async function compactAndDisarm({ client }: ClusterMember): Promise<void> {
   // A compaction keeps the deletions at exactly its revision, so the last deletion is a small one.
-  const { header } = await client.call(KV.method.deleteRange, { key: keyOf(0) }, TIMEOUT_MS);
+  const { header } = await client.call(KV.method.deleteRange, { key: numberedKey(0) }, TIMEOUT_MS);
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
   const { alarms } = await client.call(Maintenance.method.alarm, { action: AlarmAction.GET }, TIMEOUT_MS);
   for (const { memberID, alarm } of alarms)
     await client.call(Maintenance.method.alarm, { action: AlarmAction.DEACTIVATE, memberID, alarm }, TIMEOUT_MS);
 }
 
-async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes" | "limit_bytes"): Promise<number> {
+async function indexMemoryMetric(
+  { clientUrl }: ClusterMember,
+  name: "alarm" | "bytes" | "limit_bytes",
+): Promise<number> {
   const text = await (await fetch(`${clientUrl}/metrics`)).text();
   return seriesValue(text, `kvorum_index_memory_${name}`) ?? Number.NaN;
 }
 
 async function checkStillRunning(member: ClusterMember, description: string): Promise<void> {
-  const indexMib = Math.round((await metric(member, "bytes")) / 2 ** 20);
+  const indexMib = Math.round((await indexMemoryMetric(member, "bytes")) / 2 ** 20);
   const kib = Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "utf8"))?.[1]);
   verdicts.check(member.isRunning, `${description} (index ${indexMib} MiB, process ${Math.round(kib / 1024)} MiB)`);
 }

@@ -36,7 +36,7 @@ if (values.help) {
 }
 
 /** The newest release of this series of etcd's root module on the Go module proxy. It contains the mixin. */
-const ETCD = "go.etcd.io/etcd/v3@v3.6.8";
+const ETCD_MODULE = "go.etcd.io/etcd/v3@v3.6.8";
 const PUT_EVERY_MS = 10;
 /** The fraction of the time for which one member is down, so that there are failures to count. */
 const DOWNTIME_FRACTION = 0.2;
@@ -54,7 +54,7 @@ await verdicts.conclude(async () => {
 
 async function checkMixin(): Promise<void> {
   const binaries = mixinBinaries();
-  const mixin = new Mixin({ binaries, source: join(goModuleSource(ETCD), "contrib/mixin"), folder });
+  const mixin = new Mixin({ binaries, source: join(goModuleSource(ETCD_MODULE), "contrib/mixin"), folder });
   const rules = mixin.writeRules();
   const problem = promtoolError(binaries, ["check", "rules", rules]);
   verdicts.check(problem === undefined, `promtool check rules${problem === undefined ? "" : `: ${problem}`}`);

@@ -73,7 +73,7 @@ function perMinute(count: number): string {
 }
 
 /** Checks whether a call is a write. Lease writes are excluded, because the operator renews its lease continuously. */
-function isChange(call: FakeCall): boolean {
+function isNonLeaseWrite(call: FakeCall): boolean {
   return kube.writes.includes(call) && !call.resource.endsWith("/leases");
 }
 
@@ -83,7 +83,7 @@ async function waitForBootstrap(): Promise<void> {
     timeoutMs: BOOTSTRAP_TIMEOUT_MS,
     everyMs: 200,
   });
-  const writes = kube.writes.filter(isChange).length;
+  const writes = kube.writes.filter(isNonLeaseWrite).length;
   const time = ((performance.now() - startMs) / 1000).toFixed(1);
   verdicts.check(
     true,
@@ -111,7 +111,7 @@ async function measureIdleCost(child: ChildProcess): Promise<void> {
     `memory: ${mebibytes(rss)} resident, ${mebibytes(anonymous)} of it anonymous; ${mebibytes(memoryBefore.rss)} before`,
   );
   console.log(`live objects: ${mebibytes(await requestHeapBytes(child))}`);
-  const writes = calls.filter(isChange);
+  const writes = calls.filter(isNonLeaseWrite);
   verdicts.check(
     memberCalls.filter((name) => name === "memberList").length >= clusters,
     "the operator kept polling the clusters",

@@ -41,7 +41,7 @@ if (values.help) {
 }
 
 const KEYS = 300;
-const STEPS: readonly MemberStep[] = ["permit-accepted", "granted", "log-written", "started"];
+const STARTUP_STEPS: readonly MemberStep[] = ["permit-accepted", "granted", "log-written", "started"];
 const SNAPSHOT = join(import.meta.dirname, "../conformance/golden/snapshots/keys100.db");
 
 const verdicts = new Verdicts();
@@ -381,7 +381,7 @@ async function checkLostWal(testCluster: TestCluster): Promise<void> {
 async function checkForeignVolume(testCluster: TestCluster): Promise<void> {
   const pod = mustPod(testCluster, "x-2");
   await pod.server.stop();
-  const before = filesIn(pod.server.dataDir);
+  const before = listFiles(pod.server.dataDir);
   const otherCluster = { ...testCluster.cluster, clusterUid: "other-uid" };
   const cases: readonly (readonly [description: string, pod: Pod, expectedMessage: string])[] = [
     ["another pod", pod.recreated({ name: "x-7", uid: "x-7-uid" }), "belongs to pod x-2"],
@@ -407,7 +407,7 @@ async function checkForeignVolume(testCluster: TestCluster): Promise<void> {
     testCluster.pods.delete("x-7");
     testCluster.put(pod);
   }
-  verdicts.check(filesIn(pod.server.dataDir) === before, "the volume is as it was");
+  verdicts.check(listFiles(pod.server.dataDir) === before, "the volume is as it was");
   const orphan = await testCluster.pod("x-5");
   cpSync(join(pod.server.dataDir, "member"), join(orphan.server.dataDir, "member"), { recursive: true });
   await orphan.start();
@@ -508,10 +508,10 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
 async function testKills(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
   let seed = await testCluster.pod("x-0");
-  for (const step of STEPS) seed = await checkKilledSeed(testCluster, step);
+  for (const step of STARTUP_STEPS) seed = await checkKilledSeed(testCluster, step);
   await write(testCluster, "k");
   const clusterId = (await seed.identity()).etcdClusterId;
-  for (const step of STEPS) await checkKilledJoin(testCluster, step);
+  for (const step of STARTUP_STEPS) await checkKilledJoin(testCluster, step);
   await checkReplacedGrantedPod(testCluster);
   const ids = new Set(
     (await Promise.all(testCluster.running.map((pod) => pod.identity()))).map((current) => current.etcdClusterId),
@@ -542,7 +542,7 @@ async function checkKilledSeed(testCluster: TestCluster, step: MemberStep): Prom
   const running = await pod.reaches("Running");
   const [member, ...others] = await operator.members();
   verdicts.check(
-    dying.server.exit === "SIGKILL" && others.length === 0 && isAsPermitted(running, permit, member?.ID),
+    dying.server.exit === "SIGKILL" && others.length === 0 && matchesPermit(running, permit, member?.ID),
     `seed killed at ${step}: it is the member that the permit describes, ${String(running.memberId)}`,
   );
   return pod;
@@ -550,7 +550,7 @@ async function checkKilledSeed(testCluster: TestCluster, step: MemberStep): Prom
 
 async function checkKilledJoin(testCluster: TestCluster, step: MemberStep): Promise<void> {
   const { operator } = testCluster;
-  const pod = await testCluster.pod(`x-${String(STEPS.indexOf(step) + 1)}`);
+  const pod = await testCluster.pod(`x-${String(STARTUP_STEPS.indexOf(step) + 1)}`);
   const dying = await pod.recreated({ killAt: step }).start();
   const id = await operator.addLearner(pod);
   const permit = await operator.joinPermit(pod, id);
@@ -674,9 +674,9 @@ function restoreInto(pod: Pod, token: string, clusterUid: string): string {
 
 // ---- Helpers
 
-function isAsPermitted(identity: IdentityResponse, permit: PermitFields, listed: bigint | undefined): boolean {
+function matchesPermit(identity: IdentityResponse, permit: PermitFields, listedId: bigint | undefined): boolean {
   const { selfId, clusterId } = permittedMember(permitFromJson(permit));
-  return listed === selfId && identity.memberId === hexId(selfId) && identity.etcdClusterId === hexId(clusterId);
+  return listedId === selfId && identity.memberId === hexId(selfId) && identity.etcdClusterId === hexId(clusterId);
 }
 
 /** Checks whether a pod's log shows that another leader was elected after the pod received its stop signal. */
@@ -714,7 +714,7 @@ async function waitForKeys(pod: Pod, prefix: string): Promise<boolean> {
   });
 }
 
-function filesIn(folder: string): string {
+function listFiles(folder: string): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => !name.startsWith("lock"))
     .toSorted()

@@ -26,8 +26,8 @@ every watch must deliver every write.
 
 const { values, binary } = harnessArguments(HELP, { seconds: { type: "string", default: "300" } });
 
-const SHORTEST_MS = 500;
-const LONGEST_MS = 10_000;
+const MIN_PAUSE_MS = 500;
+const MAX_PAUSE_MS = 10_000;
 const RECOVERY_TIMEOUT_MS = 60_000;
 const LEASE_TTLS_MS = [4000, 5000, 8000, 15_000];
 const PREFIX = "standstill";
@@ -75,7 +75,7 @@ async function pauseRandomMembers(cluster: Cluster, durationMs: number, random: 
   const pause = async (index: number): Promise<void> => {
     const member = cluster.member(index);
     member.signal("SIGSTOP");
-    await sleep(Math.max(SHORTEST_MS, Math.min(random.below(LONGEST_MS), endMs - performance.now())));
+    await sleep(Math.max(MIN_PAUSE_MS, Math.min(random.below(MAX_PAUSE_MS), endMs - performance.now())));
     member.signal("SIGCONT");
     count++;
   };
@@ -154,13 +154,14 @@ async function checkWatches(cluster: Cluster, watches: readonly Watch[]): Promis
   const lastRevision = kvs.reduce((newest, { modRevision }) => (modRevision > newest ? modRevision : newest), 0n);
   const deadlineMs = performance.now() + RECOVERY_TIMEOUT_MS;
   const all = [reference, ...watches];
-  const isAtEnd = ({ received }: Watch): boolean => received.at(-1)?.startsWith(`${String(lastRevision)} `) ?? false;
-  while (!all.every(isAtEnd) && performance.now() < deadlineMs) await sleep(100);
+  const hasLastRevision = ({ received }: Watch): boolean =>
+    received.at(-1)?.startsWith(`${String(lastRevision)} `) ?? false;
+  while (!all.every(hasLastRevision) && performance.now() < deadlineMs) await sleep(100);
   await Promise.all(all.map(({ end }) => end()));
   const expected = reference.received.join("\n");
   const isComplete = watches.every(({ received }) => received.join("\n") === expected);
   verdicts.check(
-    isComplete && isAtEnd(reference) && reference.received.length >= kvs.length,
+    isComplete && hasLastRevision(reference) && reference.received.length >= kvs.length,
     `every watch delivered all ${String(reference.received.length)} writes, in order`,
   );
 }

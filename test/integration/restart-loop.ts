@@ -35,7 +35,7 @@ const READY_TIMEOUT_MS = 20_000;
  * The number of failed connections that the robustness suite's proxy tolerates before it stops accepting connections.
  */
 const MAX_FAILURES = 16;
-const REPORT_MS = 3000;
+const REPORT_WAIT_MS = 3000;
 const FLAGS = [
   "--snapshot-count=100",
   "--snapshot-catchup-entries=100",
@@ -135,7 +135,7 @@ async function waitUntilReady(member: ClusterMember): Promise<void> {
   } catch (error) {
     if (binary.isKvorum && member.isRunning) {
       process.kill(member.pid, "SIGUSR2");
-      await sleep(REPORT_MS);
+      await sleep(REPORT_WAIT_MS);
     }
     throw error;
   }

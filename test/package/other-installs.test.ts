@@ -11,11 +11,11 @@ import {
 } from "../support/installed-kvorum.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
-const LIMIT_MS = 900_000;
+const TIMEOUT_MS = 900_000;
 /** The last commit: npm clones it, so uncommitted changes are not tested. */
 const GIT_URL = `git+file://${repositoryRoot}`;
 
-test("a local installation from a git URL works", { timeout: LIMIT_MS }, async () => {
+test("a local installation from a git URL works", { timeout: TIMEOUT_MS }, async () => {
   const { folder } = await installInNewProject(GIT_URL);
   expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
@@ -24,7 +24,7 @@ test("a local installation from a git URL works", { timeout: LIMIT_MS }, async (
 test.each([
   ["the tarball", packKvorum],
   ["a git URL", () => GIT_URL],
-])("a global installation from %s works", { timeout: LIMIT_MS }, async (_name, source) => {
+])("a global installation from %s works", { timeout: TIMEOUT_MS }, async (_name, source) => {
   const prefix = tempFolder();
   await runInShell(`npm install --global --no-audit --no-fund --prefix '${prefix}' '${await source()}'`, prefix);
   expect(readdirSync(join(prefix, "bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);

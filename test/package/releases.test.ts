@@ -12,8 +12,8 @@ import { ManualOperator } from "../support/manual-operator.ts";
 import { atEnd } from "../support/lifetime.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 import { ensureReleaseBuilt } from "../integration/promises/built-release.ts";
-import { interfacesOf, listFile } from "../integration/promises/interfaces.ts";
-import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, runningMember } from "../integration/promises/members.ts";
+import { listInterfaces, interfaceListPath } from "../integration/promises/interfaces.ts";
+import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, startBuiltMember } from "../integration/promises/members.ts";
 import { RELEASES } from "../integration/promises/releases.ts";
 import { readContents, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
@@ -32,7 +32,7 @@ function run(root: string, program: string, ...args: readonly string[]): string 
  * contents.
  */
 async function expectOpens(root: string, folder: string, expected: unknown, ...flags: string[]): Promise<unknown> {
-  const member = await runningMember(root, folder, ...FLAGS, ...flags);
+  const member = await startBuiltMember(root, folder, ...FLAGS, ...flags);
   expect(await readContents(member.client)).toEqual(expected);
   await writeSample(member.client, `after-${String(member.pid)}`);
   const contents = await readContents(member.client);
@@ -45,7 +45,7 @@ async function startMemberWithSample(
   folder: string,
   ...flags: string[]
 ): Promise<[ClusterMember, unknown]> {
-  const member = await runningMember(root, folder, ...FLAGS, ...flags);
+  const member = await startBuiltMember(root, folder, ...FLAGS, ...flags);
   await writeSample(member.client, "before");
   return [member, await readContents(member.client)];
 }
@@ -96,7 +96,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
 }
 
 async function expectArchiveRebuilds(writer: string, reader: string): Promise<void> {
-  const member = await runningMember(writer, tempFolder(), ...FLAGS);
+  const member = await startBuiltMember(writer, tempFolder(), ...FLAGS);
   const [store, restored] = [tempFolder(), tempFolder()];
   const clusterId = hexId((await member.client.status()).header?.clusterId ?? 0n);
   const common = [`--store=file://${store}`, "--cluster-uid=uid", `--cluster-id=${clusterId}`];
@@ -132,7 +132,7 @@ async function expectArchiveRebuilds(writer: string, reader: string): Promise<vo
   const key = "ns/x/from-archive/rebuilt/snapshot.db";
   upload(reader, key, "--from-archive={}", "--cluster-uid=from-archive");
   run(reader, "etcdutl", "snapshot", "restore", join(store, key), `--data-dir=${join(restored, "data")}`);
-  const copy = await runningMember(reader, restored, ...FLAGS);
+  const copy = await startBuiltMember(reader, restored, ...FLAGS);
   expect((await copy.client.call(KV.method.range, EVERY_KEY)).kvs).toEqual(kvs);
 }
 
@@ -141,7 +141,7 @@ describe.each(RELEASES)("release $name", (release) => {
   beforeAll(() => void released(), BUILD_TIMEOUT_MS);
 
   test("has the interfaces in its committed list", async () => {
-    await expect(`${(await interfacesOf(released())).join("\n")}\n`).toMatchFileSnapshot(listFile(release));
+    await expect(`${(await listInterfaces(released())).join("\n")}\n`).toMatchFileSnapshot(interfaceListPath(release));
   });
 
   test("has chart values that the current chart renders", () => {

@@ -44,12 +44,12 @@ interface CertificateOptions {
   readonly extraExtensions?: readonly x509.Extension[];
 }
 
-let count = 0;
+let serialCounter = 0;
 
 async function createCertificate(options: CertificateOptions): Promise<CertificateWithKey> {
   const {
     signer,
-    subject = `CN=${String(++count)}`,
+    subject = `CN=${String(++serialCounter)}`,
     isCA,
     from = -1,
     to = 24,
@@ -60,7 +60,7 @@ async function createCertificate(options: CertificateOptions): Promise<Certifica
   const keys = options.keys ?? (await crypto.subtle.generateKey(key, true, ["sign", "verify"]));
   const names = hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));
   const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: (++count).toString(16).padStart(4, "0"),
+    serialNumber: (++serialCounter).toString(16).padStart(4, "0"),
     subject,
     issuer: options.issuer ?? signer?.certificate.subject ?? subject,
     notBefore: new Date(Date.now() + from * HOUR_MS),
@@ -124,14 +124,14 @@ const unknownExtension = (isCritical: boolean): x509.Extension =>
   new x509.Extension("1.2.3.4.5", isCritical, Uint8Array.of(5, 0).buffer);
 
 /** An authority key identifier that matches no key. */
-const foreignKeyId = new x509.AuthorityKeyIdentifierExtension("00112233445566778899aabbccddeeff00112233");
+const mismatchedKeyId = new x509.AuthorityKeyIdentifierExtension("00112233445566778899aabbccddeeff00112233");
 
 function der(tag: number, content: Buffer): Buffer {
   return Buffer.concat([Buffer.from([tag, content.length]), content]);
 }
 
 /** Builds a name constraints extension in DER, with one permitted or excluded subtree for each name. */
-function constraints(kind: "permitted" | "excluded", ...names: readonly (readonly [tag: number, bytes: Buffer])[]) {
+function nameConstraints(kind: "permitted" | "excluded", ...names: readonly (readonly [tag: number, bytes: Buffer])[]) {
   const subtrees = Buffer.concat(names.map(([tag, bytes]) => der(0x30, der(tag, bytes))));
   const value = der(0x30, der(kind === "permitted" ? 0xa0 : 0xa1, subtrees));
   return new x509.Extension(NAME_CONSTRAINTS, true, Uint8Array.from(value).buffer);
@@ -155,7 +155,7 @@ export const CERTIFICATE_CASES: readonly CertificateCase[] = [
     directChain({}, { usage: keyEncipherment | dataEncipherment }),
   ),
   caseForBothRoles("a key usage for certificate signing only", true, () => directChain({}, { usage: keyCertSign })),
-  caseForBothRoles("a mismatched key identifier", true, () => directChain({}, { extraExtensions: [foreignKeyId] })),
+  caseForBothRoles("a mismatched key identifier", true, () => directChain({}, { extraExtensions: [mismatchedKeyId] })),
   {
     name: "an extended key usage for servers only",
     asClient: false,
@@ -270,18 +270,18 @@ export const CERTIFICATE_CASES: readonly CertificateCase[] = [
     directChain({ extraExtensions: [unknownExtension(true)] }),
   ),
   caseForBothRoles("a CA whose name constraints permit the leaf's hosts", true, () =>
-    directChain({ extraExtensions: [constraints("permitted", host("localhost"), loopback)] }),
+    directChain({ extraExtensions: [nameConstraints("permitted", host("localhost"), loopback)] }),
   ),
   caseForBothRoles("a CA whose name constraints permit only other hosts", false, () =>
-    directChain({ extraExtensions: [constraints("permitted", host("example.org"))] }),
+    directChain({ extraExtensions: [nameConstraints("permitted", host("example.org"))] }),
   ),
   caseForBothRoles("a CA whose name constraints permit only other addresses", false, () =>
-    directChain({ extraExtensions: [constraints("permitted", network(10, 0, 0, 0, 255, 0, 0, 0))] }),
+    directChain({ extraExtensions: [nameConstraints("permitted", network(10, 0, 0, 0, 255, 0, 0, 0))] }),
   ),
   caseForBothRoles("a CA whose name constraints exclude the leaf's host", false, () =>
-    directChain({ extraExtensions: [constraints("excluded", host("localhost"))] }),
+    directChain({ extraExtensions: [nameConstraints("excluded", host("localhost"))] }),
   ),
   caseForBothRoles("a CA whose name constraints exclude only other hosts", true, () =>
-    directChain({ extraExtensions: [constraints("excluded", host("example.org"))] }),
+    directChain({ extraExtensions: [nameConstraints("excluded", host("example.org"))] }),
   ),
 ];

@@ -201,7 +201,7 @@ export class Cluster {
   readonly folder: string;
   readonly #options: ClusterOptions;
   readonly #members: ClusterMember[] = [];
-  #count = 0;
+  #nextMemberIndex = 0;
 
   private constructor(options: ClusterOptions) {
     this.#options = options;
@@ -299,7 +299,7 @@ export class Cluster {
   async #allocateAddresses() {
     const scheme = this.#options.isTls === true || this.#options.tls ? "https" : "http";
     const [clientPort = 0, peerPort = 0] = await freePorts(2);
-    const index = this.#count++;
+    const index = this.#nextMemberIndex++;
     const advertised = (await this.#options.advertisedPeerPort?.(index, peerPort)) ?? peerPort;
     return {
       name: `m${String(index)}`,

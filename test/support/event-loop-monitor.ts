@@ -6,12 +6,12 @@ import { eventLoopDelay, type EventLoopDelay } from "./event-loop-delay.ts";
 import { raisePriority } from "./raise-priority.ts";
 
 /** The limits on a member's event-loop delay, at the 99.9th percentile and at the maximum. */
-const P999_MAX_MS = 10;
-const MAX_MS = 50;
+const MAX_P999_DELAY_MS = 10;
+const MAX_DELAY_MS = 50;
 
 /** The result of a measurement: whether the delay was within the limits, and a description. */
 export interface DelayReport {
-  readonly isInTime: boolean;
+  readonly isWithinLimits: boolean;
   readonly text: string;
 }
 
@@ -22,19 +22,19 @@ export interface DelayReport {
  */
 export class EventLoopMonitor {
   readonly #member: ClusterMember;
-  readonly #idle: ChildProcess;
+  readonly #idleProcess: ChildProcess;
 
   private constructor(member: ClusterMember, idle: ChildProcess) {
     this.#member = member;
-    this.#idle = idle;
+    this.#idleProcess = idle;
   }
 
-  static async start(member: ClusterMember, options: { readonly isPreferred: boolean }): Promise<EventLoopMonitor> {
+  static async start(member: ClusterMember, options: { readonly hasHighPriority: boolean }): Promise<EventLoopMonitor> {
     const idle = fork(join(import.meta.dirname, "idle-process.ts"), { stdio: "inherit" });
     const monitor = new EventLoopMonitor(member, idle);
     // The first scrape runs code that is not compiled yet.
     await monitor.begin();
-    for (const pid of options.isPreferred ? [member.pid, idle.pid] : []) if (pid !== undefined) raisePriority(pid);
+    for (const pid of options.hasHighPriority ? [member.pid, idle.pid] : []) if (pid !== undefined) raisePriority(pid);
     return monitor;
   }
 
@@ -46,21 +46,23 @@ export class EventLoopMonitor {
   /** Reports the delay since `begin`. */
   async end(): Promise<DelayReport> {
     const [delay, idle] = await Promise.all([eventLoopDelay(this.#member.clientUrl), this.#idleDelay()]);
-    const isInTime =
-      delay !== undefined && delay.p999Ms <= P999_MAX_MS + idle.p999Ms && delay.maxMs <= MAX_MS + idle.maxMs;
+    const isWithinLimits =
+      delay !== undefined &&
+      delay.p999Ms <= MAX_P999_DELAY_MS + idle.p999Ms &&
+      delay.maxMs <= MAX_DELAY_MS + idle.maxMs;
     const text =
       `delayed by ${formatDelay(delay)}; an idle process beside it by ${formatDelay(idle)}; ` +
-      `limits ${String(P999_MAX_MS)} and ${String(MAX_MS)} ms beyond that`;
-    return { isInTime, text };
+      `limits ${String(MAX_P999_DELAY_MS)} and ${String(MAX_DELAY_MS)} ms beyond that`;
+    return { isWithinLimits, text };
   }
 
   stop(): void {
-    this.#idle.kill("SIGKILL");
+    this.#idleProcess.kill("SIGKILL");
   }
 
   async #idleDelay(): Promise<EventLoopDelay> {
-    const reply = once(this.#idle, "message");
-    this.#idle.send("how late?");
+    const reply = once(this.#idleProcess, "message");
+    this.#idleProcess.send("how late?");
     const [delay] = (await reply) as [EventLoopDelay];
     return delay;
   }

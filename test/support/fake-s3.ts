@@ -31,7 +31,7 @@ export interface FakeS3 {
   readonly uploads: Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>;
   readonly requests: readonly S3Request[];
   /** The highest number of part uploads that were in flight at the same time. */
-  readonly uploadsAtOnceMax: number;
+  readonly maxConcurrentUploads: number;
 }
 
 /** Starts a fake S3 server on a free port, with TLS if a certificate is given. It stops at the end of the test. */
@@ -158,7 +158,7 @@ export async function fakeS3(
     objects,
     uploads,
     requests,
-    get uploadsAtOnceMax() {
+    get maxConcurrentUploads() {
       return state.max;
     },
   };

@@ -8,8 +8,8 @@ export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer
   return Buffer.concat([Buffer.of(tag), Buffer.from(size), content]);
 }
 
-const EC_KEY = der(6, "2a8648ce3d0201");
-const SIGNATURE = der(0x30, der(6, "2a8648ce3d040302"));
+const EC_PUBLIC_KEY_OID = der(6, "2a8648ce3d0201");
+const SIGNATURE_ALGORITHM = der(0x30, der(6, "2a8648ce3d040302"));
 export const CA_EXTENSION = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
 export const LOOPBACK_SAN_EXTENSION = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
 /** A CRL distribution point extension with a name that is relative to the CRL's issuer. */
@@ -37,14 +37,14 @@ export function forge(subject: Party, issuer: Party, extensions: readonly Buffer
   const signed = der(
     0x30,
     "a003020102020105",
-    SIGNATURE,
+    SIGNATURE_ALGORITHM,
     distinguishedName(issuer),
     dates,
     distinguishedName(subject),
     subject.spki,
     extensionsField,
   );
-  const certificate = der(0x30, signed, SIGNATURE, der(3, "00", sign("sha256", signed, issuer.privateKey)));
+  const certificate = der(0x30, signed, SIGNATURE_ALGORITHM, der(3, "00", sign("sha256", signed, issuer.privateKey)));
   return `-----BEGIN CERTIFICATE-----\n${certificate.toString("base64").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`;
 }
 
@@ -71,12 +71,12 @@ export function customCurveKey(): Buffer {
   const point = `02${"00".repeat(82)}`;
   const field = der(0x30, der(6, "2a8648ce3d0101"), der(2, prime.toString(16)));
   const curve = der(0x30, "020101", field, der(0x30, "040101040179"), der(4, point), "020107020101");
-  return der(0x30, der(0x30, EC_KEY, curve), der(3, "00", point));
+  return der(0x30, der(0x30, EC_PUBLIC_KEY_OID, curve), der(3, "00", point));
 }
 
 export function compressedKey(): Buffer {
   const point = createECDH("secp224r1").generateKeys("hex", "compressed");
-  return der(0x30, der(0x30, EC_KEY, der(6, "2b81040021")), der(3, "00", point));
+  return der(0x30, der(0x30, EC_PUBLIC_KEY_OID, der(6, "2b81040021")), der(3, "00", point));
 }
 
 export function rsaKey(modulusBytes: number, exponentBytes: number): Buffer {

@@ -10,7 +10,7 @@ const WORKER = Number(process.env["VITEST_POOL_ID"] ?? 0) % 2;
 const FIRST_PORT = 21_000 + WORKER * PORTS_PER_WORKER;
 const LAST_PORT = FIRST_PORT + PORTS_PER_WORKER - 1;
 
-const claimed = new Set<number>();
+const allocatedPorts = new Set<number>();
 
 /** Returns loopback ports that are not in use and that this process has not allocated before. */
 export async function freePorts(count: number): Promise<readonly number[]> {
@@ -20,8 +20,8 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > LAST_PORT - FIRST_PORT) throw new Error(`no ${String(count)} free ports`);
     port = port >= LAST_PORT ? FIRST_PORT : port + 1;
-    if (claimed.has(port) || !(await isFree(port))) continue;
-    claimed.add(port);
+    if (allocatedPorts.has(port) || !(await isFree(port))) continue;
+    allocatedPorts.add(port);
     ports.push(port);
   }
   return ports;

@@ -69,7 +69,7 @@ export class GreedyHost {
     this.send(connections, Buffer.from(head + body));
   }
 
-  leave(): void {
+  disconnect(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 }

@@ -40,10 +40,10 @@ export async function serveHealth(options: HealthServerOptions): Promise<number>
     ...(onPlainRequest && { onPlainRequest }),
     guard: strictGuard,
   });
-  const plain = createServer(onPlainRequest);
+  const http1Server = createServer(onPlainRequest);
   const protocols = {
     guard: strictGuard,
-    http1: (socket: Parameters<GrpcServer["serve"]>[0]) => plain.emit("connection", socket),
+    http1: (socket: Parameters<GrpcServer["serve"]>[0]) => http1Server.emit("connection", socket),
     http2: (socket: Parameters<GrpcServer["serve"]>[0]) => server.serve(socket),
     onRejected: () => undefined,
   };

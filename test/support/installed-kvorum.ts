@@ -41,7 +41,7 @@ export async function installInNewProject(source: string, flags = "") {
 
 /** Starts `kvorum dev` and waits for the commands that it suggests. */
 export async function startDev(command: readonly string[], env = userEnvironment()) {
-  const port = await freeFirstPort();
+  const port = await findFreePortRange();
   const child = spawn(command[0]!, [...command.slice(1), "dev", `--port=${String(port)}`], { env });
   const exited = once(child, "exit");
   onTestFinished(async () => {
@@ -71,7 +71,7 @@ export async function expectDevToWork(command: readonly string[], env = userEnvi
 }
 
 /** Returns the first of 22 consecutive free ports. */
-async function freeFirstPort(): Promise<number> {
+async function findFreePortRange(): Promise<number> {
   for (;;) {
     const ports = await freePorts(22);
     if (ports[21] === ports[0]! + 21) return ports[0]!;

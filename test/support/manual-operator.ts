@@ -15,7 +15,7 @@ export class ManualOperator {
   readonly clusterUid: string;
   /** Returns the pods whose members receive the requests. */
   readonly pods: () => readonly Pod[];
-  #issued = 0;
+  #permitCount = 0;
 
   constructor(clusterUid: string, pods: () => readonly Pod[]) {
     this.clusterUid = clusterUid;
@@ -31,7 +31,7 @@ export class ManualOperator {
       mode: "New",
       initialCluster: [{ name: pod.name, peerUrls: [pod.server.peerUrl] }],
       token: this.clusterUid,
-      issuedAt: new Date(Date.now() + this.#issued++).toISOString(),
+      issuedAt: new Date(Date.now() + this.#permitCount++).toISOString(),
       ...overrides,
     };
   }
@@ -100,18 +100,18 @@ export class ManualOperator {
   }
 
   /** Starts a replacement. Returns the ID of the learner that has the voter's peer URL. */
-  async startReplace(pod: Pod, replaced: bigint): Promise<bigint> {
-    const { successor } = await this.#replace(pod, replaced);
+  async startReplace(pod: Pod, replacedId: bigint): Promise<bigint> {
+    const { successor } = await this.#replace(pod, replacedId);
     if (!successor) throw new Error("the response has no successor");
     return successor.ID;
   }
 
   /** Completes a replacement. Afterward the learner is a voter and the old member is removed. */
-  async finishReplace(pod: Pod, replaced: bigint): Promise<void> {
+  async finishReplace(pod: Pod, replacedId: bigint): Promise<void> {
     await waitUntil(
-      `${pod.name} takes the place of ${hexId(replaced)}`,
+      `${pod.name} takes the place of ${hexId(replacedId)}`,
       async () => {
-        const { phase } = await this.#replace(pod, replaced);
+        const { phase } = await this.#replace(pod, replacedId);
         return phase === ReplaceResponse_Phase.REPLACED ? true : undefined;
       },
       { timeoutMs: CHANGE_TIMEOUT_MS },
@@ -151,9 +151,9 @@ export class ManualOperator {
     return response;
   }
 
-  async #replace(pod: Pod, replaced: bigint) {
-    const response = await this.callAnyPod(`${hexId(replaced)} is replaced`, (client) =>
-      client.call(Membership.method.replace, { memberId: replaced, peerUrls: [pod.server.peerUrl] }, CALL_TIMEOUT_MS),
+  async #replace(pod: Pod, replacedId: bigint) {
+    const response = await this.callAnyPod(`${hexId(replacedId)} is replaced`, (client) =>
+      client.call(Membership.method.replace, { memberId: replacedId, peerUrls: [pod.server.peerUrl] }, CALL_TIMEOUT_MS),
     );
     if (!response) throw new Error("no pod responded");
     return response;

@@ -6,9 +6,9 @@ const MAX_REMOVAL_MS = 30_000;
 const REMOVAL_RETRY_MS = 20;
 
 /** The cgroups to remove if the run is interrupted. */
-const existing = new Set<MemoryCgroup>();
+const activeCgroups = new Set<MemoryCgroup>();
 process.on("exit", () => {
-  for (const cgroup of existing) cgroup[Symbol.dispose]();
+  for (const cgroup of activeCgroups) cgroup[Symbol.dispose]();
 });
 
 /**
@@ -24,7 +24,7 @@ export class MemoryCgroup implements Disposable {
     } catch (error) {
       throw new Error("a memory limit needs the right to create a cgroup, which usually means root", { cause: error });
     }
-    existing.add(this);
+    activeCgroups.add(this);
     writeFileSync(join(this.#folder, "memory.limit_in_bytes"), String(limitMib * 1024 * 1024));
     writeFileSync(join(this.#folder, "memory.swappiness"), "0");
   }
@@ -39,7 +39,7 @@ export class MemoryCgroup implements Disposable {
 
   /** Kills the processes that still run under the limit, and removes the cgroup. It blocks, so that an exit handler can call it. */
   [Symbol.dispose](): void {
-    if (!existing.delete(this)) return;
+    if (!activeCgroups.delete(this)) return;
     const deadlineMs = performance.now() + MAX_REMOVAL_MS;
     for (;;) {
       try {

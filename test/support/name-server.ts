@@ -43,8 +43,8 @@ export class NameServer {
     }
     const socket = createSocket("udp4");
     const server = new NameServer(records);
-    socket.on("message", (question, { port, address }) => {
-      const response = server.#buildResponse(question);
+    socket.on("message", (query, { port, address }) => {
+      const response = server.#buildResponse(query);
       if (response !== undefined) socket.send(response, port, address);
     });
     const address = `127.53.${String(randomOctet())}.${String(randomOctet())}`;
@@ -56,26 +56,26 @@ export class NameServer {
     return { server, wrapper: withNameServer(address) };
   }
 
-  #buildResponse(question: Buffer): Buffer | undefined {
-    const { name, end } = readName(question);
-    const type = question.readUInt16BE(end);
+  #buildResponse(query: Buffer): Buffer | undefined {
+    const { name, end } = readName(query);
+    const type = query.readUInt16BE(end);
     this.questions.push(`${String(type)} ${name}`);
     const { srv, a } = this.#records;
     const targets = Object.hasOwn(srv, name) ? (srv[name] ?? []) : [];
     const address = Object.hasOwn(a, name) ? a[name] : undefined;
     const answers = [];
-    if (type === TYPE.srv) answers.push(...targets.map((target) => encodeRecord(question, end, srvData(target))));
+    if (type === TYPE.srv) answers.push(...targets.map((target) => encodeRecord(query, end, srvData(target))));
     if (type === TYPE.a && address !== undefined) {
-      answers.push(encodeRecord(question, end, Buffer.from(address.split(".").map(Number))));
+      answers.push(encodeRecord(query, end, Buffer.from(address.split(".").map(Number))));
     }
     const isKnown = targets.length > 0 || address !== undefined;
     const header = Buffer.alloc(HEADER_LENGTH);
-    question.copy(header, 0, 0, 2);
-    const recursionDesired = question.readUInt16BE(2) & 0x0100;
+    query.copy(header, 0, 0, 2);
+    const recursionDesired = query.readUInt16BE(2) & 0x0100;
     header.writeUInt16BE(AUTHORITATIVE_RESPONSE | recursionDesired | (isKnown ? 0 : NO_SUCH_NAME), 2);
     header.writeUInt16BE(1, 4);
     header.writeUInt16BE(answers.length, 6);
-    return Buffer.concat([header, question.subarray(HEADER_LENGTH, end + 4), ...answers]);
+    return Buffer.concat([header, query.subarray(HEADER_LENGTH, end + 4), ...answers]);
   }
 }
 
@@ -98,24 +98,24 @@ function randomOctet(): number {
 }
 
 /** Returns the name in the first question, and the offset of the question's type field. */
-function readName(question: Buffer): { readonly name: string; readonly end: number } {
+function readName(query: Buffer): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
   let offset = HEADER_LENGTH;
-  for (let length = question.readUInt8(offset); length > 0; length = question.readUInt8(offset)) {
-    labels.push(question.toString("latin1", offset + 1, offset + 1 + length));
+  for (let length = query.readUInt8(offset); length > 0; length = query.readUInt8(offset)) {
+    labels.push(query.toString("latin1", offset + 1, offset + 1 + length));
     offset += 1 + length;
   }
   return { name: labels.join(".").toLowerCase(), end: offset + 1 };
 }
 
 /** Encodes a resource record with the name and type of the question. */
-function encodeRecord(question: Buffer, end: number, data: Buffer): Buffer {
+function encodeRecord(query: Buffer, end: number, data: Buffer): Buffer {
   const rest = Buffer.alloc(10);
-  question.copy(rest, 0, end, end + 2);
+  query.copy(rest, 0, end, end + 2);
   rest.writeUInt16BE(CLASS_INTERNET, 2);
   rest.writeUInt32BE(TTL_SECONDS, 4);
   rest.writeUInt16BE(data.length, 8);
-  return Buffer.concat([question.subarray(HEADER_LENGTH, end), rest, data]);
+  return Buffer.concat([query.subarray(HEADER_LENGTH, end), rest, data]);
 }
 
 function srvData({ host, port }: { readonly host: string; readonly port: number }): Buffer {

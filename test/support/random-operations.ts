@@ -66,7 +66,7 @@ export class RandomOperations {
   }
 
   #delete(): RecordedCall {
-    const request = { ...this.#interval(), prevKv: this.#chance(2) };
+    const request = { ...this.#keyRange(), prevKv: this.#chance(2) };
     return { name: "delete", make: (client) => client.kv.deleteRange(request) };
   }
 
@@ -126,15 +126,15 @@ export class RandomOperations {
   }
 
   #rangeRequest(): Range {
-    const interval = this.#interval();
+    const keyRange = this.#keyRange();
     // Go's sort is stable only for short lists. In a long list, keys that tie on the sort target come in any order.
-    const mayTie = interval.rangeEnd[0] !== 0;
+    const areTiesAllowed = keyRange.rangeEnd[0] !== 0;
     return {
-      ...interval,
+      ...keyRange,
       limit: BigInt(this.#chance(2) ? this.#random.below(8) : 0),
       revision: BigInt(this.#chance(4) ? this.#random.below(this.#revision + 2) : 0),
       sortOrder: this.#random.below(3),
-      sortTarget: mayTie ? this.#random.below(5) : 0,
+      sortTarget: areTiesAllowed ? this.#random.below(5) : 0,
       keysOnly: this.#chance(8),
       countOnly: this.#chance(8),
       minModRevision: BigInt(this.#chance(8) ? this.#random.below(this.#revision) : 0),
@@ -154,12 +154,12 @@ export class RandomOperations {
     const roll = this.#random.below(depth < MAX_TXN_DEPTH ? 10 : 8);
     if (roll < 4) return { request: { case: "requestPut", value: this.#putRequest() } };
     if (roll < 6) return { request: { case: "requestRange", value: { ...this.#rangeRequest(), revision: 0n } } };
-    if (roll < 8) return { request: { case: "requestDeleteRange", value: { ...this.#interval(), prevKv: true } } };
+    if (roll < 8) return { request: { case: "requestDeleteRange", value: { ...this.#keyRange(), prevKv: true } } };
     return { request: { case: "requestTxn", value: this.#txnRequest(depth + 1) } };
   }
 
   #compare(): Compare {
-    const common = { result: this.#random.below(4), ...(this.#chance(4) ? this.#interval() : { key: this.#key() }) };
+    const common = { result: this.#random.below(4), ...(this.#chance(4) ? this.#keyRange() : { key: this.#key() }) };
     const counter = BigInt(this.#random.below(this.#revision + 1));
     switch (this.#random.below(5)) {
       case 0:
@@ -175,7 +175,7 @@ export class RandomOperations {
     }
   }
 
-  #interval(): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  #keyRange(): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
     const none = new Uint8Array();
     const roll = this.#random.below(20);
     if (roll < 10) return { key: this.#key(), rangeEnd: none };

@@ -11,7 +11,7 @@ export class ScriptedStream<Request, Response> implements DuplexStream<Request, 
   #ended: { readonly error: Error | undefined } | undefined;
   #wake: () => void = () => {};
 
-  answer(response: Response): void {
+  respond(response: Response): void {
     this.#responses.push(response);
     this.#wake();
   }

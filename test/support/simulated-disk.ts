@@ -52,7 +52,7 @@ export class SimulatedDisk implements Disk {
    */
   cutPower(random?: Random): SimulatedDisk {
     this.#isDead = true;
-    restart(this.#root, random);
+    recoverFolder(this.#root, random);
     return new SimulatedDisk(this.#root);
   }
 
@@ -192,16 +192,16 @@ export class SimulatedDisk implements Disk {
   }
 }
 
-function restart(folder: FolderNode, random: Random | undefined): void {
+function recoverFolder(folder: FolderNode, random: Random | undefined): void {
   if (!random || random.below(2) === 0) folder.current = new Map(folder.synced);
   folder.synced = new Map(folder.current);
   for (const node of folder.current.values()) {
-    if (node.kind === "folder") restart(node, random);
-    else restartFile(node, random);
+    if (node.kind === "folder") recoverFolder(node, random);
+    else recoverFile(node, random);
   }
 }
 
-function restartFile(node: FileNode, random: Random | undefined): void {
+function recoverFile(node: FileNode, random: Random | undefined): void {
   const unsynced = node.unsynced;
   node.unsynced = [];
   if (random) {

@@ -64,8 +64,8 @@ export class TestMachine {
   }
 
   /** Applies one request. It encodes and decodes the request first, as if it came from the log. */
-  apply(init: RequestInit, isWaiting = true): Outcome {
-    const outcome = this.run(this.begin(init, isWaiting));
+  apply(requestInit: RequestInit, isClientWaiting = true): Outcome {
+    const outcome = this.run(this.begin(requestInit, isClientWaiting));
     const { changes, revision } = outcome;
     if (changes.length > MAX_EVENTS_AT_ONCE) runToCompletion(this.machine.watchHub.notifyInSlices(changes, revision));
     else this.machine.watchHub.notify(changes, revision);
@@ -73,26 +73,26 @@ export class TestMachine {
   }
 
   /** Like `apply`, but returns a generator that applies the request step by step. It does not notify watchers. */
-  begin(init: RequestInit, hasWaitingRequest = true): Fetching<Outcome> {
+  begin(requestInit: RequestInit, hasWaitingRequest = true): Fetching<Outcome> {
     const request = fromBinary(
       InternalRaftRequestSchema,
-      toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, init)),
+      toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, requestInit)),
     );
     const entry = { index: this.machine.consistentIndex + 1, term: this.term };
     return this.machine.apply(entry, request, { nowMs: this.nowMs, hasWaitingRequest });
   }
 
   /** Applies a large write until its keys have begun to change leases. Returns a function that applies the rest. */
-  applyHalf(init: RequestInit): () => Outcome {
-    const applying = this.begin(init);
+  applyUntilLeaseChanges(requestInit: RequestInit): () => Outcome {
+    const applying = this.begin(requestInit);
     while (!this.machine.lessor.isChanging)
       if (applying.next().done) throw new Error("the write completed before any lease change was in progress");
     return () => this.run(applying);
   }
 
   /** Applies a request and returns its response. Throws if the outcome is a fault. */
-  answer<T extends Message>(schema: GenMessage<T>, init: RequestInit): T {
-    const outcome = this.apply(init);
+  applyAndGetResponse<T extends Message>(schema: GenMessage<T>, requestInit: RequestInit): T {
+    const outcome = this.apply(requestInit);
     if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no response");
     const message = this.resolve<Message>(outcome.response);
     if (!isMessage(message, schema)) throw new Error(`the response is a ${message.$typeName}`);
@@ -111,9 +111,9 @@ export class TestMachine {
   }
 
   /** Reads a range directly from the state machine, without a log entry. */
-  range(init: MessageInitShape<typeof RangeRequestSchema>): RangeResponse {
+  range(requestInit: MessageInitShape<typeof RangeRequestSchema>): RangeResponse {
     const { mvcc } = this.machine;
-    const response = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, init)));
+    const response = this.run(readRange(mvcc, mvcc, create(RangeRequestSchema, requestInit)));
     // Return a plain message, so that tests can compare it with others.
     const { $typeName, header, kvs, more, count } = response;
     return { $typeName, header, kvs, more, count };
@@ -125,12 +125,12 @@ export class TestMachine {
   }
 
   /** Runs the work to completion without pausing. Calls `onPause` wherever the work would pause. */
-  run<T>(work: Fetching<T>, onPause?: () => void): T {
-    let step = work.next();
+  run<T>(generator: Fetching<T>, onPause?: () => void): T {
+    let step = generator.next();
     while (!step.done) {
       const neededRevisions = typeof step.value === "object" ? step.value : undefined;
       if (!neededRevisions) onPause?.();
-      step = work.next(neededRevisions?.map((revision) => this.fetch(revision)));
+      step = generator.next(neededRevisions?.map((revision) => this.fetch(revision)));
     }
     return step.value;
   }
@@ -194,8 +194,8 @@ export class TestMachine {
     const { mvcc } = this.machine;
     const cached = mvcc.cachedHash(revision);
     if (cached) return cached;
-    const point = mvcc.hashPoint(revision);
-    return this.#hash(point.revision, point.compactRevision);
+    const hashPoint = mvcc.hashPoint(revision);
+    return this.#hash(hashPoint.revision, hashPoint.compactRevision);
   }
 
   /** Returns the hash of all buckets. The scope "replicated" excludes member-local rows. */
@@ -210,8 +210,8 @@ export class TestMachine {
   }
 
   #hash(revision: number, compactRevision: number): HashKvResult {
-    const keep = runToCompletion(this.machine.mvcc.buildKeepSet({ revision, compactRevision }));
-    const hash = new HashKv({ revision, compactRevision, keep });
+    const retainedRevisions = runToCompletion(this.machine.mvcc.buildKeepSet({ revision, compactRevision }));
+    const hash = new HashKv({ revision, compactRevision, keep: retainedRevisions });
     for (const [storeKey, value] of this.rows()) {
       const { bucket, key } = splitBucketKey(storeKey);
       if (bucket === "key") hash.row(key, value);

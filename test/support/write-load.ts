@@ -49,7 +49,7 @@ export interface Verification {
 export class WriteLoad {
   readonly #options: WriteLoadOptions;
   /** The newest acknowledged write, by key index. */
-  readonly #newest = new Map<number, Acknowledged>();
+  readonly #newestByKey = new Map<number, Acknowledged>();
   #acknowledged = 0;
   #newestWrite = -1;
   readonly #inFlight = new Set<Promise<void>>();
@@ -120,7 +120,7 @@ export class WriteLoad {
 
   /** Reads every key, linearizably, and compares it with the log of acknowledged writes. */
   async verify(client: EtcdClient): Promise<Verification> {
-    const unverified = new Map(this.#newest);
+    const unverified = new Map(this.#newestByKey);
     const wrong: string[] = [];
     const end = bytes(`${this.#options.prefix}:`);
     let from = bytes(`${this.#options.prefix}/`);
@@ -163,13 +163,14 @@ export class WriteLoad {
 
   async #pace(): Promise<void> {
     const inFlightLimit = this.#options.maxInFlight ?? MAX_IN_FLIGHT;
-    let due = 0;
+    let dueWrites = 0;
     let lastMs = performance.now();
     while (!this.#isStopped) {
       const nowMs = performance.now();
-      due = Math.min(due + ((nowMs - lastMs) * this.#options.perSecond) / 1000, this.#options.perSecond);
+      dueWrites = Math.min(dueWrites + ((nowMs - lastMs) * this.#options.perSecond) / 1000, this.#options.perSecond);
       lastMs = nowMs;
-      for (; due >= 1 && this.#inFlight.size < inFlightLimit; due--) this.#startWrite(this.#startedWrites++);
+      for (; dueWrites >= 1 && this.#inFlight.size < inFlightLimit; dueWrites--)
+        this.#startWrite(this.#startedWrites++);
       await sleep(TICK_MS);
     }
   }
@@ -204,8 +205,8 @@ export class WriteLoad {
   #onAcknowledged(keyIndex: number, acknowledged: Acknowledged): void {
     this.#acknowledged++;
     this.#newestWrite = Math.max(this.#newestWrite, acknowledged.write);
-    const newest = this.#newest.get(keyIndex);
-    if (newest === undefined || newest.revision < acknowledged.revision) this.#newest.set(keyIndex, acknowledged);
+    const newest = this.#newestByKey.get(keyIndex);
+    if (newest === undefined || newest.revision < acknowledged.revision) this.#newestByKey.set(keyIndex, acknowledged);
     const nowMs = this.#clock.nowMs();
     this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastAckMs);
     this.#lastAckMs = nowMs;

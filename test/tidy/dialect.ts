@@ -44,7 +44,7 @@ function rulesBrokenBy(passage: string): string[] {
 /** Returns the checked parts of a file with their positions. Strings are data, so only test titles are checked. */
 function passagesOf(path: string, text: string): (readonly [number, string])[] {
   if (!/\.[cm]?[jt]s$/.test(path)) {
-    return [...text.matchAll(/(?:#|\/\/) .*|\/\*[^]*?\*\//g)].map((match) => [match.index, prose(match[0])]);
+    return [...text.matchAll(/(?:#|\/\/) .*|\/\*[^]*?\*\//g)].map((match) => [match.index, withoutCodeSpans(match[0])]);
   }
   const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest);
   const passages = new Map<number, string>();
@@ -52,10 +52,10 @@ function passagesOf(path: string, text: string): (readonly [number, string])[] {
     if (ts.isJSDoc(node)) return;
     const comments = [ts.getLeadingCommentRanges(text, node.pos), ts.getTrailingCommentRanges(text, node.end)];
     for (const { pos, end } of comments.flatMap((ranges) => ranges ?? []))
-      passages.set(pos, prose(text.slice(pos, end)));
+      passages.set(pos, withoutCodeSpans(text.slice(pos, end)));
     if (ts.isMemberName(node)) passages.set(node.getStart(file), node.text);
     const title = testTitle(node);
-    if (title) passages.set(title.getStart(file), prose(title.getText(file).slice(1, -1)));
+    if (title) passages.set(title.getStart(file), withoutCodeSpans(title.getText(file).slice(1, -1)));
     node.getChildren(file).forEach(visit);
   };
   visit(file);
@@ -63,7 +63,7 @@ function passagesOf(path: string, text: string): (readonly [number, string])[] {
 }
 
 /** Leaves out what backticks quote, so that a comment can mention a public name such as a suite's. */
-function prose(comment: string): string {
+function withoutCodeSpans(comment: string): string {
   return comment.replace(/`[^`]*`/g, "");
 }
 

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import {
-  startLeasedMember,
+  startMemberFixture,
   startLeasingProxy,
   waitUntilOwned,
   put,
   read,
-  type LeasedMember,
+  type MemberFixture,
 } from "../conformance/proxy/leasing-fixture.ts";
 import type { Implementation, RunningProxy } from "../conformance/proxy/running-proxy.ts";
 import { forAll } from "../support/lifetime.ts";
@@ -26,7 +26,7 @@ interface BlockedWrite {
 }
 
 async function startBlockedWrite(
-  member: LeasedMember,
+  member: MemberFixture,
   key: string,
   [killed, writing]: (typeof PROXY_PAIRS)[number],
 ): Promise<BlockedWrite> {
@@ -51,7 +51,7 @@ async function startBlockedWrite(
  * its own key and prefix.
  */
 const blockedWrites = forAll(async () => {
-  const member = await startLeasedMember("kvorum");
+  const member = await startMemberFixture("kvorum");
   const started = PROXY_PAIRS.map((pair, index) =>
     startBlockedWrite({ ...member, prefix: `leasing${String(index)}/` }, `k${String(index)}`, pair),
   );

@@ -49,6 +49,6 @@ export function memoryCurve(step: string): Curve {
 }
 
 /** Keeps a curve out of the chart. */
-export function detail(curve: Curve): Curve {
+export function asDetail(curve: Curve): Curve {
   return { ...curve, isDetail: true };
 }

@@ -7,14 +7,17 @@ const PANEL_WIDTH = 290;
 const PANEL_HEIGHT = 190;
 const LEGEND_HEIGHT = 34;
 /** The background is transparent, and these colors are readable on both white and black. */
-const TEXT = "#768390";
-const GRID = "rgba(118,131,144,0.25)";
+const TEXT_COLOR = "#768390";
+const GRID_COLOR = "rgba(118,131,144,0.25)";
 const SERVER_COLORS = ["#2f81f7", "#d9730d"];
 /** Values that span this factor get a logarithmic scale, on which linear growth is a straight line. */
 const MIN_LOG_SPAN = 5;
 
-const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
-const LABELS = { color: TEXT, formatter: (value: number): string => COMPACT.format(value) };
+const COMPACT_NUMBER_FORMAT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+const AXIS_LABEL_STYLE = {
+  color: TEXT_COLOR,
+  formatter: (value: number): string => COMPACT_NUMBER_FORMAT.format(value),
+};
 
 /** Draws one small panel for each curve, and returns the SVG. */
 export function chart(axis: Axis, results: Results): string {
@@ -27,12 +30,12 @@ export function chart(axis: Axis, results: Results): string {
     drawing.setOption({
       animation: false,
       color: SERVER_COLORS,
-      legend: { top: 4, itemGap: 24, textStyle: { color: TEXT } },
+      legend: { top: 4, itemGap: 24, textStyle: { color: TEXT_COLOR } },
       title: curves.map(({ step, title }, panel) => ({
         text: `${step}: ${title}`,
         left: left(panel),
         top: top(panel),
-        textStyle: { color: TEXT, fontSize: 12, fontWeight: "normal" },
+        textStyle: { color: TEXT_COLOR, fontSize: 12, fontWeight: "normal" },
       })),
       grid: curves.map((_, panel) => ({
         left: left(panel) + 48,
@@ -60,8 +63,8 @@ function xAxis({ unit, isLinear }: Axis, { points }: Results, gridIndex: number)
     name: unit,
     nameLocation: "middle",
     nameGap: 22,
-    axisLabel: { ...LABELS, customValues: [...points] },
-    axisLine: { onZero: false, lineStyle: { color: TEXT } },
+    axisLabel: { ...AXIS_LABEL_STYLE, customValues: [...points] },
+    axisLine: { onZero: false, lineStyle: { color: TEXT_COLOR } },
     axisTick: { show: false },
     splitLine: { show: false },
   };
@@ -76,10 +79,10 @@ function yAxis(curve: Curve, results: Results, gridIndex: number): YAXisComponen
     gridIndex,
     type: lowest > 0 && Math.max(...values) >= MIN_LOG_SPAN * lowest ? "log" : "value",
     splitNumber: 3,
-    axisLabel: LABELS,
+    axisLabel: AXIS_LABEL_STYLE,
     axisLine: { show: false },
     axisTick: { show: false },
-    splitLine: { lineStyle: { color: GRID } },
+    splitLine: { lineStyle: { color: GRID_COLOR } },
   };
 }
 

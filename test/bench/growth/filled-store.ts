@@ -1,6 +1,14 @@
 import type { ClusterMember } from "../../support/cluster.ts";
 import type { Workload } from "../production/driver.ts";
-import { countKeys, disk, load, maintenance, memory, sequence, type Run } from "../production/measurements.ts";
+import {
+  checkKeyCount,
+  measureDisk,
+  measureLoad,
+  measureMaintenance,
+  measureMemory,
+  sequence,
+  type Run,
+} from "../production/measurements.ts";
 import { loadCurves, memoryCurve, type Curve } from "./axis.ts";
 import { withPeakMemory } from "./peak-memory.ts";
 import { CLIENTS, type Trial } from "./trial.ts";
@@ -35,12 +43,12 @@ export function largeValues(gigabytes: number): Store {
 /** Adds the keys that the member lacks, and measures gets and puts of random keys. */
 export function growStore(trial: Trial, member: ClusterMember, store: Store, existingKeys: number): Promise<void> {
   return trial.measureAll(member, trial.driver(store, { flags: { from: existingKeys } }), {
-    fill: sequence(load("fill", FILL_CLIENTS), memory, disk, countKeys),
-    get: load("get", CLIENTS),
-    put: load("put", CLIENTS),
+    fill: sequence(measureLoad("fill", FILL_CLIENTS), measureMemory, measureDisk, checkKeyCount),
+    get: measureLoad("get", CLIENTS),
+    put: measureLoad("put", CLIENTS),
   });
 }
 
 /** Streams a snapshot while a single client writes. */
 export const snapshot: Run = (member, driver) =>
-  withPeakMemory({ peakMib: member.pid }, maintenance("snapshot")(member, driver));
+  withPeakMemory({ peakMib: member.pid }, measureMaintenance("snapshot")(member, driver));

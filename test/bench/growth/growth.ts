@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { limitSuffix, writeResults } from "../production/command.ts";
-import { contender, type Contender } from "../production/contender.ts";
+import { parseContender, type Contender } from "../production/contender.ts";
 import { diskShortage } from "../production/disk.ts";
 import { buildDriver } from "../production/driver.ts";
 import { describeSetup } from "../production/setup.ts";
@@ -20,9 +20,9 @@ export async function growth(args: readonly string[]): Promise<void> {
 
 async function measure(args: readonly string[], options: Options): Promise<void> {
   const { axes, seconds } = options;
-  const kvorum = contender("Kvorum", options.server, options.memoryLimitMib);
+  const kvorum = parseContender("Kvorum", options.server, options.memoryLimitMib);
   const serversForAxis = ({ isKvorumOnly }: Axis): readonly Contender[] =>
-    options.hasEtcd && isKvorumOnly !== true ? [kvorum, contender("etcd", "etcd-3.7")] : [kvorum];
+    options.hasEtcd && isKvorumOnly !== true ? [kvorum, parseContender("etcd", "etcd-3.7")] : [kvorum];
   for (const { axis, points } of axes) {
     const shortage = diskShortage(axis.diskBytes(Math.max(...points), kvorum));
     if (shortage !== undefined)
@@ -32,7 +32,7 @@ async function measure(args: readonly string[], options: Options): Promise<void>
   const driverProgram = buildDriver();
   const method = `${String(seconds)} s per timed step, ${String(CLIENTS)} clients unless stated. Memory is anonymous memory. CPU time is per operation`;
 
-  const failed: string[] = [];
+  const failedAxes: string[] = [];
   for (const [index, { axis, points }] of axes.entries()) {
     console.log(`[${String(index + 1)}/${String(axes.length)}] ${axis.name}`);
     const servers = serversForAxis(axis);
@@ -50,14 +50,14 @@ async function measure(args: readonly string[], options: Options): Promise<void>
     for (const server of servers) {
       await runAxis({ axis, results, driverProgram, seconds, save }, server);
       if (server === kvorum && results.failures.length > 0) {
-        failed.push(axis.name);
+        failedAxes.push(axis.name);
         break;
       }
     }
     console.log(`\n${markdown(axis, results)}`);
     await writeFiles(name, axis, results, options);
   }
-  if (failed.length > 0) throw new Error(`Kvorum failed on these axes: ${failed.join(", ")}`);
+  if (failedAxes.length > 0) throw new Error(`Kvorum failed on these axes: ${failedAxes.join(", ")}`);
 }
 
 async function redraw(options: Options): Promise<void> {

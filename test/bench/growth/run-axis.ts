@@ -21,7 +21,7 @@ export interface AxisRun {
 /** Adds one server's figures to the results. After a failure, Kvorum stops, and etcd continues at the next point with a fresh store. */
 export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
   const { axis, results, save } = run;
-  const fail = (point: number, reason: string): void => {
+  const recordFailure = (point: number, reason: string): void => {
     console.error(`${describePoint(axis, server, point)}: ${reason}`);
     results.failures.push({ server: server.label, point, reason });
     save();
@@ -30,14 +30,14 @@ export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
   for (const point of results.points) {
     const shortage = diskShortage(axis.diskBytes(point, server));
     if (shortage === undefined) remaining.push(point);
-    else fail(point, `not run, because it ${shortage}`);
+    else recordFailure(point, `not run, because it ${shortage}`);
   }
   while (remaining.length > 0) {
     const failure = await runTrial(run, server, remaining);
     if (!failure) return;
     const messages = errorMessages(failure.error);
     console.error(messages.join("\n"));
-    fail(failure.point, messages.map(headline).join(": "));
+    recordFailure(failure.point, messages.map(summaryLine).join(": "));
     remaining = server.binary.isKvorum ? [] : remaining.filter((point) => point > failure.point);
   }
 }
@@ -76,7 +76,7 @@ function describePoint({ unit }: Axis, { label }: Contender, point: number): str
 }
 
 /** Returns one line of an error message, without the member's log or the program's command line. */
-function headline(message: string): string {
+function summaryLine(message: string): string {
   return (
     message
       .trim()

@@ -22,7 +22,7 @@ process.on("exit", () => {
  * Parses a server's name or path, followed by its flags. The name or path ends at the first flag, so a path may contain
  * spaces.
  */
-export function contender(label: string, text: string, memoryLimitMib?: number): Contender {
+export function parseContender(label: string, text: string, memoryLimitMib?: number): Contender {
   const [name = ""] = text.trim().split(/ +(?=--)/);
   const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
   // A machine that cannot set the limit fails now, before anything is measured.

@@ -18,21 +18,21 @@ export function sequence(...runs: readonly Run[]): Run {
 }
 
 /** Runs a load step of the driver, and adds the member's CPU time per operation. */
-export function load(step: string, clients: number): Run {
+export function measureLoad(step: string, clients: number): Run {
   return async (member, driver) => {
-    const before = processCpuSeconds(member.pid);
+    const cpuSecondsBefore = processCpuSeconds(member.pid);
     const { operations = Number.NaN, ...figures } = await driver(member.clientUrl, step, clients);
-    return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - before) * 1e6) / operations };
+    return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - cpuSecondsBefore) * 1e6) / operations };
   };
 }
 
 /** Runs a maintenance step with two connections: one for the task and one for a single concurrent writer. */
-export function maintenance(step: string): Run {
+export function measureMaintenance(step: string): Run {
   return (member, driver) => driver(member.clientUrl, step, 2);
 }
 
 /** Kills the member with SIGKILL, and measures the time from its restart to the first successful read. */
-export async function restart(member: ClusterMember, driver: Driver): Promise<Figures> {
+export async function measureRestart(member: ClusterMember, driver: Driver): Promise<Figures> {
   await member.kill();
   const startMs = Date.now();
   member.start();
@@ -41,16 +41,16 @@ export async function restart(member: ClusterMember, driver: Driver): Promise<Fi
 }
 
 /** Rejects unless the store has all its keys. */
-export function countKeys(member: ClusterMember, driver: Driver): Promise<Figures> {
+export function checkKeyCount(member: ClusterMember, driver: Driver): Promise<Figures> {
   return driver(member.clientUrl, "count", 1);
 }
 
 /** Measures the member's current anonymous memory. */
-export function memory(member: ClusterMember): Promise<Figures> {
+export function measureMemory(member: ClusterMember): Promise<Figures> {
   return Promise.resolve({ anonymousMib: processMemory(member.pid).anonymous / MIB });
 }
 
 /** Measures the current size of the member's data directory. */
-export function disk(member: ClusterMember): Promise<Figures> {
+export function measureDisk(member: ClusterMember): Promise<Figures> {
   return Promise.resolve({ diskMib: usedBytes(member.dataDir) / MIB });
 }

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { SERVER_HELP } from "../../support/server-binary.ts";
 import { positiveInteger } from "./command.ts";
-import { contender, type Contender } from "./contender.ts";
+import { parseContender, type Contender } from "./contender.ts";
 import type { Workload } from "./driver.ts";
 import { STEPS, type Step } from "./steps.ts";
 
@@ -77,9 +77,9 @@ export function parseOptions(args: readonly string[]): Options {
     rounds: count("rounds"),
     steps: matchingSteps(new RegExp(values.only ?? "")),
     contenders: [
-      contender("etcd", "etcd-3.7"),
-      contender("Kvorum", `${values.server} ${values.flags}`, memoryLimitMib),
-      ...(values.also ?? []).map((text, index) => contender(`Kvorum ${String(index + 2)}`, text, memoryLimitMib)),
+      parseContender("etcd", "etcd-3.7"),
+      parseContender("Kvorum", `${values.server} ${values.flags}`, memoryLimitMib),
+      ...(values.also ?? []).map((text, index) => parseContender(`Kvorum ${String(index + 2)}`, text, memoryLimitMib)),
     ],
     memoryLimitMib,
     isApart: values.apart,

@@ -29,8 +29,8 @@ export async function production(args: readonly string[]): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
     for await (const sample of runRound({ ...options, steps }, driver, round)) {
       samples.push(sample);
-      const done = `[${String(samples.length)}/${String(total)}]`;
-      console.log(`${done} ${sample.step}, ${sample.server}: ${mainFigure(sample.figures)}`);
+      const progress = `[${String(samples.length)}/${String(total)}]`;
+      console.log(`${progress} ${sample.step}, ${sample.server}: ${mainFigure(sample.figures)}`);
     }
   }
 

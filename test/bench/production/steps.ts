@@ -1,4 +1,13 @@
-import { countKeys, disk, load, maintenance, memory, restart, sequence, type Run } from "./measurements.ts";
+import {
+  checkKeyCount,
+  measureDisk,
+  measureLoad,
+  measureMaintenance,
+  measureMemory,
+  measureRestart,
+  sequence,
+  type Run,
+} from "./measurements.ts";
 
 export interface Step {
   readonly name: string;
@@ -21,20 +30,24 @@ const RESTART = "restart after kill -9";
 
 /** All steps in the order in which they run. */
 export const STEPS: readonly Step[] = [
-  { name: FILL, needs: [], run: sequence(load("fill", 8), memory, disk, countKeys) },
-  stepAfterFill(RANDOM_GET, load("get", 100)),
-  stepAfterFill("random get, one client", load("get", 1), memory),
-  stepAfterFill(UPDATE, load("update", 100)),
-  stepAfterFill(WATCHED_PUT, load("watched-put", 100)),
-  stepAfterFill("page of 500 keys", load("page", 1)),
-  stepAfterFill(LIST, load("list", 1), memory),
-  stepAfterFill("compaction", maintenance("compact")),
-  stepAfterFill(SNAPSHOT, maintenance("snapshot")),
-  stepAfterFill("HashKV", maintenance("hash")),
-  stepAfterFill("defragmentation", maintenance("defragment"), memory, disk),
-  stepAfterFill(RESTART, restart, memory),
-  { name: "random get after the restart", needs: [FILL, RESTART], run: sequence(load("get", 100), countKeys) },
-  { name: SLOW_PUT, needs: [], hasSlowSyncs: true, run: load("put", 100) },
+  { name: FILL, needs: [], run: sequence(measureLoad("fill", 8), measureMemory, measureDisk, checkKeyCount) },
+  stepAfterFill(RANDOM_GET, measureLoad("get", 100)),
+  stepAfterFill("random get, one client", measureLoad("get", 1), measureMemory),
+  stepAfterFill(UPDATE, measureLoad("update", 100)),
+  stepAfterFill(WATCHED_PUT, measureLoad("watched-put", 100)),
+  stepAfterFill("page of 500 keys", measureLoad("page", 1)),
+  stepAfterFill(LIST, measureLoad("list", 1), measureMemory),
+  stepAfterFill("compaction", measureMaintenance("compact")),
+  stepAfterFill(SNAPSHOT, measureMaintenance("snapshot")),
+  stepAfterFill("HashKV", measureMaintenance("hash")),
+  stepAfterFill("defragmentation", measureMaintenance("defragment"), measureMemory, measureDisk),
+  stepAfterFill(RESTART, measureRestart, measureMemory),
+  {
+    name: "random get after the restart",
+    needs: [FILL, RESTART],
+    run: sequence(measureLoad("get", 100), checkKeyCount),
+  },
+  { name: SLOW_PUT, needs: [], hasSlowSyncs: true, run: measureLoad("put", 100) },
 ];
 
 function stepAfterFill(name: string, ...runs: readonly Run[]): Step {

@@ -10,7 +10,7 @@ export interface Target {
 /** The target ratios for 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
 type RatiosBySize = readonly [small: number, medium?: number, large?: number];
 
-const WARM_RATES: Readonly<Record<string, RatiosBySize>> = {
+const WARM_THROUGHPUT_TARGETS: Readonly<Record<string, RatiosBySize>> = {
   [FILL]: [1, 1.2, 1],
   [RANDOM_GET]: [1.5, 1.5, 1],
   [UPDATE]: [1.2, 1.3, 1],
@@ -18,8 +18,8 @@ const WARM_RATES: Readonly<Record<string, RatiosBySize>> = {
   [LIST]: [1.3, 2, 1],
   [SLOW_PUT]: [1.2],
 };
-const SNAPSHOT_TIME: RatiosBySize = [1.2, 1];
-const NO_WORSE: RatiosBySize = [1, 1, 1];
+const SNAPSHOT_TIME_TARGETS: RatiosBySize = [1.2, 1];
+const NO_WORSE_THAN_ETCD: RatiosBySize = [1, 1, 1];
 
 /** Returns the target for one figure, if it has one at this store size. */
 export function findTarget(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
@@ -33,9 +33,9 @@ export function isMet({ bound, ratio }: Target, measured: number): boolean {
 }
 
 function targetRatios(step: string, figure: string): RatiosBySize | undefined {
-  if (figure === "warmPerSecond") return WARM_RATES[step];
-  if (figure === "seconds" && step === SNAPSHOT) return SNAPSHOT_TIME;
-  return figure === "longestWaitMs" || figure === "diskMib" ? NO_WORSE : undefined;
+  if (figure === "warmPerSecond") return WARM_THROUGHPUT_TARGETS[step];
+  if (figure === "seconds" && step === SNAPSHOT) return SNAPSHOT_TIME_TARGETS;
+  return figure === "longestWaitMs" || figure === "diskMib" ? NO_WORSE_THAN_ETCD : undefined;
 }
 
 function sizeColumn({ keys, valueBytes }: Omit<Workload, "seconds">): number | undefined {

@@ -8,19 +8,19 @@ import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 
-function issue(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
+function issueTestCertificate(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
   const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + CA_LIFETIME_MS) };
   return issueCertificate({ subject: `CN=${name}`, hosts: [], isCA, issuer, ...dates });
 }
 
-function withChain(leaf: IssuedCertificate, issuer: IssuedCertificate): SecretData {
+function secretWithChain(leaf: IssuedCertificate, issuer: IssuedCertificate): SecretData {
   return secretData({ "tls.crt": leaf.certificate + issuer.certificate, "tls.key": leaf.key });
 }
 
 test("with an intermediate CA, Go and OpenSSL clients trust a member, and the member rejects other certificates under the same root", async () => {
-  const root = await issue("company");
-  const department = await issue("department", root);
-  const providedCA = withChain(await issue("cluster", department), department);
+  const root = await issueTestCertificate("company");
+  const department = await issueTestCertificate("department", root);
+  const providedCA = secretWithChain(await issueTestCertificate("cluster", department), department);
   const ca = await copyProvidedCA(providedCA, Date.now());
   expect(isCopyOfProvidedCA(ca, providedCA)).toBe(true);
   const { endpoint, secrets } = await securedMember(ca);
@@ -35,7 +35,7 @@ test("with an intermediate CA, Go and OpenSSL clients trust a member, and the me
   }
 
   for (const issuer of [root, department]) {
-    const foreignClient = withChain(await issue("root", issuer, false), issuer);
+    const foreignClient = secretWithChain(await issueTestCertificate("root", issuer, false), issuer);
     await expect(read({ ...secrets.Connection, ...foreignClient })).rejects.toBeInstanceOf(Error);
   }
 });

@@ -9,17 +9,21 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, index) => index + 1);
-const STEPS = SEEDS.length > 1 ? 200 : 100;
-const FAULTS = SEEDS.length > 1 ? 16 : 6;
-const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const STEP_COUNT = SEEDS.length > 1 ? 200 : 100;
+const FAULT_COUNT = SEEDS.length > 1 ? 16 : 6;
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-const name = fc.integer({ min: 10, max: 49 });
-const put = fc.record({ name, value: fc.string({ maxLength: 20 }), lease: fc.option(fc.nat(3), { freq: 2 }) });
+const keyNumber = fc.integer({ min: 10, max: 49 });
+const put = fc.record({
+  name: keyNumber,
+  value: fc.string({ maxLength: 20 }),
+  lease: fc.option(fc.nat(3), { freq: 2 }),
+});
 const puts = fc.uniqueArray(put, { selector: (entry) => entry.name, minLength: 1, maxLength: 6 });
 const period = fc.constantFrom(20, 50, 200);
 const step = fc.oneof(
-  { weight: 20, arbitrary: fc.record({ kind: fc.constant("Txn"), puts, deleted: fc.option(name) }) },
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant("DeleteRange"), name, count: fc.nat(12) }) },
+  { weight: 20, arbitrary: fc.record({ kind: fc.constant("Txn"), puts, deleted: fc.option(keyNumber) }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("DeleteRange"), name: keyNumber, count: fc.nat(12) }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("Revoke"), lease: fc.nat(3) }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("Compact"), share: fc.nat(100) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("BackUp", "RestartArchiver"), periodMs: period }) },
@@ -70,7 +74,7 @@ class History {
     const newest = await this.cluster.archived();
     if (newest === this.compacted) return;
     const revision = BigInt((this.compacted += 1 + Math.floor(((newest - this.compacted - 1) * share) / 100)));
-    const { kvs } = await this.client.kv.range({ ...ALL, revision });
+    const { kvs } = await this.client.kv.range({ ...ALL_KEYS, revision });
     await this.client.kv.compact({ revision, physical: true });
     // For the revision of a compaction, the HashKV call returns a hash of the history that was removed.
     const path = join(this.cluster.folder, "original.db");
@@ -122,7 +126,7 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
       await cluster.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
       const history = new History(cluster, archiver, (await cluster.backUp()).revision);
       await history.Compact({ share: 0 });
-      for (const nextStep of fc.sample(step, { seed, numRuns: STEPS })) await history[nextStep.kind](nextStep);
+      for (const nextStep of fc.sample(step, { seed, numRuns: STEP_COUNT })) await history[nextStep.kind](nextStep);
       await history.Compact({ share: 100 });
       expect(history.expected.length).toBeGreaterThan(3);
       const path = join(cluster.folder, "rebuilt.db");
@@ -178,14 +182,14 @@ test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or r
   const outcomes = new Set();
   const rebuildAndVerify = async (target) => {
     const manifest = await cluster.backUp(target);
-    const { kvs } = await cluster.client.kv.range({ ...ALL, revision: BigInt(manifest.revision) });
+    const { kvs } = await cluster.client.kv.range({ ...ALL_KEYS, revision: BigInt(manifest.revision) });
     expect((await cluster.contentOf(manifest)).keys).toEqual(keyLines(kvs));
     expect(manifest.revision).toBe(target.revision ?? manifest.revision);
     if (target.time) expect(writtenMs.get(manifest.revision)).toBeLessThanOrEqual(Date.parse(target.time));
     return "Exact";
   };
   await cluster.backUp();
-  for (const nextFault of fc.sample(fault, { seed, numRuns: FAULTS })) {
+  for (const nextFault of fc.sample(fault, { seed, numRuns: FAULT_COUNT })) {
     for (const write of writes.splice(0, 4)) {
       const sentMs = Date.now();
       await history[write.kind](write);
@@ -198,8 +202,12 @@ test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or r
       history.archiver = await cluster.startArchiver({ periodMs: nextFault.restart, scanIntervalMs: 50 });
     }
     const { archive, backupCause } = await waitForRescan(cluster, history.archiver.archiver);
-    const offered = [{ revision: archive.revision }, { time: archive.recoverableFrom }, { time: archive.time }];
-    for (const target of offered) if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
+    const recoverableTargets = [
+      { revision: archive.revision },
+      { time: archive.recoverableFrom },
+      { time: archive.time },
+    ];
+    for (const target of recoverableTargets) if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
     const newest = await cluster.revision();
     for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
       seed: nextFault.at,

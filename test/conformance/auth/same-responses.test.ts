@@ -31,11 +31,11 @@ const rangeOp = (key: string) => ({ request: { case: "requestRange" as const, va
 const putOp = (key: string, lease = 0n) => ({
   request: { case: "requestPut" as const, value: { key: bytes(key), lease } },
 });
-const user =
+const addUser =
   (name: string, password = ""): Call =>
   (client, options) =>
     client.auth.userAdd({ name, password, options: { noPassword: password === "" } }, options);
-const grant =
+const grantPermission =
   (name: string, permType: Type, key: string, rangeEnd = ""): Call =>
   (client, options) =>
     client.auth.roleGrantPermission({ name, perm: { permType, ...range(key, rangeEnd) } }, options);
@@ -56,27 +56,27 @@ const ignoreResponse =
  */
 const SETUP: Readonly<Record<string, Call>> = {
   "auth on without root": (client, options) => client.auth.authEnable({}, options),
-  root: user("root", "rootpw"),
-  "root again": user("root", "x"),
+  root: addUser("root", "rootpw"),
+  "root again": addUser("root", "x"),
   "auth on without root's role": (client, options) => client.auth.authEnable({}, options),
   "root's role": (client, options) => client.auth.userGrantRole({ user: "root", role: "root" }, options),
-  alice: user("alice", "alicepw"),
-  bob: user("bob", "bobpw"),
-  carol: user("carol"),
-  "no name": user("", "x"),
-  "a long password": user("dave", "x".repeat(73)),
+  alice: addUser("alice", "alicepw"),
+  bob: addUser("bob", "bobpw"),
+  carol: addUser("carol"),
+  "no name": addUser("", "x"),
+  "a long password": addUser("dave", "x".repeat(73)),
   "a role": (client, options) => client.auth.roleAdd({ name: "some" }, options),
   "no role": (client, options) => client.auth.roleAdd({ name: "" }, options),
   "a role for alice": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
   "a role for alice again": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
   "an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
   "a role for an unknown user": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
-  "a range": grant("some", Type.READWRITE, "a", "b"),
-  "a key to read": grant("some", Type.READ, "r"),
-  "a key to write": grant("some", Type.WRITE, "w"),
+  "a range": grantPermission("some", Type.READWRITE, "a", "b"),
+  "a key to read": grantPermission("some", Type.READ, "r"),
+  "a key to write": grantPermission("some", Type.WRITE, "w"),
   "no permission": (client, options) => client.auth.roleGrantPermission({ name: "some" }, options),
-  "no key": grant("some", Type.READ, ""),
-  "an empty range": grant("some", Type.READ, "b", "a"),
+  "no key": grantPermission("some", Type.READ, ""),
+  "an empty range": grantPermission("some", Type.READ, "b", "a"),
   "a login while auth is off": (client, options) =>
     client.auth.authenticate({ name: "alice", password: "alicepw" }, options),
   state: (client, options) => client.auth.authStatus({}, options),
@@ -184,7 +184,7 @@ const LOGINS: readonly (readonly [name: string, password: string])[] = [
 const CHANGES: Readonly<Record<string, Call>> = {
   "revoke a permission": (client, options) =>
     client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),
-  "grant read access to all keys": grant("some", Type.READ, "\0", "\0"),
+  "grant read access to all keys": grantPermission("some", Type.READ, "\0", "\0"),
   "delete a role": (client, options) => client.auth.roleDelete({ role: "some" }, options),
   "a new password": (client, options) => client.auth.userChangePassword({ name: "alice", password: "new" }, options),
   "bob as root": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
@@ -230,12 +230,12 @@ interface Server {
 }
 
 test("every call gets the same response as from etcd, for anonymous callers, root and users with and without permissions, and after each auth change", async () => {
-  const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const servers = [theirs, ours].map(({ endpoint }): Server => ({
+  const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+  const servers = [etcd, kvorum].map(({ endpoint }): Server => ({
     client: new Client({ endpoints: [endpoint] }),
     tokens: new Map(),
   }));
-  let calls = 0;
+  let callCount = 0;
   const differences: unknown[] = [];
   const compareCall = async (name: string, call: Call, caller = ""): Promise<void> => {
     const responses = await Promise.all(
@@ -245,7 +245,7 @@ test("every call gets the same response as from etcd, for anonymous callers, roo
         return comparableResponse({ name, make: (target) => call(target, options) }, client);
       }),
     );
-    calls++;
+    callCount++;
     const [expected, actual] = responses;
     if (JSON.stringify(actual) === JSON.stringify(expected)) return;
     differences.push({ call: `${name}, sent by ${caller || "an anonymous caller"}`, expected, actual });
@@ -273,5 +273,5 @@ test("every call gets the same response as from etcd, for anonymous callers, roo
   }
   for (const { client } of servers) client.close();
   expect(differences).toEqual([]);
-  process.stdout.write(`${calls} calls matched etcd's responses\n`);
+  process.stdout.write(`${callCount} calls matched etcd's responses\n`);
 });

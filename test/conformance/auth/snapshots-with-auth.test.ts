@@ -9,10 +9,10 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
-const PEER = `http://127.0.0.1:${String(PEER_PORT)}`;
-const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
-const START = ["--listen-peer-urls", PEER, ...RESTORE];
-const ROOT = ["--user", "root:rootpw"];
+const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;
+const RESTORE_FLAGS = ["--initial-cluster", `default=${PEER_URL}`, "--initial-advertise-peer-urls", PEER_URL];
+const START_FLAGS = ["--listen-peer-urls", PEER_URL, ...RESTORE_FLAGS];
+const ROOT_LOGIN_FLAGS = ["--user", "root:rootpw"];
 
 /** Creates users, roles and permissions of every kind, and then enables auth. */
 function setUpAuth(etcd: RunningEtcd): void {
@@ -64,22 +64,24 @@ test("users, roles and enabled auth survive a snapshot from etcd to Kvorum and b
   const etcd = await startEtcd(tempFolder());
   setUpAuth(etcd);
   const expected = await observeAuthState(etcd);
-  const [first, second] = [join(tempFolder(), "first.db"), join(tempFolder(), "second.db")];
-  etcd.etcdctl(...ROOT, "snapshot", "save", first);
+  const [etcdSnapshot, kvorumSnapshot] = [join(tempFolder(), "first.db"), join(tempFolder(), "second.db")];
+  etcd.etcdctl(...ROOT_LOGIN_FLAGS, "snapshot", "save", etcdSnapshot);
   await etcd.stop();
 
   const kvorumDataDir = join(tempFolder(), "ours");
-  expect(kvorumTool("etcdutl", "snapshot", "restore", first, "--data-dir", kvorumDataDir, ...RESTORE).status).toBe(0);
+  expect(
+    kvorumTool("etcdutl", "snapshot", "restore", etcdSnapshot, "--data-dir", kvorumDataDir, ...RESTORE_FLAGS).status,
+  ).toBe(0);
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
-    const kvorum = await startKvorum(kvorumDataDir, ...START);
+    const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
     expect(await observeAuthState(kvorum)).toEqual(expected);
     await kvorum.stop(signal);
   }
-  const kvorum = await startKvorum(kvorumDataDir, ...START);
-  kvorum.etcdctl(...ROOT, "snapshot", "save", second);
+  const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
+  kvorum.etcdctl(...ROOT_LOGIN_FLAGS, "snapshot", "save", kvorumSnapshot);
   await kvorum.stop();
 
   const etcdDataDir = join(tempFolder(), "back");
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", second, "--data-dir", etcdDataDir, ...RESTORE]);
-  expect(await observeAuthState(await startEtcd(etcdDataDir, ...START))).toEqual(expected);
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", kvorumSnapshot, "--data-dir", etcdDataDir, ...RESTORE_FLAGS]);
+  expect(await observeAuthState(await startEtcd(etcdDataDir, ...START_FLAGS))).toEqual(expected);
 });

@@ -21,7 +21,7 @@ export interface BadCall {
 type BadCallOptions = Partial<Pick<BadCall, "responses" | "metadata" | "as" | "isMessageIgnored">>;
 
 /** Builds a call from a method and one or more requests that can be encoded. */
-export function bad<M extends DescMethod>(
+export function badCall<M extends DescMethod>(
   method: M,
   request: MessageInitShape<M["input"]> | readonly MessageInitShape<M["input"]>[],
   options: BadCallOptions = {},
@@ -37,7 +37,7 @@ export function bad<M extends DescMethod>(
 }
 
 /** Builds a call from raw bytes, which need not be a valid message. */
-export function raw(path: string, hex: string, options: BadCallOptions = {}): BadCall {
+export function rawCall(path: string, hex: string, options: BadCallOptions = {}): BadCall {
   return {
     text: `${path} bytes ${hex === "" ? "none" : hex}${describeOptions(options)}`,
     path,

@@ -1,42 +1,42 @@
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { bad, type BadCall } from "./bad-call.ts";
+import { badCall, type BadCall } from "./bad-call.ts";
 
 const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseKeepAlive, leaseLeases } = Lease.method;
-const MIN = -9_223_372_036_854_775_808n;
-const MAX = 9_223_372_036_854_775_807n;
+const MIN_INT64 = -9_223_372_036_854_775_808n;
+const MAX_INT64 = 9_223_372_036_854_775_807n;
 /** The longest TTL that etcd accepts. */
 const MAX_TTL = 9_000_000_000n;
 
 /** Bad calls to the Lease service. */
 export const BAD_LEASE_CALLS: readonly BadCall[] = [
-  bad(leaseGrant, { ID: 7n }),
-  bad(leaseGrant, { ID: 7n, TTL: 60n }),
-  bad(leaseGrant, { ID: 7n, TTL: -1n }),
-  bad(leaseGrant, { ID: 11n, TTL: -1n }),
-  bad(leaseGrant, { ID: 12n, TTL: MIN }),
-  bad(leaseGrant, { ID: 13n, TTL: MAX_TTL + 1n }),
-  bad(leaseGrant, { ID: 13n, TTL: MAX }),
-  bad(leaseGrant, { TTL: MAX_TTL + 1n }),
-  bad(leaseGrant, { ID: 14n, TTL: MAX_TTL }),
-  bad(leaseGrant, { ID: -7n, TTL: 60n }),
-  bad(leaseGrant, { ID: MIN, TTL: 60n }),
-  bad(leaseRevoke, {}),
-  bad(leaseRevoke, { ID: 99n }),
-  bad(leaseRevoke, { ID: MAX }),
-  bad(leaseRevoke, { ID: -7n }),
-  bad(leaseRevoke, { ID: -7n }),
-  bad(leaseRevoke, { ID: MIN }),
-  bad(leaseTimeToLive, {}),
-  bad(leaseTimeToLive, { ID: 99n }),
-  bad(leaseTimeToLive, { ID: 99n, keys: true }),
-  bad(leaseTimeToLive, { ID: MIN, keys: true }),
-  bad(leaseKeepAlive, [{}], { responses: 1 }),
-  bad(leaseKeepAlive, [{ ID: 99n }, { ID: -1n }], { responses: 2 }),
-  bad(leaseKeepAlive, []),
-  bad(leaseRevoke, { ID: 7n }),
-  bad(leaseRevoke, { ID: 11n }),
-  bad(leaseRevoke, { ID: 12n }),
-  bad(leaseRevoke, { ID: 13n }),
-  bad(leaseRevoke, { ID: 14n }),
-  bad(leaseLeases, {}),
+  badCall(leaseGrant, { ID: 7n }),
+  badCall(leaseGrant, { ID: 7n, TTL: 60n }),
+  badCall(leaseGrant, { ID: 7n, TTL: -1n }),
+  badCall(leaseGrant, { ID: 11n, TTL: -1n }),
+  badCall(leaseGrant, { ID: 12n, TTL: MIN_INT64 }),
+  badCall(leaseGrant, { ID: 13n, TTL: MAX_TTL + 1n }),
+  badCall(leaseGrant, { ID: 13n, TTL: MAX_INT64 }),
+  badCall(leaseGrant, { TTL: MAX_TTL + 1n }),
+  badCall(leaseGrant, { ID: 14n, TTL: MAX_TTL }),
+  badCall(leaseGrant, { ID: -7n, TTL: 60n }),
+  badCall(leaseGrant, { ID: MIN_INT64, TTL: 60n }),
+  badCall(leaseRevoke, {}),
+  badCall(leaseRevoke, { ID: 99n }),
+  badCall(leaseRevoke, { ID: MAX_INT64 }),
+  badCall(leaseRevoke, { ID: -7n }),
+  badCall(leaseRevoke, { ID: -7n }),
+  badCall(leaseRevoke, { ID: MIN_INT64 }),
+  badCall(leaseTimeToLive, {}),
+  badCall(leaseTimeToLive, { ID: 99n }),
+  badCall(leaseTimeToLive, { ID: 99n, keys: true }),
+  badCall(leaseTimeToLive, { ID: MIN_INT64, keys: true }),
+  badCall(leaseKeepAlive, [{}], { responses: 1 }),
+  badCall(leaseKeepAlive, [{ ID: 99n }, { ID: -1n }], { responses: 2 }),
+  badCall(leaseKeepAlive, []),
+  badCall(leaseRevoke, { ID: 7n }),
+  badCall(leaseRevoke, { ID: 11n }),
+  badCall(leaseRevoke, { ID: 12n }),
+  badCall(leaseRevoke, { ID: 13n }),
+  badCall(leaseRevoke, { ID: 14n }),
+  badCall(leaseLeases, {}),
 ];

@@ -1,4 +1,4 @@
-import { raw, type BadCall } from "./bad-call.ts";
+import { rawCall, type BadCall } from "./bad-call.ts";
 
 /** Byte sequences that are invalid for every message type, each for a different reason. */
 const MALFORMED_MESSAGES = {
@@ -13,40 +13,42 @@ const MALFORMED_MESSAGES = {
   "an end without a group": "0c",
 } as const;
 const codeOnly = { isMessageIgnored: true } as const;
-const malformedRanges = Object.values(MALFORMED_MESSAGES).map((hex) => raw("/etcdserverpb.KV/Range", hex, codeOnly));
+const malformedRanges = Object.values(MALFORMED_MESSAGES).map((hex) =>
+  rawCall("/etcdserverpb.KV/Range", hex, codeOnly),
+);
 
 /**
  * Calls with malformed messages, unknown paths or special metadata, which the server handles before it calls a method.
  */
 export const BAD_MESSAGE_CALLS: readonly BadCall[] = [
   ...malformedRanges,
-  raw("/etcdserverpb.KV/Put", "0a05ff", codeOnly),
-  raw("/etcdserverpb.KV/Put", "18ffffffffffffffffff7f", codeOnly),
+  rawCall("/etcdserverpb.KV/Put", "0a05ff", codeOnly),
+  rawCall("/etcdserverpb.KV/Put", "18ffffffffffffffffff7f", codeOnly),
   // A known field with the wrong wire type is not tested here if our decoder accepts it (an enum sent as bytes). See
   // the codec's runtime.
-  raw("/etcdserverpb.KV/Txn", "12020a05", codeOnly),
-  raw("/etcdserverpb.Lease/LeaseGrant", "08", codeOnly),
-  raw("/etcdserverpb.Lease/LeaseKeepAlive", "08", codeOnly),
-  raw("/etcdserverpb.Watch/Watch", "0a", codeOnly),
-  raw("/etcdserverpb.Cluster/MemberAdd", "0a05ff", codeOnly),
-  raw("/etcdserverpb.Maintenance/Alarm", "08", codeOnly),
-  raw("/etcdserverpb.Auth/Authenticate", "0a05ff", codeOnly),
-  raw("/v3lockpb.Lock/Lock", "0a05ff", codeOnly),
-  raw("/v3electionpb.Election/Campaign", "0a05ff", codeOnly),
+  rawCall("/etcdserverpb.KV/Txn", "12020a05", codeOnly),
+  rawCall("/etcdserverpb.Lease/LeaseGrant", "08", codeOnly),
+  rawCall("/etcdserverpb.Lease/LeaseKeepAlive", "08", codeOnly),
+  rawCall("/etcdserverpb.Watch/Watch", "0a", codeOnly),
+  rawCall("/etcdserverpb.Cluster/MemberAdd", "0a05ff", codeOnly),
+  rawCall("/etcdserverpb.Maintenance/Alarm", "08", codeOnly),
+  rawCall("/etcdserverpb.Auth/Authenticate", "0a05ff", codeOnly),
+  rawCall("/v3lockpb.Lock/Lock", "0a05ff", codeOnly),
+  rawCall("/v3electionpb.Election/Campaign", "0a05ff", codeOnly),
   // Known fields with the wrong wire type, and unknown fields.
-  raw("/etcdserverpb.KV/Range", "0801", codeOnly),
-  raw("/etcdserverpb.KV/Range", "1a0161", codeOnly),
-  raw("/etcdserverpb.KV/Range", "f80701"),
-  raw("/etcdserverpb.KV/Range", "0a016100", codeOnly),
-  raw("/etcdserverpb.KV/Range", ""),
+  rawCall("/etcdserverpb.KV/Range", "0801", codeOnly),
+  rawCall("/etcdserverpb.KV/Range", "1a0161", codeOnly),
+  rawCall("/etcdserverpb.KV/Range", "f80701"),
+  rawCall("/etcdserverpb.KV/Range", "0a016100", codeOnly),
+  rawCall("/etcdserverpb.KV/Range", ""),
   // A string that is not valid UTF-8 is not tested: etcd creates a user with that name, while Kvorum cannot decode it.
-  raw("/etcdserverpb.KV/Nope", ""),
-  raw("/etcdserverpb.Nope/Range", ""),
-  raw("/Range", ""),
-  raw("/", ""),
-  raw("/etcdserverpb.KV/Range/", ""),
-  raw("/etcdserverpb.KV/range", ""),
-  raw("/etcdserverpb.KV/Range", "", { metadata: { "client-api-version": "3.6" } }),
-  raw("/etcdserverpb.KV/Range", "", { metadata: { hasleader: "true" } }),
-  raw("/etcdserverpb.KV/Range", "", { metadata: { token: "no token" } }),
+  rawCall("/etcdserverpb.KV/Nope", ""),
+  rawCall("/etcdserverpb.Nope/Range", ""),
+  rawCall("/Range", ""),
+  rawCall("/", ""),
+  rawCall("/etcdserverpb.KV/Range/", ""),
+  rawCall("/etcdserverpb.KV/range", ""),
+  rawCall("/etcdserverpb.KV/Range", "", { metadata: { "client-api-version": "3.6" } }),
+  rawCall("/etcdserverpb.KV/Range", "", { metadata: { hasleader: "true" } }),
+  rawCall("/etcdserverpb.KV/Range", "", { metadata: { token: "no token" } }),
 ];

@@ -10,7 +10,7 @@ import { Code } from "../../../server/rpc/status.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
-import { bad } from "./bad-call.ts";
+import { badCall } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
 
 /** etcd writes an unknown alarm action to its log and crashes when it applies the entry, again on every restart. */
@@ -19,27 +19,27 @@ const crashesEtcd = ({ text }: { readonly text: string }): boolean => /^Maintena
 const { alarm, status } = Maintenance.method;
 const { roleAdd, roleGet } = Auth.method;
 
-async function health(endpoint: string): Promise<string> {
+async function fetchHealth(endpoint: string): Promise<string> {
   return (await (await fetch(`${endpoint}/health`)).text()).trimEnd();
 }
 
 test("an unknown enum value in any request field gets the same response as from etcd, except that an unknown alarm action is rejected", async () => {
-  const unknown = callsWithUnknownEnums();
+  const unknownEnumCalls = callsWithUnknownEnums();
   const calls = [
-    bad(KV.method.put, { key: Buffer.from("a") }),
-    bad(roleAdd, { name: "a" }),
-    ...unknown.filter((call) => !crashesEtcd(call)),
-    bad(roleGet, { role: "a" }),
+    badCall(KV.method.put, { key: Buffer.from("a") }),
+    badCall(roleAdd, { name: "a" }),
+    ...unknownEnumCalls.filter((call) => !crashesEtcd(call)),
+    badCall(roleGet, { role: "a" }),
     // Everything that later reports alarms must be able to name this unknown type.
-    bad(alarm, { action: Action.ACTIVATE, alarm: 99 as AlarmType, memberID: 7n }),
-    bad(alarm, {}),
-    bad(status, {}),
+    badCall(alarm, { action: Action.ACTIVATE, alarm: 99 as AlarmType, memberID: 7n }),
+    badCall(alarm, {}),
+    badCall(status, {}),
   ];
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   expect(calls.length).toBeGreaterThan(50);
   expect(await runBadCalls(kvorum.endpoint, calls)).toEqual(await runBadCalls(etcd.endpoint, calls));
-  expect(await health(kvorum.endpoint)).toBe(await health(etcd.endpoint));
-  const crashingCalls = unknown.filter(crashesEtcd);
+  expect(await fetchHealth(kvorum.endpoint)).toBe(await fetchHealth(etcd.endpoint));
+  const crashingCalls = unknownEnumCalls.filter(crashesEtcd);
   expect(crashingCalls).toHaveLength(3);
   for (const { code } of await runBadCalls(kvorum.endpoint, crashingCalls)) expect(code).toBe(Code.INVALID_ARGUMENT);
   const gatewayResponse = await fetch(`${kvorum.endpoint}/v3/maintenance/alarm`, {

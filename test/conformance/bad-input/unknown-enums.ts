@@ -2,7 +2,7 @@ import { ScalarType, type DescMessage, type DescMethod, type DescService } from 
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
-import { bad, type BadCall } from "./bad-call.ts";
+import { badCall, type BadCall } from "./bad-call.ts";
 
 /** Values that are not defined in any of etcd's enums. */
 const UNKNOWN_VALUES = [7, 99, -1];
@@ -19,9 +19,9 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Returns one call for each combination of method, enum field and unknown value. */
 export function callsWithUnknownEnums(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
-    UNKNOWN_VALUES.flatMap((value) => requestsWith(method.input, value, 0)).map((request) => {
+    UNKNOWN_VALUES.flatMap((value) => requestsWithEnumValue(method.input, value, 0)).map((request) => {
       const responses = method.methodKind === "unary" ? {} : { responses: 1 };
-      return bad(method, request, responses);
+      return badCall(method, request, responses);
     }),
   );
 }
@@ -30,7 +30,7 @@ export function callsWithUnknownEnums(): readonly BadCall[] {
  * Returns one message for each enum field at any depth, with that field set to `value`. Fills in `key` and `name` where
  * the message has them.
  */
-function requestsWith(message: DescMessage, value: number, depth: number): readonly Fields[] {
+function requestsWithEnumValue(message: DescMessage, value: number, depth: number): readonly Fields[] {
   if (depth > MAX_DEPTH) return [];
   const common: Record<string, unknown> = {};
   for (const field of message.fields) {
@@ -40,7 +40,7 @@ function requestsWith(message: DescMessage, value: number, depth: number): reado
   }
   return message.fields.flatMap((field): Fields[] => {
     const isList = field.fieldKind === "list";
-    const inner = field.message ? requestsWith(field.message, value, depth + 1) : field.enum ? [value] : [];
+    const inner = field.message ? requestsWithEnumValue(field.message, value, depth + 1) : field.enum ? [value] : [];
     return inner.map((element) => {
       const fieldValue = isList ? [element] : element;
       if (field.oneof === undefined) return { ...common, [field.localName]: fieldValue };

@@ -4,10 +4,10 @@ import { Code } from "../../../server/rpc/status.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
-import { bad } from "./bad-call.ts";
+import { badCall } from "./bad-call.ts";
 import { callsWithWrongWireTypes, REPEATED_ONEOFS } from "./wire-types.ts";
 
-const readAllKeys = bad(KV.method.range, { key: Buffer.of(0), rangeEnd: Buffer.of(0) });
+const readAllKeys = badCall(KV.method.range, { key: Buffer.of(0), rangeEnd: Buffer.of(0) });
 
 test("as in etcd, a field with the wrong wire type is rejected in every request, and the last member of a oneof wins", async () => {
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];

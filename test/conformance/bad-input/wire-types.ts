@@ -1,10 +1,10 @@
 import { create, ScalarType, toBinary, type DescField, type DescMessage } from "@bufbuild/protobuf";
 import { KV, RequestOpSchema, type RequestOp, Watch, WatchRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { pathOf, raw, type BadCall } from "./bad-call.ts";
+import { pathOf, rawCall, type BadCall } from "./bad-call.ts";
 import { METHODS } from "./unknown-enums.ts";
 
 /** An encoded sample value for each wire type, keyed by the type's number. */
-const VALUES = new Map([
+const SAMPLE_VALUES = new Map([
   [0, [1]],
   [1, [1, 0, 0, 0, 0, 0, 0, 0]],
   [2, [2, 0x61, 0x61]],
@@ -17,7 +17,7 @@ const MAX_DEPTH = 4;
 export function callsWithWrongWireTypes(): readonly BadCall[] {
   return METHODS.flatMap((method) =>
     encodeWithWrongTypes(method.input, 0).map((bytes) =>
-      raw(pathOf(method), Buffer.from(bytes).toString("hex"), { isMessageIgnored: true }),
+      rawCall(pathOf(method), Buffer.from(bytes).toString("hex"), { isMessageIgnored: true }),
     ),
   );
 }
@@ -26,8 +26,8 @@ function encodeWithWrongTypes(message: DescMessage, depth: number): readonly (re
   if (depth > MAX_DEPTH) return [];
   return message.fields.flatMap((field) => {
     const inner = field.message ? encodeWithWrongTypes(field.message, depth + 1) : [];
-    const validTypes = wireTypes(field);
-    const wrong = [...VALUES].filter(([type]) => !validTypes.includes(type));
+    const validTypes = validWireTypes(field);
+    const wrong = [...SAMPLE_VALUES].filter(([type]) => !validTypes.includes(type));
     return [
       ...wrong.map(([type, value]) => [...varint(field.number * 8 + type), ...value]),
       ...inner.map((bytes) => [...varint(field.number * 8 + 2), ...varint(bytes.length), ...bytes]),
@@ -36,7 +36,7 @@ function encodeWithWrongTypes(message: DescMessage, depth: number): readonly (re
 }
 
 /** Returns the wire types that are valid for a field. The API has no fixed-width numbers. */
-function wireTypes(field: DescField): readonly number[] {
+function validWireTypes(field: DescField): readonly number[] {
   const isLengthDelimited =
     field.message !== undefined || field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
   if (isLengthDelimited) return [2];
@@ -47,17 +47,17 @@ function varint(value: number): readonly number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >> 7)];
 }
 
-const op = (request: RequestOp["request"]): Uint8Array =>
+const encodeOperation = (request: RequestOp["request"]): Uint8Array =>
   toBinary(RequestOpSchema, create(RequestOpSchema, { request }));
 const put = (key: string, value = ""): Uint8Array =>
-  op({
+  encodeOperation({
     case: "requestPut",
     value: { ...create(KV.method.put.input), key: Buffer.from(key), value: Buffer.from(value) },
   });
 const range = (key: string): Uint8Array =>
-  op({ case: "requestRange", value: { ...create(KV.method.range.input), key: Buffer.from(key) } });
-const txn = (...operation: readonly Uint8Array[]): Uint8Array => {
-  const bytes = Buffer.concat(operation);
+  encodeOperation({ case: "requestRange", value: { ...create(KV.method.range.input), key: Buffer.from(key) } });
+const txn = (...operations: readonly Uint8Array[]): Uint8Array => {
+  const bytes = Buffer.concat(operations);
   return Buffer.concat([Buffer.from([0x12, ...varint(bytes.length)]), bytes]);
 };
 const nestedTxnOp = (bytes: Uint8Array): Uint8Array =>

@@ -12,7 +12,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 // running etcd and `$DOWN` is a closed port. `at` is `ctl` with `--endpoints $UP`.
 
 /** Both tools succeed, print the same output and leave the same keys. */
-const SAME = [
+const BOTH_ACCEPT = [
   String.raw`at put $K$'\xff' 1 && at put $K$'\xfe' $'\x80\xc3' && at del $K$'\x80' && at get --prefix $K$'\xff'`,
   String.raw`at put $K$'\xd6\xd0\xce\xc4' $'\xef\xbf\xbd' && at put $K$'\xef\xbf\xbd' ü`,
   "ctl --endpoints $UP --endpoints $DOWN put ${K}b 1",
@@ -39,10 +39,10 @@ const KVORUM_REFUSES = [
 ] as const;
 
 const TOOLS = { etcdctl: etcdctlBinary(), kvorum: join(repositoryRoot, "dist/bin/kvorum") };
-const UNCHANGED = ["a=1", "ab=2"];
+const INITIAL_KEYS = ["a=1", "ab=2"];
 let cluster: Cluster;
 let closedPort: number | undefined;
-let runs = 0;
+let runCount = 0;
 
 beforeAll(async () => {
   cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1 });
@@ -53,7 +53,7 @@ afterAll(() => cluster.destroy());
 
 async function run(tool: keyof typeof TOOLS, line: string) {
   const { client } = cluster.member(0);
-  const prefix = `/${String(runs++)}/`;
+  const prefix = `/${String(runCount++)}/`;
   await Promise.all([client.put(`${prefix}a`, "1"), client.put(`${prefix}ab`, "2")]);
   const script = `ctl() { "$TOOL" "$@" </dev/null; }; at() { ctl --endpoints $UP "$@"; }; ${line}`;
   const addresses = { UP: cluster.endpointsFlag, DOWN: `127.0.0.1:${String(closedPort)}` };
@@ -77,22 +77,22 @@ function runBothTools(line: string) {
   return Promise.all([run("etcdctl", line), run("kvorum", line)]);
 }
 
-test.concurrent.for(SAME)("kvorum behaves like etcdctl: %s", async (line, { expect }) => {
-  const [theirs, ours] = await runBothTools(line);
-  expect(theirs.result.isOk, theirs.stderr).toBe(true);
-  expect(ours.result, ours.stderr).toEqual(theirs.result);
+test.concurrent.for(BOTH_ACCEPT)("kvorum behaves like etcdctl: %s", async (line, { expect }) => {
+  const [etcdctlRun, kvorumRun] = await runBothTools(line);
+  expect(etcdctlRun.result.isOk, etcdctlRun.stderr).toBe(true);
+  expect(kvorumRun.result, kvorumRun.stderr).toEqual(etcdctlRun.result);
 });
 
 test.concurrent.for(BOTH_REFUSE)("both kvorum and etcdctl reject the command: %s", async (line, { expect }) => {
-  for (const { result } of await runBothTools(line)) expect(result).toMatchObject({ isOk: false, keys: UNCHANGED });
+  for (const { result } of await runBothTools(line)) expect(result).toMatchObject({ isOk: false, keys: INITIAL_KEYS });
 });
 
 test.concurrent.for(KVORUM_REFUSES)(
   "kvorum rejects a command that it would run differently from etcdctl: %s",
   async ([line, cause], { expect }) => {
-    const [theirs, ours] = await runBothTools(line);
-    expect(theirs.result.isOk, theirs.stderr).toBe(true);
-    expect(ours.result).toEqual({ isOk: false, stdout: "", keys: UNCHANGED });
-    expect(ours.stderr).toMatch(new RegExp(`^Error: .*${cause}.*\n$`));
+    const [etcdctlRun, kvorumRun] = await runBothTools(line);
+    expect(etcdctlRun.result.isOk, etcdctlRun.stderr).toBe(true);
+    expect(kvorumRun.result).toEqual({ isOk: false, stdout: "", keys: INITIAL_KEYS });
+    expect(kvorumRun.stderr).toMatch(new RegExp(`^Error: .*${cause}.*\n$`));
   },
 );

@@ -7,7 +7,7 @@ import { cacheFolder } from "../../../tools/cache-folder.ts";
 export interface ClientProgram {
   readonly name: string;
   /** Commands that have to be on the PATH. */
-  readonly needs: readonly string[];
+  readonly requiredCommands: readonly string[];
   /**
    * Downloads and builds any missing files in the cache folder. On failure, throws an error that includes the command's
    * output.
@@ -23,7 +23,7 @@ const sourceFolder = import.meta.dirname;
 export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   {
     name: "go (go.etcd.io/etcd/client/v3)",
-    needs: ["go"],
+    requiredCommands: ["go"],
     build: (cache) => {
       const env = { GOFLAGS: "-mod=readonly", CGO_ENABLED: "0" };
       run(["go", "build", "-trimpath", "-o", join(cache, "checks"), "."], join(sourceFolder, "go"), env);
@@ -32,7 +32,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   },
   {
     name: "java (jetcd-core)",
-    needs: ["mvn", "java"],
+    requiredCommands: ["mvn", "java"],
     build: (cache) => {
       const plugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
       const maven = ["-B", "-q", `-Dbuild.folder=${cache}`, "compile", plugin];
@@ -45,7 +45,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   },
   {
     name: "python (etcd3)",
-    needs: ["python3"],
+    requiredCommands: ["python3"],
     build: (cache) => {
       const requirements = join(sourceFolder, "python/requirements.txt");
       const installedMarker = join(cache, "installed.txt");
@@ -59,7 +59,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   },
   {
     name: "rust (etcd-client)",
-    needs: ["cargo"],
+    requiredCommands: ["cargo"],
     build: (cache) => {
       const env = { CARGO_TARGET_DIR: cache };
       const protocPathArgs = ["--no-default-features", "--features", "protoc", "--bin", "protoc-path"];
@@ -77,7 +77,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
   },
   {
     name: "node (npm etcd3)",
-    needs: ["npm"],
+    requiredCommands: ["npm"],
     build: (cache) => {
       const manifest = readFileSync(join(sourceFolder, "npm-etcd3/package.json"), "utf8");
       const copy = join(cache, "package.json");

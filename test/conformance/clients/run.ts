@@ -65,7 +65,9 @@ async function main(): Promise<number> {
  * unless `--allow-missing` excuses it.
  */
 function tryBuild(program: ClientProgram, counts: Counts): boolean {
-  const missing = program.needs.filter((command) => spawnSync("sh", ["-c", `command -v ${command}`]).status !== 0);
+  const missing = program.requiredCommands.filter(
+    (command) => spawnSync("sh", ["-c", `command -v ${command}`]).status !== 0,
+  );
   if (missing.length > 0) {
     const isAllowed = options["allow-missing"];
     console.log(`${isAllowed ? "none" : "FAIL"} ${program.name}: ${missing.join(" and ")} not found on this machine`);

@@ -8,7 +8,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 /** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";
 const SUITE_TIMEOUT_MS = 10 * 60_000;
-const RUST = join(import.meta.dirname, "rust");
+const RUST_FOLDER = join(import.meta.dirname, "rust");
 
 /**
  * Runs the tests of the Rust crate etcd-client against one member without TLS on etcd's default port. Of all the
@@ -51,8 +51,8 @@ function runTests(cache: string): string {
     "--bin",
     "protoc-path",
   ];
-  const protoc = execFileSync("cargo", protocPathArgs, { cwd: RUST, encoding: "utf8", env }).trim();
-  const tests = [
+  const protoc = execFileSync("cargo", protocPathArgs, { cwd: RUST_FOLDER, encoding: "utf8", env }).trim();
+  const testArgs = [
     "test",
     "--quiet",
     "--features",
@@ -63,7 +63,7 @@ function runTests(cache: string): string {
     "--test-threads=1",
     "--format=pretty",
   ];
-  const { stdout, stderr, status } = spawnSync("cargo", tests, {
+  const { stdout, stderr, status } = spawnSync("cargo", testArgs, {
     cwd: folder,
     encoding: "utf8",
     timeout: SUITE_TIMEOUT_MS,
@@ -79,7 +79,7 @@ interface CargoMetadata {
 
 function crateFolder(): string {
   const text = execFileSync("cargo", ["metadata", "--format-version", "1", "--locked"], {
-    cwd: RUST,
+    cwd: RUST_FOLDER,
     encoding: "utf8",
     maxBuffer: 64 << 20,
     stdio: ["ignore", "pipe", "ignore"],

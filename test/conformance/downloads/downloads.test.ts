@@ -17,14 +17,14 @@ import { standInPrograms } from "../../support/stand-in-programs.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const PROGRAM = Buffer.from("released");
-const SUM = hash("sha256", PROGRAM);
+const CHECKSUM = hash("sha256", PROGRAM);
 const architecture = hostArchitecture ?? "amd64";
-const KUBECTL = `dl.k8s.io/release/v1.2.3/bin/linux/${architecture}/kubectl`;
+const KUBECTL_PATH = `dl.k8s.io/release/v1.2.3/bin/linux/${architecture}/kubectl`;
 const kubectl = kubernetesRelease("v1.2.3")("kubectl", architecture);
-const ETCD = "github.com/etcd-io/etcd/releases/download/v1.2.3/etcd-v1.2.3-linux-arm64.tar.gz";
+const ETCD_ARCHIVE_PATH = "github.com/etcd-io/etcd/releases/download/v1.2.3/etcd-v1.2.3-linux-arm64.tar.gz";
 
-function kubectlSite(responses: readonly ScriptedResponse[], sum: ScriptedResponse = Buffer.from(SUM)): Site {
-  return { [KUBECTL]: responses, [`${KUBECTL}.sha256`]: [sum] };
+function kubectlSite(responses: readonly ScriptedResponse[], sum: ScriptedResponse = Buffer.from(CHECKSUM)): Site {
+  return { [KUBECTL_PATH]: responses, [`${KUBECTL_PATH}.sha256`]: [sum] };
 }
 
 function archiveSite(path: string, sumsFile: string, ...members: readonly string[]): Site {
@@ -34,7 +34,7 @@ function archiveSite(path: string, sumsFile: string, ...members: readonly string
     writeFileSync(join(folder, member), PROGRAM);
   }
   const archive = execFileSync("tar", ["-czf", "-", "-C", folder, ...members]);
-  const sums = `${SUM}  ${basename(path)}.sbom\n${hash("sha256", archive)}  ${basename(path)}\n`;
+  const sums = `${CHECKSUM}  ${basename(path)}.sbom\n${hash("sha256", archive)}  ${basename(path)}\n`;
   return {
     [path]: [archive],
     [sumsFile === ".sha256" ? path + sumsFile : join(dirname(path), sumsFile)]: [Buffer.from(sums)],
@@ -42,7 +42,7 @@ function archiveSite(path: string, sumsFile: string, ...members: readonly string
 }
 
 test.each([
-  ["etcd", etcdRelease, "arm64", ETCD, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd"],
+  ["etcd", etcdRelease, "arm64", ETCD_ARCHIVE_PATH, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd"],
   ["helm", helmRelease, "amd64", "get.helm.sh/helm-v1.2.3-linux-amd64.tar.gz", ".sha256", "linux-amd64/helm"],
   [
     "coredns",
@@ -72,7 +72,7 @@ test.each([
 
 test("fetches an archive once for all its programs, and fails for a program that it does not contain", async () => {
   const server = await releaseServer(
-    archiveSite(ETCD, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd", "etcd-v1.2.3-linux-arm64/etcdctl"),
+    archiveSite(ETCD_ARCHIVE_PATH, "SHA256SUMS", "etcd-v1.2.3-linux-arm64/etcd", "etcd-v1.2.3-linux-arm64/etcdctl"),
   );
   const [downloader, folder] = [new Downloader({ mirror: server.url }), tempFolder()];
   const fetchProgram = (name: string): string => downloader.fetchProgram(etcdRelease("v1.2.3")(name, "arm64"), folder);
@@ -92,7 +92,7 @@ test.each([
   ["no checksum", kubectlSite([PROGRAM], 404), "404", 1],
   ["an empty checksum", kubectlSite([PROGRAM], Buffer.from("\n")), "has no checksum", 1],
   ["a login page instead of a checksum", kubectlSite([PROGRAM], Buffer.from("<html>")), "has no checksum", 1],
-  ["the checksum of another file", kubectlSite([PROGRAM], Buffer.from(`${SUM}  kubelet`)), "has no checksum", 1],
+  ["the checksum of another file", kubectlSite([PROGRAM], Buffer.from(`${CHECKSUM}  kubelet`)), "has no checksum", 1],
   ["a dropped connection on every attempt", kubectlSite(["cut"]), "curl:", 4],
 ])("rejects a program with %s, also on a second fetch", async (_, site, message, requests) => {
   const server = await releaseServer(site);
@@ -119,19 +119,23 @@ describe("with an empty cache", () => {
     const modules = [{ name: "kubernetes", require: [], released: kubernetesRelease("v1.2.3"), builds }];
     goBinaries(modules);
     goBinaries(modules);`;
-  const go = 'while [ $# -gt 0 ]; do if [ "$1" = -o ]; then printf built > "$2"; fi; shift; done';
+  const fakeGoScript = 'while [ $# -gt 0 ]; do if [ "$1" = -o ]; then printf built > "$2"; fi; shift; done';
 
   test.each([
     ["downloads released programs once and builds only the others", PROGRAM, undefined, "released", 3],
     ["builds a program whose download has the wrong checksum", Buffer.from("forged"), undefined, "built", 2],
     ["builds all programs if the mirror is unreachable", PROGRAM, "http://127.0.0.1:1", "built", 0],
     ["builds all programs if downloads are disabled", PROGRAM, "off", "built", 0],
-  ])("%s", async (_, served, setting, origin, requests) => {
+  ])("%s", async (_, served, setting, expectedContent, requests) => {
     const [server, cache] = [await releaseServer(kubectlSite([served])), tempFolder()];
-    const env = { PATH: standInPrograms({ go }), XDG_CACHE_HOME: cache, KVORUM_DOWNLOADS: setting ?? server.url };
+    const env = {
+      PATH: standInPrograms({ go: fakeGoScript }),
+      XDG_CACHE_HOME: cache,
+      KVORUM_DOWNLOADS: setting ?? server.url,
+    };
     execFileSync(process.execPath, ["--input-type=module", "--eval", SCRIPT], { env });
     const bin = join(cache, "kvorum/bin");
-    expect(readdirSync(bin).map((name) => readFileSync(join(bin, name), "utf8"))).toEqual([origin, "built"]);
+    expect(readdirSync(bin).map((name) => readFileSync(join(bin, name), "utf8"))).toEqual([expectedContent, "built"]);
     expect(readdirSync(dirname(bin))).toEqual(["bin", "go"]);
     expect(await server.requests()).toHaveLength(requests);
   });

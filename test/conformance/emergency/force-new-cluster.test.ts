@@ -34,21 +34,21 @@ test("--force-new-cluster turns one of three members into a single-member cluste
 test("a leftover --force-new-cluster flag does not remove members that joined later, even if they are all down", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
   onTestFinished(() => cluster.destroy());
-  const forced = cluster.member(0);
-  const force = async (): Promise<void> => {
+  const forcedMember = cluster.member(0);
+  const restartWithForceFlag = async (): Promise<void> => {
     for (const member of cluster.members) await member.kill();
-    forced.start("--force-new-cluster");
-    await forced.ready();
+    forcedMember.start("--force-new-cluster");
+    await forcedMember.ready();
   };
-  await force();
+  await restartWithForceFlag();
   const driver = new MembershipDriver(cluster);
   await driver.promote(await driver.addLearner());
-  await expect(force()).rejects.toThrow("was also set at the last start");
+  await expect(restartWithForceFlag()).rejects.toThrow("was also set at the last start");
   await cluster.start();
   expect(await driver.list()).toHaveLength(2);
   // After a start without the flag, it takes effect again. Repeating it is harmless while the cluster has only one
   // member.
-  await force();
-  await force();
-  expect((await forced.client.members()).members).toHaveLength(1);
+  await restartWithForceFlag();
+  await restartWithForceFlag();
+  expect((await forcedMember.client.members()).members).toHaveLength(1);
 });

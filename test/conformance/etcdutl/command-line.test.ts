@@ -33,14 +33,14 @@ test.each([
 });
 
 test("reports a missing data directory by naming the missing file in it", () => {
-  const missing = /^Error: (.*\()?stat \/nowhere\/member\/[a-z/]+: no such file or directory\)?$/;
+  const missingFileError = /^Error: (.*\()?stat \/nowhere\/member\/[a-z/]+: no such file or directory\)?$/;
   for (const args of [
     ["defrag", "--data-dir", "/nowhere"],
     ["migrate", "--data-dir", "/nowhere", "--target-version", "3.6"],
   ]) {
     for (const { status, error } of [runKvorumTool(...args), runEtcdTool(...args)]) {
       expect(status).toBe(1);
-      expect(error).toMatch(missing);
+      expect(error).toMatch(missingFileError);
     }
   }
 });
@@ -61,10 +61,10 @@ test.each([
 ])("the help for %j lists all of etcd's flags", (args) => {
   const kvorumHelp = runKvorumTool(...args, "--help");
   expect(kvorumHelp.status).toBe(0);
-  const global = args.length === 0 ? [] : ["write-out"];
+  const globalFlags = args.length === 0 ? [] : ["write-out"];
   const flagsAddedIn37 = args.length === 0 ? ["timeout"] : [];
   const expected = [...listedFlags(runEtcdTool(...args, "--help").stdout), ...flagsAddedIn37];
-  expect([...listedFlags(kvorumHelp.stdout), ...global].toSorted()).toEqual(expected.toSorted());
+  expect([...listedFlags(kvorumHelp.stdout), ...globalFlags].toSorted()).toEqual(expected.toSorted());
   expect(runKvorumTool("help", ...args).stdout).toBe(kvorumHelp.stdout);
 });
 

@@ -14,7 +14,7 @@ const IMPLEMENTATIONS = [
 ] as const;
 
 /** Writes a large amount of data, and then deletes and compacts nearly all of it. */
-async function fillAndEmpty(endpoint: string): Promise<void> {
+async function fillAndCompact(endpoint: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   const value = Buffer.alloc(100_000, "v");
   for (let i = 0; i < 150; i++) await client.kv.put({ key: Buffer.from(`big/${i % 5}`), value });
@@ -36,7 +36,7 @@ test("defrag shrinks a stopped member's database without changing its hash, as i
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
-    await fillAndEmpty(member.endpoint);
+    await fillAndCompact(member.endpoint);
     const before = await readHashAndSize(member.endpoint);
     expect(before.dbSize).toBeGreaterThan(5_000_000);
     await member.stop();

@@ -13,18 +13,18 @@ import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 async function writeHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, seed: number): Promise<bigint> {
   const client = new Client({ endpoints: [endpoint] });
   const random = seededRandom(seed);
-  let last = 0n;
+  let lastRevision = 0n;
   for (let i = 0; i < 400; i++) {
     const key = Buffer.from(`k${String(random.below(60))}`);
     const { header } =
       random.below(4) === 0
         ? await client.kv.deleteRange({ key })
         : await client.kv.put({ key, value: Buffer.from(String(i)) });
-    last = header?.revision ?? last;
+    lastRevision = header?.revision ?? lastRevision;
   }
-  await client.kv.compact({ revision: last / 2n, physical: true });
+  await client.kv.compact({ revision: lastRevision / 2n, physical: true });
   client.close();
-  return last;
+  return lastRevision;
 }
 
 const SERVERS = [
@@ -34,11 +34,11 @@ const SERVERS = [
 
 test.each(SERVERS)("for a snapshot of %s, both tools report the same hash as the HashKV call", async (_name, start) => {
   const server = await start(tempFolder());
-  const last = await writeHistory(server, 11);
+  const lastRevision = await writeHistory(server, 11);
   const client = new Client({ endpoints: [server.endpoint] });
   const file = join(tempFolder(), "saved.db");
   server.etcdctl("snapshot", "save", file);
-  for (const revision of [0n, last, last - 3n, last - 20n]) {
+  for (const revision of [0n, lastRevision, lastRevision - 3n, lastRevision - 20n]) {
     const { hash, compactRevision, hashRevision } = await client.maintenance.hashKV({ revision });
     const expected = { hash, hashRevision: Number(hashRevision), compactRevision: Number(compactRevision) };
     const args = ["hashkv", file, "--rev", String(revision), "-w", "json"];
@@ -49,7 +49,7 @@ test.each(SERVERS)("for a snapshot of %s, both tools report the same hash as the
     const args = ["hashkv", file, ...rest];
     expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
   }
-  for (const revision of ["1", String(last + 5n)]) {
+  for (const revision of ["1", String(lastRevision + 5n)]) {
     const args = ["hashkv", file, "--rev", revision];
     expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
     expect(runKvorumTool(...args).status).toBe(1);

@@ -7,10 +7,10 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
-const PEER = `http://127.0.0.1:${String(PEER_PORT)}`;
-const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
-const START = ["--listen-peer-urls", PEER, ...RESTORE];
-const BUMP = ["--bump-revision", "1000000", "--mark-compacted"];
+const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;
+const RESTORE_FLAGS = ["--initial-cluster", `default=${PEER_URL}`, "--initial-advertise-peer-urls", PEER_URL];
+const START_FLAGS = ["--listen-peer-urls", PEER_URL, ...RESTORE_FLAGS];
+const BUMP_FLAGS = ["--bump-revision", "1000000", "--mark-compacted"];
 
 /**
  * Returns the results that a client of the old cluster gets when it reads from and watches the restored one. Omits
@@ -45,8 +45,8 @@ async function observeRestoredCluster(endpoint: string) {
     revision: current.header?.revision,
     kvs: current.kvs,
     read,
-    atNow: atCurrentRevision.kvs,
-    ended: canceledWatches,
+    kvsAtCurrentRevision: atCurrentRevision.kvs,
+    canceledWatches,
     events,
   };
 }
@@ -60,17 +60,18 @@ test("after a restore with a bumped revision, reads and watches at old revisions
   source.etcdctl("snapshot", "save", file);
 
   const etcdDataDir = join(tempFolder(), "theirs");
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", etcdDataDir, ...RESTORE, ...BUMP]);
-  const etcd = await startEtcd(etcdDataDir, ...START);
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", etcdDataDir, ...RESTORE_FLAGS, ...BUMP_FLAGS]);
+  const etcd = await startEtcd(etcdDataDir, ...START_FLAGS);
   const expected = await observeRestoredCluster(etcd.endpoint);
   await etcd.stop();
 
   const kvorumDataDir = join(tempFolder(), "ours");
   expect(
-    kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", kvorumDataDir, ...RESTORE, ...BUMP).status,
+    kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", kvorumDataDir, ...RESTORE_FLAGS, ...BUMP_FLAGS)
+      .status,
   ).toBe(0);
-  const kvorum = await startKvorum(kvorumDataDir, ...START);
+  const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
   const actual = await observeRestoredCluster(kvorum.endpoint);
-  expect(actual.ended).toHaveLength(4);
+  expect(actual.canceledWatches).toHaveLength(4);
   expect(actual).toEqual(expected);
 });

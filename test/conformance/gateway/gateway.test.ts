@@ -36,18 +36,18 @@ test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>(
   const { endpoint } = await start(tempFolder());
   const socket = new WebSocket(`${endpoint.replace("http", "ws")}/v3/watch`, ["Bearer", "none"]);
   const messages: unknown[] = [];
-  const waiting: ((message: unknown) => void)[] = [];
+  const waiters: ((message: unknown) => void)[] = [];
   socket.addEventListener("message", ({ data }) => {
     const message = JSON.parse(String(data)) as { readonly result: { readonly header?: unknown } };
     delete (message.result as { header?: unknown }).header;
-    const wake = waiting.shift();
+    const wake = waiters.shift();
     if (wake) wake(message);
     else messages.push(message);
   });
-  const next = (): Promise<unknown> =>
+  const nextMessage = (): Promise<unknown> =>
     new Promise((resolve) => {
       if (messages.length > 0) resolve(messages.shift());
-      else waiting.push(resolve);
+      else waiters.push(resolve);
     });
   await new Promise((resolve, reject) => {
     socket.addEventListener("open", resolve);
@@ -55,11 +55,11 @@ test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>(
   });
   expect(socket.protocol).toBe("Bearer");
   socket.send(JSON.stringify({ create_request: { key: "Zm9v" } }));
-  expect(await next()).toEqual({ result: { created: true } });
+  expect(await nextMessage()).toEqual({ result: { created: true } });
   await fetch(`${endpoint}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: "Zm9v", value: "YmFy" }) });
   const kv = { key: "Zm9v", value: "YmFy", create_revision: "2", mod_revision: "2", version: "1" };
-  expect(await next()).toEqual({ result: { events: [{ kv }] } });
+  expect(await nextMessage()).toEqual({ result: { events: [{ kv }] } });
   socket.send(JSON.stringify({ cancel_request: { watch_id: 0 } }));
-  expect(await next()).toEqual({ result: { canceled: true } });
+  expect(await nextMessage()).toEqual({ result: { canceled: true } });
   socket.close();
 });

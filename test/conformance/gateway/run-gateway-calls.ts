@@ -73,7 +73,7 @@ async function readLines(response: Response, count: number | undefined): Promise
   return text.split("\n").filter((line) => line !== "");
 }
 
-interface Events {
+interface ResultWithEvents {
   readonly events: unknown;
   readonly header: { revision?: unknown };
 }
@@ -82,7 +82,7 @@ interface Events {
  * Checks whether a result has events. For historical events, etcd's header has the store's revision, while Kvorum's has
  * the revision of the last event.
  */
-function hasEvents(value: unknown): value is Events {
+function hasEvents(value: unknown): value is ResultWithEvents {
   return typeof value === "object" && value !== null && "events" in value;
 }
 

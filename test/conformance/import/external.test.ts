@@ -45,8 +45,8 @@ test("a backup of an external etcd logs in, reports a rejected login, and report
     expect((await upload("refused", user)).error).toMatchObject({ code: "LoginRefused", retryable: false });
   const root = { name: "root", password: "secret" };
   expect(await upload("quiet", root)).toMatchObject({ ok: true, revision: 2, sourceRevision: 2 });
-  const write = (line) => line.startsWith("storing") && etcd.etcdctl("--user=root:secret", "put", "b", "2");
-  expect(await upload("busy", root, write)).toMatchObject({ ok: true, revision: 2, sourceRevision: 3 });
+  const writeDuringUpload = (line) => line.startsWith("storing") && etcd.etcdctl("--user=root:secret", "put", "b", "2");
+  expect(await upload("busy", root, writeDuringUpload)).toMatchObject({ ok: true, revision: 2, sourceRevision: 3 });
 });
 
 test("a backup of an etcd with --auto-tls needs its certificate and a matching server name, or disabled verification", async () => {

@@ -12,13 +12,13 @@ import { TestCA } from "../../support/certificates.ts";
 import { FakeKube } from "../../support/fake-kube/fake-kube.ts";
 import { etcdCluster } from "../../support/operator-objects.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { identityOf, startApiFront, startHttpProxy } from "./api-front.ts";
+import { identityOf, startApiProxy, startHttpProxy } from "./api-proxy.ts";
 
 /** Runs each kubeconfig through the real kubectl and through the built plugin, and compares what the API server sees. */
 const KUBECTL = kubernetesBinary("kubectl");
-const PLUGIN = [KUBECTL, "kvorum", "status", "x"];
+const PLUGIN_COMMAND = [KUBECTL, "kvorum", "status", "x"];
 const PYTHON = execFileSync("python3", ["-c", "import sys; print(sys.executable)"], { encoding: "utf8" }).trim();
-const GET = [KUBECTL, "get", "etcdclusters", "x"];
+const KUBECTL_GET_COMMAND = [KUBECTL, "get", "etcdclusters", "x"];
 
 let folder, port, plainPort, proxyUrl, objects, recordedRequests;
 beforeEach(async () => {
@@ -34,8 +34,8 @@ beforeEach(async () => {
   copyFileSync(certFile, join(folder, "cert"));
   copyFileSync(keyFile, join(folder, "key"));
   recordedRequests = [];
-  const serving = await ca.issue("server", ["127.0.0.1", "api.test"]);
-  ({ port, plainPort } = await startApiFront(target, serving, ca.caFile, (incoming) => {
+  const serverCertificate = await ca.issue("server", ["127.0.0.1", "api.test"]);
+  ({ port, plainPort } = await startApiProxy(target, serverCertificate, ca.caFile, (incoming) => {
     if (/\/(etcdclusters\/x|pods\/x-\d)(\?|$)/.test(incoming.url))
       recordedRequests.push(`${identityOf(incoming)} ${incoming.url.split("?")[0]}`);
   }));
@@ -64,7 +64,7 @@ function kubeconfig({ cluster = {}, user = { token: "t" }, contexts = [], cluste
 }
 
 /** Returns a user whose login helper runs `script` and then prints the token in $TOKEN. */
-function loginHelperUser(script, settings = {}) {
+function execPluginUser(script, settings = {}) {
   const apiVersion = "client.authentication.k8s.io/v1";
   const credential = `{"apiVersion":"${apiVersion}","kind":"ExecCredential","status":{"token":"%s"}}`;
   write("login", `#!/bin/sh\n${script}\nprintf '${credential}' "$TOKEN"\n`, 0o700);
@@ -102,7 +102,7 @@ const CONNECTION_CASES = [
     "Bearer api",
     () => {
       const script = 'case "$KUBERNETES_EXEC_INFO" in *https://127.0.0.1*) TOKEN=api;; *) exit 1;; esac';
-      return kubeconfig({ user: loginHelperUser(script, { provideClusterInfo: true }) });
+      return kubeconfig({ user: execPluginUser(script, { provideClusterInfo: true }) });
     },
   ],
   [
@@ -153,26 +153,29 @@ const CONNECTION_CASES = [
 
 test.each(CONNECTION_CASES)("the plugin connects as kubectl does with %s", async (_title, identity, prepare) => {
   const { flags = [], env } = prepare();
-  const theirs = await waitForResult(start([...GET, ...flags], env));
+  const kubectlResult = await waitForResult(start([...KUBECTL_GET_COMMAND, ...flags], env));
   const requests = [expect.stringMatching(`^${String(identity)} /.*/namespaces/ns/`)];
-  expect(theirs).toMatchObject({ code: 0, requests });
-  expect(await waitForResult(start([...PLUGIN, ...flags], env))).toEqual({
+  expect(kubectlResult).toMatchObject({ code: 0, requests });
+  expect(await waitForResult(start([...PLUGIN_COMMAND, ...flags], env))).toEqual({
     code: 0,
     stdout: expect.stringContaining("ns/x"),
     stderr: "",
-    requests: theirs.requests,
+    requests: kubectlResult.requests,
   });
 });
 
 test.each([
   ["an unknown CA", "unknown authority", () => kubeconfig({ cluster: { "certificate-authority": undefined } })],
   ["a missing CA file", "no such file", () => kubeconfig({ cluster: { "certificate-authority": "none" } })],
-  ["a login helper that fails", "exit code 3", () => kubeconfig({ user: loginHelperUser("exit 3") })],
+  ["a login helper that fails", "exit code 3", () => kubeconfig({ user: execPluginUser("exit 3") })],
   ["a file that is not a kubeconfig", "error loading config file", () => write("config", "[")],
 ])("with %s, the plugin fails as kubectl does and prints a one-line error", async (_title, cause, prepare) => {
   prepare();
-  expect(await waitForResult(start(GET))).toMatchObject({ code: 1, stderr: expect.stringContaining(cause) });
-  expect(await waitForResult(start(PLUGIN))).toMatchObject({
+  expect(await waitForResult(start(KUBECTL_GET_COMMAND))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(cause),
+  });
+  expect(await waitForResult(start(PLUGIN_COMMAND))).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(`^error: kubectl cannot .*${cause}.*\\. Check --.*\n$`),
   });
@@ -180,7 +183,7 @@ test.each([
 
 test("a kubeconfig may come from a pipe", async () => {
   kubeconfig();
-  const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN];
+  const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN_COMMAND];
   expect(await waitForResult(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
 });
 
@@ -188,8 +191,8 @@ test("a kubeconfig may come from a pipe", async () => {
 const DEVICE_LOGIN = 'printf "Enter code 42: " >&2; until [ -e "$HOME/done" ]; do sleep 0.05; done; TOKEN=device';
 
 test("the plugin shows the prompt of a device-code login while that login waits", async () => {
-  kubeconfig({ user: loginHelperUser(DEVICE_LOGIN) });
-  const child = start(PLUGIN);
+  kubeconfig({ user: execPluginUser(DEVICE_LOGIN) });
+  const child = start(PLUGIN_COMMAND);
   expect(String(await once(child.stderr, "data"))).toBe("Enter code 42: ");
   const [socketFolder] = readdirSync(join(folder, "tmp")).filter((name) => name.startsWith("kubectl-kvorum-"));
   expect(statSync(join(folder, "tmp", socketFolder)).mode & 0o777).toBe(0o700);
@@ -199,13 +202,13 @@ test("the plugin shows the prompt of a device-code login while that login waits"
 
 test("a login helper reads the terminal, for the plugin's requests and for each port-forward", async () => {
   const script = 'printf "Token: " >&2; read TOKEN';
-  kubeconfig({ user: loginHelperUser(script, { interactiveMode: "Always" }) });
+  kubeconfig({ user: execPluginUser(script, { interactiveMode: "Always" }) });
   const labels = memberSelector("x");
   for (const name of ["x-0", "x-1"]) {
     objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: { name, labels } });
     objects.setStatus("pods", name, { phase: "Running" });
   }
-  const child = start([PYTHON, "-c", "import pty, sys; pty.spawn(sys.argv[1:])", ...PLUGIN]);
+  const child = start([PYTHON, "-c", "import pty, sys; pty.spawn(sys.argv[1:])", ...PLUGIN_COMMAND]);
   let [screen, replyCount] = ["", 0];
   child.stdout.on("data", (data) => {
     screen += data;
@@ -226,8 +229,8 @@ test.each(["an exit", "SIGTERM during a login"])(
   "after %s, no process and no socket is left, even if kubectl is a wrapper script",
   async (ending) => {
     write("bin/kubectl", `#!/bin/sh\n"${KUBECTL}" "$@"\nexit $?\n`, 0o700);
-    kubeconfig(ending === "an exit" ? {} : { user: loginHelperUser(DEVICE_LOGIN) });
-    const child = start(PLUGIN);
+    kubeconfig(ending === "an exit" ? {} : { user: execPluginUser(DEVICE_LOGIN) });
+    const child = start(PLUGIN_COMMAND);
     child.stderr.once("data", () => child.kill("SIGTERM"));
     expect((await waitForResult(child)).code).toBe(ending === "an exit" ? 0 : 143);
     await expect.poll(listProcesses).not.toContain(folder);

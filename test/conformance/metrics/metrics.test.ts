@@ -61,7 +61,7 @@ async function runWorkload(client: Client): Promise<void> {
   await client.maintenance.defragment({});
 }
 
-function withoutFailures(families: Families): Families {
+function withoutFailureMetrics(families: Families): Families {
   return new Map([...families].filter(([name]) => !isListed(ONLY_AFTER_FAILURES, name)));
 }
 
@@ -124,20 +124,22 @@ describe.each([
   ["basic", "etcd-3.7", "source-3.7"],
 ] as const)("with %s metrics, compared with %s", (detail, reference, server) => {
   test("a three-member cluster exposes the same metric families as etcd, with the same types, labels and buckets", async () => {
-    const theirs = withoutFailures(await collectFamilies(reference, detail));
-    const ours = withoutFailures(await collectFamilies(server, detail));
-    const missing = [...theirs.keys()].filter((name) => !ours.has(name) && !isListed(ETCD_ONLY, name));
-    const additional = [...ours.keys()].filter((name) => !theirs.has(name) && !isListed(KVORUM_ONLY, name));
-    const shared = [...theirs.keys()].filter((name) => ours.has(name));
+    const etcdFamilies = withoutFailureMetrics(await collectFamilies(reference, detail));
+    const kvorumFamilies = withoutFailureMetrics(await collectFamilies(server, detail));
+    const missing = [...etcdFamilies.keys()].filter((name) => !kvorumFamilies.has(name) && !isListed(ETCD_ONLY, name));
+    const additional = [...kvorumFamilies.keys()].filter(
+      (name) => !etcdFamilies.has(name) && !isListed(KVORUM_ONLY, name),
+    );
+    const shared = [...etcdFamilies.keys()].filter((name) => kvorumFamilies.has(name));
     const shapes = (families: Families) =>
       [...families.values()]
         .filter(({ name }) => shared.includes(name))
         .map(describeShape)
         .toSorted();
     expect({ missing, additional }).toEqual({ missing: [], additional: [] });
-    expect(shapes(ours)).toEqual(shapes(theirs));
-    expect(deterministicValues(ours)).toEqual(deterministicValues(theirs));
-    for (const { name, help } of ours.values()) expect(help, name).not.toBe("");
+    expect(shapes(kvorumFamilies)).toEqual(shapes(etcdFamilies));
+    expect(deterministicValues(kvorumFamilies)).toEqual(deterministicValues(etcdFamilies));
+    for (const { name, help } of kvorumFamilies.values()) expect(help, name).not.toBe("");
     console.log(`${detail}: ${String(shared.length)} families match etcd's`);
   });
 });

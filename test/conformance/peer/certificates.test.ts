@@ -32,11 +32,11 @@ async function createFixture(): Promise<CertificateFixture> {
   for (const [index, testCase] of CERTIFICATE_CASES.entries()) {
     const chain = await testCase.make();
     const [certFile, keyFile] = [join(folder, `${String(index)}.pem`), join(folder, `${String(index)}-key.pem`)];
-    writeFileSync(certFile, [chain.own, ...chain.sent].map(pem).join("\n"));
+    writeFileSync(certFile, [chain.own, ...chain.sent].map(toPem).join("\n"));
     writeFileSync(keyFile, await privateKeyPem(chain.own));
     files.set(testCase, { certFile, keyFile });
-    writeFileSync(`${certFile}.ca`, [trusted[0], ...chain.trusted.map(pem)].join("\n"));
-    trusted.push(...chain.trusted.map(pem));
+    writeFileSync(`${certFile}.ca`, [trusted[0], ...chain.trusted.map(toPem)].join("\n"));
+    trusted.push(...chain.trusted.map(toPem));
   }
   const trustedCaFile = join(folder, "trusted.pem");
   writeFileSync(trustedCaFile, trusted.join("\n"));
@@ -44,7 +44,7 @@ async function createFixture(): Promise<CertificateFixture> {
   return { trustedCaFile, server, filesOf: (testCase) => files.get(testCase) ?? { certFile: "", keyFile: "" } };
 }
 
-const pem = ({ certificate }: CertificateWithKey): string => certificate.toString("pem");
+const toPem = ({ certificate }: CertificateWithKey): string => certificate.toString("pem");
 
 /** Returns one line per case that states whether `isAccepted` accepts it. */
 async function checkAllCases(isAccepted: (testCase: CertificateCase) => Promise<boolean>): Promise<readonly string[]> {

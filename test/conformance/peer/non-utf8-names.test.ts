@@ -13,25 +13,31 @@ test("a member stays consistent with an etcd 3.6 that has written names that are
   await cluster.start();
   const etcd = cluster.member(0);
   const driver = new MembershipDriver(cluster);
-  const ours = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
-  await driver.promote(ours);
-  const raw = new GrpcClient(new URL(etcd.clientUrl).host, credentials.createInsecure());
-  onTestFinished(() => raw.close());
+  const kvorum = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
+  await driver.promote(kvorum);
+  const rawClient = new GrpcClient(new URL(etcd.clientUrl).host, credentials.createInsecure());
+  onTestFinished(() => rawClient.close());
   const send = (method: string, hex: string): Promise<unknown> =>
     new Promise((resolve) => {
-      raw.makeUnaryRequest(`/etcdserverpb.Auth/${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
+      rawClient.makeUnaryRequest(
+        `/etcdserverpb.Auth/${method}`,
+        (text) => Buffer.from(text, "hex"),
+        String,
+        hex,
+        resolve,
+      );
     });
   const expectAgreement = async (users: readonly string[]): Promise<void> => {
     await etcd.client.put("after", "it");
-    expect((await ours.client.range({ key: bytes("after") }, 10_000)).count).toBe(1n);
-    const statuses = await Promise.all([etcd, ours].map(({ client }) => client.call(Auth.method.authStatus, {})));
+    expect((await kvorum.client.range({ key: bytes("after") }, 10_000)).count).toBe(1n);
+    const statuses = await Promise.all([etcd, kvorum].map(({ client }) => client.call(Auth.method.authStatus, {})));
     expect(statuses[1]?.authRevision).toBe(statuses[0]?.authRevision);
-    expect((await ours.client.call(Auth.method.userList, {})).users).toEqual(users);
+    expect((await kvorum.client.call(Auth.method.userList, {})).users).toEqual(users);
   };
   // Add two users whose names are the single bytes 0xff and 0xfe.
   expect([await send("UserAdd", "0a01ff120161"), await send("UserAdd", "0a01fe120161")]).toEqual([null, null]);
   await expectAgreement(["\uFFFDfe", "\uFFFDff"]);
-  await ours.stop();
+  await kvorum.stop();
   await cluster.start();
   await expect.poll(() => send("UserDelete", "0a01ff")).toBeNull();
   await expectAgreement(["\uFFFDfe"]);

@@ -26,7 +26,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const CALL_TIMEOUT_MS = 30_000;
 const WAIT_OPTIONS = { timeout: 60_000, interval: 20 };
 
-function calls(clusterId?: bigint, tls?: PeerTls) {
+function createPeerCalls(clusterId?: bigint, tls?: PeerTls) {
   const client = new PeerClient({ tls, clock: nodeClock, dialTimeoutMs: CALL_TIMEOUT_MS });
   return peerCalls({ client, clock: nodeClock, clusterId });
 }
@@ -38,26 +38,36 @@ test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", a
   etcd.etcdctl("put", "a", "1");
   // A new member starts serving before it has determined the cluster version and the storage version.
   const expectedVersions = { etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" };
-  await expect.poll(() => calls().version(urls, CALL_TIMEOUT_MS)).toEqual(expectedVersions);
-  const { clusterId, members } = await calls().members(urls, CALL_TIMEOUT_MS);
+  await expect.poll(() => createPeerCalls().version(urls, CALL_TIMEOUT_MS)).toEqual(expectedVersions);
+  const { clusterId, members } = await createPeerCalls().members(urls, CALL_TIMEOUT_MS);
   expect(members).toEqual([{ id, name: "default", peerUrls: urls, clientUrls: [etcd.endpoint], isLearner: false }]);
-  expect(await calls().downgradeEnabled(urls, CALL_TIMEOUT_MS)).toBe(false);
-  await expect(calls().promote(urls, 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "member-not-found" });
-  await expect(calls().promote(urls, id, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "member-not-learner" });
-  const hash = await calls(clusterId).hashKv(urls, 0, CALL_TIMEOUT_MS);
+  expect(await createPeerCalls().downgradeEnabled(urls, CALL_TIMEOUT_MS)).toBe(false);
+  await expect(createPeerCalls().promote(urls, 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "member-not-found",
+  });
+  await expect(createPeerCalls().promote(urls, id, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "member-not-learner",
+  });
+  const hash = await createPeerCalls(clusterId).hashKv(urls, 0, CALL_TIMEOUT_MS);
   expect(hash).toMatchObject({ revision: 2, hashRevision: 2 });
   const etcdctlOutput: unknown = JSON.parse(etcd.etcdctl("endpoint", "hashkv", "-w", "json"));
   expect(etcdctlOutput).toMatchObject([{ HashKV: { hash: hash.hash } }]);
-  await expect(calls(clusterId).hashKv(urls, 99, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "future-revision" });
-  await expect(calls(5n).hashKv(urls, 0, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "cluster-id-mismatch" });
+  await expect(createPeerCalls(clusterId).hashKv(urls, 99, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "future-revision",
+  });
+  await expect(createPeerCalls(5n).hashKv(urls, 0, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "cluster-id-mismatch",
+  });
   const lease = BigInt(`0x${must(/lease ([0-9a-f]+)/.exec(etcd.etcdctl("lease", "grant", "60"))?.[1])}`);
   etcd.etcdctl("put", "leased", "x", `--lease=${lease.toString(16)}`);
-  expect(await calls().renewLease(urls, lease, CALL_TIMEOUT_MS)).toBe(60);
-  const timeToLive = await calls().leaseTimeToLive(urls, lease, true, CALL_TIMEOUT_MS);
+  expect(await createPeerCalls().renewLease(urls, lease, CALL_TIMEOUT_MS)).toBe(60);
+  const timeToLive = await createPeerCalls().leaseTimeToLive(urls, lease, true, CALL_TIMEOUT_MS);
   expect(timeToLive).toMatchObject({ id: lease, grantedTtl: 60 });
   expect(timeToLive.keys.map((key) => Buffer.from(key).toString())).toEqual(["leased"]);
-  await expect(calls().renewLease(urls, 77n, CALL_TIMEOUT_MS)).rejects.toMatchObject({ fault: "lease-not-found" });
-  await expect(calls().leaseTimeToLive(urls, 77n, false, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+  await expect(createPeerCalls().renewLease(urls, 77n, CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "lease-not-found",
+  });
+  await expect(createPeerCalls().leaseTimeToLive(urls, 77n, false, CALL_TIMEOUT_MS)).rejects.toMatchObject({
     fault: "lease-not-found",
   });
 });
@@ -84,21 +94,24 @@ class Learner extends RecordingHandlers {
 }
 
 /** The peer TLS settings: flags for etcd and options for the test member. */
-interface Security {
+interface PeerTlsSetup {
   readonly flags: readonly string[];
   readonly tls: TestMemberOptions["tls"];
 }
 
-async function mutualTls(): Promise<Security> {
+async function mutualTls(): Promise<PeerTlsSetup> {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "peers");
   const trustedCaFile = ca.caFile;
-  const [theirs, ours] = [await ca.issue("etcd", ["127.0.0.1"]), await ca.issue("us", ["127.0.0.1"])];
-  const files = { ...ours, trustedCaFile, clientCertAuth: true };
+  const [etcdCertificate, kvorumCertificate] = [
+    await ca.issue("etcd", ["127.0.0.1"]),
+    await ca.issue("us", ["127.0.0.1"]),
+  ];
+  const files = { ...kvorumCertificate, trustedCaFile, clientCertAuth: true };
   return {
     flags: [
-      `--peer-cert-file=${theirs.certFile}`,
-      `--peer-key-file=${theirs.keyFile}`,
+      `--peer-cert-file=${etcdCertificate.certFile}`,
+      `--peer-key-file=${etcdCertificate.keyFile}`,
       `--peer-trusted-ca-file=${trustedCaFile}`,
       "--peer-client-cert-auth",
     ],
@@ -106,7 +119,7 @@ async function mutualTls(): Promise<Security> {
   };
 }
 
-async function autoTls(): Promise<Security> {
+async function autoTls(): Promise<PeerTlsSetup> {
   const options = {
     folder: tempFolder(),
     hosts: ["127.0.0.1"],
@@ -119,16 +132,16 @@ async function autoTls(): Promise<Security> {
   return { flags: ["--peer-auto-tls"], tls: { server: serverOptions(files), client } };
 }
 
-test.each<[string, () => Promise<Security>]>([
+test.each<[string, () => Promise<PeerTlsSetup>]>([
   ["without TLS", () => Promise.resolve({ flags: [], tls: undefined })],
   ["with mutual TLS", mutualTls],
   ["with self-signed certificates", autoTls],
 ])(
   "a real etcd leader opens streams to a Kvorum learner, receives its responses and sends its whole log, %s",
-  async (_name, createSecurity) => {
-    const { flags, tls } = await createSecurity();
+  async (_name, createTlsSetup) => {
+    const { flags, tls } = await createTlsSetup();
     const etcd = await startEtcd(tempFolder(), ...flags);
-    const etcdCalls = calls(undefined, tls?.client);
+    const etcdCalls = createPeerCalls(undefined, tls?.client);
     const { clusterId, members } = await etcdCalls.members([etcd.peerUrl], CALL_TIMEOUT_MS);
     const leader = must(members[0]);
     etcd.etcdctl("put", "foo", "bar");
@@ -173,9 +186,9 @@ test.each<[string, () => Promise<Security>]>([
     );
     expect(learner.entries.map(({ index }) => index)).toEqual(learner.entries.map((_, i) => i + 1));
     // Later entries arrive over the same streams, most of them in the compact framing that infers their term and index.
-    const before = learner.entries.length;
+    const previousEntryCount = learner.entries.length;
     for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
-    await vi.waitFor(() => expect(learner.entries.length).toBe(before + 5), WAIT_OPTIONS);
+    await vi.waitFor(() => expect(learner.entries.length).toBe(previousEntryCount + 5), WAIT_OPTIONS);
     expect(member.network.activeSinceMs(leader.id)).toBeDefined();
     expect(member.bugs).toEqual([]);
   },

@@ -13,14 +13,14 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { comparable, comparableResult } from "./comparable.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
-import { watchStream } from "./watch-stream.ts";
+import { openWatchStream } from "./watch-stream.ts";
 
-const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const GROUP_FLAGS = ["--resolver-prefix=group", "--resolver-ttl=5"];
 
 interface ProxyFixture {
-  readonly maker: Implementation;
+  readonly proxyImplementation: Implementation;
   readonly member: RunningEtcd;
   /** A client that connects directly to the member. */
   readonly direct: Client;
@@ -39,10 +39,10 @@ const putOp = (key: string) => ({ request: { case: "requestPut", value: put(key)
 const compareVersion = (key: string, value: bigint, result = 0) =>
   create(CompareSchema, { key: bytes(key), targetUnion: { case: "version", value }, result });
 const rangeOp = (key: string) => ({ request: { case: "requestRange", value: { key: bytes(key) } } }) as const;
-const counters = async ({ proxy }: ProxyFixture) => [
-  await proxy.metric("etcd_grpc_proxy_cache_hits_total"),
-  await proxy.metric("etcd_grpc_proxy_cache_misses_total"),
-  await proxy.metric("etcd_grpc_proxy_cache_keys_total"),
+const readCacheCounters = async ({ proxy }: ProxyFixture) => [
+  await proxy.readMetric("etcd_grpc_proxy_cache_hits_total"),
+  await proxy.readMetric("etcd_grpc_proxy_cache_misses_total"),
+  await proxy.readMetric("etcd_grpc_proxy_cache_keys_total"),
 ];
 
 const scenarios: Record<string, Scenario> = {
@@ -50,7 +50,7 @@ const scenarios: Record<string, Scenario> = {
     async run({ client }, record) {
       for (const key of ["a", "b", "c"]) record(await comparableResult(client.kv.put({ ...put(key), prevKv: true })));
       record(await comparableResult(client.kv.put({ ...put("a", "w"), prevKv: true })));
-      record(await comparableResult(client.kv.range({ ...ALL, limit: 2n, sortOrder: 2, sortTarget: 0 })));
+      record(await comparableResult(client.kv.range({ ...ALL_KEYS, limit: 2n, sortOrder: 2, sortTarget: 0 })));
       record(await comparableResult(client.kv.range({ key: bytes("a"), revision: 2n })));
       record(await comparableResult(client.kv.deleteRange({ key: bytes("b"), rangeEnd: bytes("d"), prevKv: true })));
       const compare = [compareVersion("a", 2n)];
@@ -61,9 +61,9 @@ const scenarios: Record<string, Scenario> = {
       );
       record(await comparableResult(client.kv.txn({ compare: [compareVersion("a", 2n, 3)], failure: [rangeOp("t")] })));
       record(await comparableResult(client.kv.compact({ revision: 4n })));
-      record(await comparableResult(client.kv.range({ ...ALL, revision: 3n })));
-      record(await comparableResult(client.kv.range({ ...ALL, revision: 3n, serializable: true })));
-      record(await comparableResult(client.kv.range({ ...ALL, revision: 99n })));
+      record(await comparableResult(client.kv.range({ ...ALL_KEYS, revision: 3n })));
+      record(await comparableResult(client.kv.range({ ...ALL_KEYS, revision: 3n, serializable: true })));
+      record(await comparableResult(client.kv.range({ ...ALL_KEYS, revision: 99n })));
       record(await comparableResult(client.kv.put({ value: bytes("v") })));
       record(await comparableResult(client.kv.put({ ...put("l"), lease: 77n })));
       record(await comparableResult(client.kv.txn({ success: [putOp("x"), putOp("x")] })));
@@ -76,10 +76,10 @@ const scenarios: Record<string, Scenario> = {
         comparableResult(client.kv.range({ key: bytes(key), rangeEnd: bytes(rangeEnd), serializable: true }));
       await client.kv.put(put("a", "1"));
       record(await read("a"));
-      record(await counters(fixture));
+      record(await readCacheCounters(fixture));
       await direct.kv.put(put("a", "behind its back"));
       record(await read("a"));
-      record(await counters(fixture));
+      record(await readCacheCounters(fixture));
       await client.kv.put(put("b"));
       record(await read("a"));
       record(await read("a", "c"));
@@ -89,87 +89,87 @@ const scenarios: Record<string, Scenario> = {
       record([await read("a"), await read("a", "c")]);
       await client.kv.txn({ success: [putOp("a")] });
       record([await read("a"), await read("a", "c")]);
-      record(await counters(fixture));
+      record(await readCacheCounters(fixture));
       await client.kv.range({ key: bytes("z") });
-      record([await read("z"), await counters(fixture)]);
+      record([await read("z"), await readCacheCounters(fixture)]);
     },
   },
   "watchers of the same key get the same events, with their own options and filters applied": {
     async run({ client, direct }, record) {
-      const stream = watchStream(client);
-      const other = watchStream(client);
+      const stream = openWatchStream(client);
+      const other = openWatchStream(client);
       await stream.create({ key: bytes("w") });
       await stream.create({ key: bytes("w"), prevKv: true });
       await other.create({ key: bytes("w"), filters: [FilterType.NOPUT] });
-      await stream.until({ responses: 2 });
-      await other.until({ responses: 1 });
+      await stream.waitFor({ responses: 2 });
+      await other.waitFor({ responses: 1 });
       await client.kv.put(put("w", "1"));
       await direct.kv.put(put("w", "2"));
       await direct.kv.txn({ success: [putOp("w1"), putOp("w")] });
       await client.kv.deleteRange({ key: bytes("w") });
-      await stream.until({ events: 8 });
-      await other.until({ events: 1 });
+      await stream.waitFor({ events: 8 });
+      await other.waitFor({ events: 1 });
       await stream.cancel(0n);
-      await stream.until({ ended: 1 });
+      await stream.waitFor({ cancellations: 1 });
       await client.kv.put(put("w", "5"));
-      await stream.until({ events: 9 });
-      record([stream.all(), other.all()]);
+      await stream.waitFor({ events: 9 });
+      record([stream.summarize(), other.summarize()]);
     },
   },
   "watches start from past revisions, on a range and on all keys": {
     async run({ client }, record) {
       for (const key of ["a", "b", "c"]) await client.kv.put(put(key));
-      const stream = watchStream(client);
+      const stream = openWatchStream(client);
       await stream.create({ key: bytes("a"), rangeEnd: bytes("c"), startRevision: 2n });
-      await stream.until({ events: 2 });
+      await stream.waitFor({ events: 2 });
       await stream.create({ key: bytes("b"), rangeEnd: Uint8Array.of(0), startRevision: 3n });
-      await stream.until({ events: 4 });
+      await stream.waitFor({ events: 4 });
       await stream.create({ rangeEnd: Uint8Array.of(0), startRevision: 4n });
-      await stream.until({ events: 5 });
+      await stream.waitFor({ events: 5 });
       await client.kv.put(put("b", "2"));
-      await stream.until({ events: 8 });
-      record(stream.all());
+      await stream.waitFor({ events: 8 });
+      record(stream.summarize());
     },
   },
   "a watch on a compacted revision is canceled with the compaction revision": {
     async run({ client }, record) {
       for (const value of ["1", "2", "3"]) await client.kv.put(put("a", value));
       await client.kv.compact({ revision: 4n });
-      const stream = watchStream(client);
+      const stream = openWatchStream(client);
       await stream.create({ key: bytes("a"), startRevision: 2n });
-      await stream.until({ responses: 2 });
-      record(stream.all());
+      await stream.waitFor({ responses: 2 });
+      record(stream.summarize());
     },
   },
   "a watch with an empty range or a negative revision is rejected": {
     async run({ client }, record) {
-      const stream = watchStream(client);
+      const stream = openWatchStream(client);
       await stream.create({ key: bytes("b"), rangeEnd: bytes("a") });
-      await stream.until({ responses: 1 });
+      await stream.waitFor({ responses: 1 });
       await stream.create({ key: bytes("b"), startRevision: -1n });
-      await stream.until({ responses: 2 });
+      await stream.waitFor({ responses: 2 });
       await stream.create({ key: bytes("b") });
-      await stream.until({ responses: 3 });
-      record(stream.all());
+      await stream.waitFor({ responses: 3 });
+      record(stream.summarize());
     },
   },
   "many watchers of a key share one watch on the member": {
     async run({ client, proxy, direct }, record) {
-      const streams = Array.from({ length: 4 }, () => watchStream(client));
+      const streams = Array.from({ length: 4 }, () => openWatchStream(client));
       for (const stream of streams) await stream.create({ key: bytes("w") });
-      for (const stream of streams) await stream.until({ responses: 1 });
+      for (const stream of streams) await stream.waitFor({ responses: 1 });
       for (const [index, value] of ["1", "2", "3", "4", "5"].entries()) {
         await direct.kv.put(put("w", value));
-        for (const stream of streams) await stream.until({ events: index + 1 });
+        for (const stream of streams) await stream.waitFor({ events: index + 1 });
       }
-      record(streams.map((stream) => stream.all()));
+      record(streams.map((stream) => stream.summarize()));
       // The member sees only the proxy's watchers. These include one on another key, which the proxy uses to monitor
       // the leader.
-      const watchers = async (): Promise<number> => {
+      const countWatchers = async (): Promise<number> => {
         const text = await (await fetch(`${await memberClientUrl(proxy, direct)}/metrics`)).text();
         return seriesValue(text, "etcd_debugging_mvcc_watcher_total") ?? Number.NaN;
       };
-      record((await watchers()) <= 3);
+      record((await countWatchers()) <= 3);
     },
   },
   "leases are granted, renewed, described, listed and revoked": {
@@ -191,7 +191,7 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(client.lease.leaseRevoke({ ID: 7n })));
       record(await comparableResult(client.lease.leaseRevoke({ ID: 7n })));
       record(await comparableResult(client.lease.leaseTimeToLive({ ID: 7n })));
-      record(await comparableResult(client.kv.range(ALL)));
+      record(await comparableResult(client.kv.range(ALL_KEYS)));
     },
   },
   "the namespace prefix is added to keys in requests and removed in responses": {
@@ -199,15 +199,15 @@ const scenarios: Record<string, Scenario> = {
     async run({ client, direct }, record) {
       await direct.kv.put(put("outside"));
       await direct.kv.put(put("ns0"));
-      const stream = watchStream(client);
+      const stream = openWatchStream(client);
       await stream.create({ key: bytes("a"), rangeEnd: Uint8Array.of(0), prevKv: true });
-      await stream.until({ responses: 1 });
+      await stream.waitFor({ responses: 1 });
       await direct.lease.leaseGrant({ ID: 9n, TTL: 60n });
       await direct.kv.put({ ...put("other"), lease: 9n });
       record(await comparableResult(client.kv.put({ ...put("a"), lease: 9n })));
       record(await comparableResult(client.kv.put({ ...put("a", "2"), lease: 9n, prevKv: true })));
       record(await comparableResult(client.kv.put(put("b"))));
-      record(await comparableResult(client.kv.range(ALL)));
+      record(await comparableResult(client.kv.range(ALL_KEYS)));
       const compare = [compareVersion("a", 2n)];
       const nested = create(TxnRequestSchema, { success: [putOp("d"), rangeOp("a")] });
       const inner = { request: { case: "requestTxn", value: nested } } as const;
@@ -218,9 +218,9 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(client.kv.put({ value: bytes("v") })));
       const { keys } = await client.lease.leaseTimeToLive({ ID: 9n, keys: true });
       record(comparable(keys));
-      await stream.until({ events: 8 });
-      record(stream.all());
-      record(await comparableResult(direct.kv.range(ALL)));
+      await stream.waitFor({ events: 8 });
+      record(stream.summarize());
+      record(await comparableResult(direct.kv.range(ALL_KEYS)));
     },
   },
   "the member list shows the proxy itself": {
@@ -234,13 +234,13 @@ const scenarios: Record<string, Scenario> = {
     async run({ client, member, proxy }, record) {
       const { members } = await client.cluster.memberList({});
       record(members.map(({ clientURLs, name }) => [clientURLs[0] === member.endpoint, name]));
-      record(await proxy.page("/proxy/health"));
+      record(await proxy.fetchPage("/proxy/health"));
     },
   },
   "a group of proxies registers under its prefix and appears in the member list": {
     flags: GROUP_FLAGS,
-    async run({ client, direct, member, maker, proxy }, record) {
-      const second = await startGrpcProxy(maker, member, GROUP_FLAGS);
+    async run({ client, direct, member, proxyImplementation, proxy }, record) {
+      const second = await startGrpcProxy(proxyImplementation, member, GROUP_FLAGS);
       const maskAddresses = (text: string): string =>
         text.replaceAll(proxy.address, "first").replaceAll(second.address, "second");
       const listed = await waitUntil("both are listed", async () => {
@@ -248,7 +248,7 @@ const scenarios: Record<string, Scenario> = {
         return members.length === 2 ? members : undefined;
       });
       record(listed.map(({ clientURLs, name }) => `${maskAddresses(clientURLs.join())} ${name}`).toSorted());
-      const { kvs } = await direct.kv.range(ALL);
+      const { kvs } = await direct.kv.range(ALL_KEYS);
       const records = kvs.map(({ key, value, lease }) => JSON.stringify(comparable([key, value, lease !== 0n])));
       record(records.map(maskAddresses).toSorted());
       second.kill();
@@ -276,14 +276,14 @@ const scenarios: Record<string, Scenario> = {
       record(await comparableResult(client.kv.range({ key: bytes("r") }, { metadata })));
       record(await comparableResult(client.kv.range({ key: bytes("x") }, { metadata })));
       const { token: root } = await client.auth.authenticate({ name: "root", password: "p" });
-      const stream = watchStream(client, token);
+      const stream = openWatchStream(client, token);
       await stream.create({ key: bytes("r") });
-      await stream.until({ responses: 1 });
+      await stream.waitFor({ responses: 1 });
       await stream.create({ key: bytes("x") });
-      await stream.until({ responses: 2 });
+      await stream.waitFor({ responses: 2 });
       await client.kv.put(put("r"), { metadata: { token: root } });
-      await stream.until({ events: 1 });
-      record(stream.all());
+      await stream.waitFor({ events: 1 });
+      record(stream.summarize());
       record(await comparableResult(client.auth.userList({}, { metadata: { token: root } })));
     },
   },
@@ -294,7 +294,7 @@ const scenarios: Record<string, Scenario> = {
       const second = comparableResult(client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: 500 }));
       record(String(await second).split(":")[0]);
       await waitUntil("the timed-out waiter has left the queue", async () =>
-        (await client.kv.range({ ...ALL, countOnly: true })).count === 1n ? true : undefined,
+        (await client.kv.range({ ...ALL_KEYS, countOnly: true })).count === 1n ? true : undefined,
       );
       record(await comparableResult(client.lock.unlock({ key: bytes("l/1") })));
       record(await comparableResult(client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("me") })));
@@ -315,16 +315,19 @@ const scenarios: Record<string, Scenario> = {
       // Each health endpoint queries the member with a one-second timeout, so a busy machine may need several attempts.
       const fetchWithRetry = (path: string) =>
         waitUntil(`${path} responds in time`, async () => {
-          const page = await proxy.page(path);
+          const page = await proxy.fetchPage(path);
           return page.startsWith("503") ? undefined : page;
         });
       for (const path of ["/health", "/proxy/health", "/nowhere"]) record(await fetchWithRetry(path));
-      const [proxyMetrics, memberMetrics] = [await proxy.page("/proxy/metrics"), await proxy.page("/metrics")];
+      const [proxyMetrics, memberMetrics] = [
+        await proxy.fetchPage("/proxy/metrics"),
+        await proxy.fetchPage("/metrics"),
+      ];
       record(proxyMetrics.match(/^# TYPE etcd_grpc_proxy_.*$/gm)?.toSorted());
       record([/^etcd_server_has_leader 1$/m.test(memberMetrics), proxyMetrics.includes("grpc_server_started_total")]);
       await member.stop();
       const unhealthyPage = await waitUntil("the proxy detects the stopped member", async () => {
-        const page = await proxy.page("/health");
+        const page = await proxy.fetchPage("/health");
         return page.startsWith("503") ? page : undefined;
       });
       record(unhealthyPage.slice(0, 40));
@@ -352,7 +355,7 @@ async function runScenario(implementation: Implementation, scenario: Scenario): 
   const direct = new Client({ endpoints: [member.endpoint] });
   const lines: unknown[] = [];
   try {
-    await scenario.run({ maker: implementation, member, direct, proxy, client: proxy.client }, (line) =>
+    await scenario.run({ proxyImplementation: implementation, member, direct, proxy, client: proxy.client }, (line) =>
       lines.push(line),
     );
   } catch (error) {
@@ -370,7 +373,7 @@ async function runScenario(implementation: Implementation, scenario: Scenario): 
 
 describe("Kvorum's grpc-proxy in front of a real etcd member behaves like etcd's proxy", () => {
   test.each(Object.entries(scenarios))("%s", async (_title, scenario) => {
-    const theirs = await runScenario("etcd", scenario);
-    expect(await runScenario("kvorum", scenario)).toEqual(theirs);
+    const expected = await runScenario("etcd", scenario);
+    expect(await runScenario("kvorum", scenario)).toEqual(expected);
   });
 });

@@ -12,20 +12,20 @@ import { startProxy, type Implementation, type RunningProxy } from "./running-pr
 export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];
 
 /** A member, a client that bypasses the proxies, and the leasing prefix through which the proxies coordinate. */
-export interface LeasedMember {
+export interface MemberFixture {
   readonly member: RunningEtcd;
   readonly direct: Client;
   readonly prefix: string;
 }
 
 /** A member and two proxies in front of it that use the same leasing prefix. */
-export interface LeasingFixture extends LeasedMember {
+export interface LeasingFixture extends MemberFixture {
   readonly first: RunningProxy;
   readonly second: RunningProxy;
 }
 
 /** Starts a member. */
-export async function startLeasedMember(server: Implementation): Promise<LeasedMember> {
+export async function startMemberFixture(server: Implementation): Promise<MemberFixture> {
   const member = await (server === "etcd" ? startEtcd(tempFolder()) : startKvorum(tempFolder()));
   const direct = new Client({ endpoints: [member.endpoint] });
   atEnd(() => direct.close());
@@ -34,7 +34,7 @@ export async function startLeasedMember(server: Implementation): Promise<LeasedM
 
 /** Starts a leasing proxy in front of the member. */
 export function startLeasingProxy(
-  { member, prefix }: LeasedMember,
+  { member, prefix }: MemberFixture,
   implementation: Implementation,
   ...flags: string[]
 ) {
@@ -47,12 +47,12 @@ export async function startLeasingFixture(
   [server, ...proxies]: Implementations,
   ...flags: string[]
 ): Promise<LeasingFixture> {
-  const leased = await startLeasedMember(server);
+  const memberFixture = await startMemberFixture(server);
   const [first, second] = await Promise.all([
-    startLeasingProxy(leased, proxies[0], ...flags),
-    startLeasingProxy(leased, proxies[1], ...flags),
+    startLeasingProxy(memberFixture, proxies[0], ...flags),
+    startLeasingProxy(memberFixture, proxies[1], ...flags),
   ]);
-  return { ...leased, first, second };
+  return { ...memberFixture, first, second };
 }
 
 /** Puts a key. */
@@ -70,7 +70,7 @@ export async function read(client: Client, key: string): Promise<string | undefi
  * session, and it does not acquire a key for two seconds after another writer has requested it.
  */
 export async function waitUntilOwned(
-  { direct, prefix }: LeasedMember,
+  { direct, prefix }: MemberFixture,
   { client }: RunningProxy,
   key: string,
 ): Promise<void> {
@@ -83,7 +83,7 @@ export async function waitUntilOwned(
 }
 
 /** Returns the number of Range and Txn calls that the member has started so far. */
-export async function countMemberRequests({ member }: LeasedMember): Promise<number> {
+export async function countMemberRequests({ member }: MemberFixture): Promise<number> {
   const metrics = await (await fetch(`${member.endpoint}/metrics`)).text();
   const started = sampleLines(metrics).filter(
     ({ name, labels = "" }) => name === "grpc_server_started_total" && /grpc_method="(?:Range|Txn)"/.test(labels),

@@ -73,15 +73,15 @@ describe.each(COMBINATIONS)(
       await put(fixture.direct, "read", "1");
       await waitUntilOwned(fixture, fixture.first, "read");
       await waitUntilOwned(fixture, fixture.first, "none");
-      const before = await countMemberRequests(fixture);
-      expect(before).toBeGreaterThan(0);
+      const requestsBefore = await countMemberRequests(fixture);
+      expect(requestsBefore).toBeGreaterThan(0);
       for (let attempt = 0; attempt < CACHED_READS; attempt++) {
         expect([await read(fixture.first.client, "read"), await read(fixture.first.client, "none")]).toEqual([
           "1",
           undefined,
         ]);
       }
-      expect((await countMemberRequests(fixture)) - before).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
+      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
     });
 
     test("a write through one proxy is immediately visible through the other, regardless of which owns the key", async () => {
@@ -128,9 +128,9 @@ describe.each(COMBINATIONS)(
         comparableTxn(await kv.txn(txns[1]!)),
       ];
       const expected = await runTxns(direct);
-      const before = await countMemberRequests(fixture);
+      const requestsBefore = await countMemberRequests(fixture);
       for (let attempt = 0; attempt < CACHED_READS; attempt++) expect(await runTxns(first.client)).toEqual(expected);
-      expect((await countMemberRequests(fixture)) - before).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
+      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
       await put(second.client, "t", "2");
       const { succeeded } = await first.client.kv.txn({ compare: [valueIs("t", "2")], success: reads, failure: reads });
       expect(succeeded).toBe(true);

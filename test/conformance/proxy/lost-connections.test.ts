@@ -5,7 +5,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import { TcpProxy, type ProxiedConnection } from "../../support/tcp-proxy.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
-import { watchStream } from "./watch-stream.ts";
+import { openWatchStream } from "./watch-stream.ts";
 
 test("the proxy's watches, lease renewals and calls survive lost connections to the cluster, and no event is lost or duplicated", async () => {
   const member = await startEtcd(tempFolder());
@@ -20,10 +20,10 @@ test("the proxy's watches, lease renewals and calls survive lost connections to 
   await client.lease.leaseGrant({ ID: 7n, TTL: 60n });
   const renewals = client.lease.leaseKeepAlive();
   const responses = renewals[Symbol.asyncIterator]();
-  const [first, second] = [watchStream(client), watchStream(client)];
+  const [first, second] = [openWatchStream(client), openWatchStream(client)];
   for (const stream of [first, second]) {
     await stream.create({ key: bytes("k") });
-    await stream.until({ responses: 1 });
+    await stream.waitFor({ responses: 1 });
   }
   const values: string[] = [];
   for (let round = 0; round < 4; round++) {
@@ -38,8 +38,8 @@ test("the proxy's watches, lease renewals and calls survive lost connections to 
     await client.kv.range({ key: bytes("k") });
   }
   for (const stream of [first, second]) {
-    await stream.until({ events: values.length });
-    const watchedValues = JSON.stringify(stream.all()).match(/(?<="value":")\d\.\d/g);
+    await stream.waitFor({ events: values.length });
+    const watchedValues = JSON.stringify(stream.summarize()).match(/(?<="value":")\d\.\d/g);
     // The watchers did not request previous values, so each value appears only once.
     expect(watchedValues).toEqual(values);
   }

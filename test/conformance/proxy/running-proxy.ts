@@ -17,9 +17,9 @@ export interface RunningProxy {
   /** Returns the proxy's log output so far. */
   log(): string;
   /** Fetches a path over HTTP and returns the status and the body. */
-  page(path: string): Promise<string>;
+  fetchPage(path: string): Promise<string>;
   /** Returns the value of one of the proxy's own metrics. */
-  metric(name: string): Promise<number>;
+  readMetric(name: string): Promise<number>;
   kill(): void;
 }
 
@@ -45,13 +45,13 @@ export async function startProxy(
   const address = `127.0.0.1:${String(port)}`;
   const [program, ...args] = proxyCommand(implementation);
   const needsAdvertiseUrl = name === "grpc-proxy" && !flags.some((flag) => flag.startsWith("--advertise-client-url"));
-  const advertised = needsAdvertiseUrl ? [`--advertise-client-url=${address}`] : [];
+  const advertiseFlags = needsAdvertiseUrl ? [`--advertise-client-url=${address}`] : [];
   const proxyArgs = [
     name,
     "start",
     `--listen-addr=${address}`,
     `--endpoints=${endpoints.join()}`,
-    ...advertised,
+    ...advertiseFlags,
     ...flags,
   ];
   const child = spawn(program, [...args, ...proxyArgs], { stdio: ["ignore", "pipe", "pipe"] });
@@ -59,22 +59,22 @@ export async function startProxy(
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (log += String(chunk)));
   const kill = (): void => void child.kill("SIGKILL");
   atEnd(kill);
-  const ready = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
-  await waitUntil(`${implementation} logs "${ready}"`, () => {
+  const readyMessage = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
+  await waitUntil(`${implementation} logs "${readyMessage}"`, () => {
     if (child.exitCode !== null) throw new Error(`the proxy exited: ${log}`);
-    return log.includes(ready) ? true : undefined;
+    return log.includes(readyMessage) ? true : undefined;
   });
   const client = new Client({ endpoints: [address] });
   atEnd(() => client.close());
-  const page = async (path: string): Promise<string> => {
+  const fetchPage = async (path: string): Promise<string> => {
     const response = await fetch(`http://${address}${path}`);
     return `${String(response.status)} ${await response.text()}`;
   };
-  const metric = async (metricName: string): Promise<number> => {
-    const text = await page("/proxy/metrics");
+  const readMetric = async (metricName: string): Promise<number> => {
+    const text = await fetchPage("/proxy/metrics");
     return seriesValue(text, metricName) ?? Number.NaN;
   };
-  return { address, client, log: () => log, page, metric, kill };
+  return { address, client, log: () => log, fetchPage, readMetric, kill };
 }
 
 /** Runs a command that exits by itself, and returns its exit status and output. */

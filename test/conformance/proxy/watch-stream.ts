@@ -5,20 +5,24 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { comparable } from "./comparable.ts";
 
 type Request = Parameters<ReturnType<Client["watch"]["watch"]>["send"]>[0];
-type Create = Extract<NonNullable<Request["requestUnion"]>, { readonly case: "createRequest" }>["value"];
+type CreateRequest = Extract<NonNullable<Request["requestUnion"]>, { readonly case: "createRequest" }>["value"];
 
 /** A client's watch stream that records all responses. */
 export interface RecordedWatchStream {
-  create(value: Create): Promise<void>;
+  create(value: CreateRequest): Promise<void>;
   cancel(watchId: bigint): Promise<void>;
   /** Waits until at least the given numbers of responses, events and canceled watches have arrived. */
-  until(counts: { readonly responses?: number; readonly events?: number; readonly ended?: number }): Promise<void>;
+  waitFor(counts: {
+    readonly responses?: number;
+    readonly events?: number;
+    readonly cancellations?: number;
+  }): Promise<void>;
   /** Returns each watcher's creation and cancellation responses so far, and its events in order. */
-  all(): unknown;
+  summarize(): unknown;
 }
 
 /** Opens a watch stream, which is canceled when the test finishes. */
-export function watchStream(client: Client, token?: string): RecordedWatchStream {
+export function openWatchStream(client: Client, token?: string): RecordedWatchStream {
   const stream = client.watch.watch(token === undefined ? {} : { metadata: { token } });
   const responses: WatchResponse[] = [];
   const read = async (): Promise<void> => {
@@ -31,11 +35,11 @@ export function watchStream(client: Client, token?: string): RecordedWatchStream
   return {
     create: (value) => stream.send({ requestUnion: { case: "createRequest", value } }),
     cancel: (watchId) => stream.send({ requestUnion: { case: "cancelRequest", value: { watchId } } }),
-    async until(counts) {
+    async waitFor(counts) {
       await waitUntil(
         JSON.stringify(counts),
         () => {
-          const { responses: minResponses = 0, events: minEvents = 0, ended: minCanceled = 0 } = counts;
+          const { responses: minResponses = 0, events: minEvents = 0, cancellations: minCanceled = 0 } = counts;
           return responses.length >= minResponses && eventCount() >= minEvents && canceledCount() >= minCanceled
             ? true
             : undefined;
@@ -45,7 +49,7 @@ export function watchStream(client: Client, token?: string): RecordedWatchStream
         throw new Error(`so far: ${JSON.stringify(comparable(responses))}`, { cause: error });
       });
     },
-    all() {
+    summarize() {
       const ids = [...new Set(responses.map(({ watchId }) => watchId))].toSorted((a, b) => Number(a - b));
       return ids.map((id) => {
         const watcherResponses = responses.filter(({ watchId }) => watchId === id);

@@ -8,7 +8,7 @@ export function comparedLines(expected: readonly string[]): string[] {
 }
 
 /** Describes the first difference between the expected and the actual output. Returns undefined if they match. */
-export function difference(expected: readonly string[], actual: string): string | undefined {
+export function describeDifference(expected: readonly string[], actual: string): string | undefined {
   const expectedLines = comparedLines(expected);
   const actualLines = actual.replace(/\n$/, "").split("\n");
   for (let i = 0; i < Math.max(expectedLines.length, actualLines.length); i++) {

@@ -22,10 +22,10 @@ export function parseConfChanges(text: string): ConfChangeSingle[] {
 
 /** Formats changes as in the test vectors. */
 export function describeConfChanges(changes: readonly ConfChangeSingle[]): string {
-  return changes.map(({ type, nodeId }) => `${letterOf(type)}${nodeId}`).join(" ");
+  return changes.map(({ type, nodeId }) => `${changeTypeLetter(type)}${nodeId}`).join(" ");
 }
 
-function letterOf(type: ConfChangeType): string {
+function changeTypeLetter(type: ConfChangeType): string {
   return Object.keys(changeTypes).find((key) => changeTypes[key] === type)!;
 }
 
@@ -34,7 +34,7 @@ export function confChangeScript(): (directive: Directive) => string {
   let members: Members = { configuration: emptyConfiguration, progress: new Map() };
   let lastIndex = 0;
   return (directive) => {
-    const result = change(members, directive, { lastIndex, maxInflightMessages: 10, maxInflightBytes: Infinity });
+    const result = applyChange(members, directive, { lastIndex, maxInflightMessages: 10, maxInflightBytes: Infinity });
     lastIndex++;
     if ("refused" in result) return result.refused;
     members = result.members;
@@ -43,18 +43,18 @@ export function confChangeScript(): (directive: Directive) => string {
   };
 }
 
-function change(before: Members, directive: Directive, options: NewMemberOptions): ChangeResult {
+function applyChange(members: Members, directive: Directive, options: NewMemberOptions): ChangeResult {
   const changes = parseConfChanges(directive.input);
   switch (directive.command) {
     case "simple":
-      return simpleChange(before, changes, options);
+      return simpleChange(members, changes, options);
     case "enter-joint":
-      return enterJoint(before, changes, {
+      return enterJoint(members, changes, {
         ...options,
         autoLeave: argumentValues(directive, "autoleave")[0] === "true",
       });
     case "leave-joint":
-      return changes.length > 0 ? { refused: "this command takes no input" } : leaveJoint(before, options);
+      return changes.length > 0 ? { refused: "this command takes no input" } : leaveJoint(members, options);
     default:
       throw new Error(`unknown command ${directive.command}`);
   }

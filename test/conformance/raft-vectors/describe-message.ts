@@ -21,7 +21,7 @@ export function describeRole(role: Role): string {
 
 /** Formats a message type as in the test vectors, for example `MsgApp`. */
 export function describeMessageType(type: MessageType): string {
-  return `Msg${nameOf(MessageType, type)}`;
+  return `Msg${enumName(MessageType, type)}`;
 }
 
 /** Formats a message as in the test vectors, with its responses indented below it. */
@@ -73,7 +73,7 @@ function describeEntry(entry: Entry): string {
     change === undefined
       ? JSON.stringify(new TextDecoder().decode(entry.data))
       : describeConfChanges(asConfChangeV2(change).changes);
-  return `${entry.term}/${entry.index} Entry${nameOf(EntryType, entry.type)}${content === "" ? "" : ` ${content}`}`;
+  return `${entry.term}/${entry.index} Entry${enumName(EntryType, entry.type)}${content === "" ? "" : ` ${content}`}`;
 }
 
 function describeSnapshot({ metadata }: Snapshot): string {
@@ -81,12 +81,12 @@ function describeSnapshot({ metadata }: Snapshot): string {
 }
 
 function describeConfState(state: ConfState): string {
-  const voters = `Voters:${list(state.voters)} VotersOutgoing:${list(state.votersOutgoing)}`;
-  const learners = `Learners:${list(state.learners)} LearnersNext:${list(state.learnersNext)}`;
+  const voters = `Voters:${describeIdList(state.voters)} VotersOutgoing:${describeIdList(state.votersOutgoing)}`;
+  const learners = `Learners:${describeIdList(state.learners)} LearnersNext:${describeIdList(state.learnersNext)}`;
   return `${voters} ${learners} AutoLeave:${state.autoLeave}`;
 }
 
-function list(ids: readonly NodeId[]): string {
+function describeIdList(ids: readonly NodeId[]): string {
   return `[${ids.join(" ")}]`;
 }
 
@@ -97,6 +97,6 @@ function describeTarget(id: NodeId): string {
   return id.toString(16);
 }
 
-function nameOf(table: Readonly<Record<string, number>>, value: number): string {
+function enumName(table: Readonly<Record<string, number>>, value: number): string {
   return Object.keys(table).find((name) => table[name] === value)!;
 }

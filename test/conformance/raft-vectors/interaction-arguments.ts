@@ -24,7 +24,7 @@ export function addNodes(interaction: Interaction, directive: Directive): void {
     learnersNext: [],
     autoLeave: false,
   };
-  const start: Snapshot = {
+  const initialSnapshot: Snapshot = {
     data: content === undefined ? undefined : new TextEncoder().encode(content),
     metadata: { index, term: index === 0 ? 0 : 1, confState },
   };
@@ -45,7 +45,7 @@ export function addNodes(interaction: Interaction, directive: Directive): void {
     disableConfChangeValidation: isEnabled("disable-conf-change-validation"),
     stepDownOnRemoval: isEnabled("step-down-on-removal"),
   };
-  for (let i = 0; i < Number(directive.args[0]!.key); i++) interaction.add(config, start);
+  for (let i = 0; i < Number(directive.args[0]!.key); i++) interaction.add(config, initialSnapshot);
 }
 
 /** Proposes the directive's configuration changes, in the v1 or the v2 encoding. */
@@ -53,9 +53,9 @@ export function proposeConfChange(interaction: Interaction, directive: Directive
   const { node } = interaction.member(BigInt(directive.args[0]!.key));
   const changes = parseConfChanges(directive.input);
   if (argumentValues(directive, "v1")[0] === "true") {
-    interaction.check(node.proposeConfChange({ id: 0n, ...changes[0]!, context: undefined }));
+    interaction.requireAccepted(node.proposeConfChange({ id: 0n, ...changes[0]!, context: undefined }));
   } else {
     const transition = transitions[argumentValues(directive, "transition")[0] ?? "auto"]!;
-    interaction.check(node.proposeConfChange({ transition, changes, context: undefined }));
+    interaction.requireAccepted(node.proposeConfChange({ transition, changes, context: undefined }));
   }
 }

@@ -39,10 +39,10 @@ export class InteractionMember {
   readonly applyWork: Message[] = [];
   readonly #history: Snapshot[];
 
-  constructor(id: NodeId, config: Omit<RaftConfig, "id" | "storage" | "random">, start: Snapshot) {
-    this.#history = [start];
+  constructor(id: NodeId, config: Omit<RaftConfig, "id" | "storage" | "random">, initialSnapshot: Snapshot) {
+    this.#history = [initialSnapshot];
     this.storage = new HistoryStorage(this.#history);
-    if (start.metadata.index > 0) this.storage.applySnapshot(start);
+    if (initialSnapshot.metadata.index > 0) this.storage.applySnapshot(initialSnapshot);
     this.config = { ...config, id, storage: this.storage, random: this.random };
     this.node = new RawNode(this.config);
   }
@@ -64,11 +64,15 @@ export class InteractionMember {
       const change = confChangeOfEntry(entry);
       const last = this.snapshot;
       const confState = change === undefined ? last.metadata.confState : this.node.applyConfChange(change);
-      this.#record(entry, confState, change === undefined ? entry.data : asConfChangeV2(change).context);
+      this.#recordState(entry, confState, change === undefined ? entry.data : asConfChangeV2(change).context);
     }
   }
 
-  #record({ index, term }: { index: Index; term: number }, confState: ConfState, update: Uint8Array | undefined): void {
+  #recordState(
+    { index, term }: { index: Index; term: number },
+    confState: ConfState,
+    update: Uint8Array | undefined,
+  ): void {
     const data = concatBytes([this.snapshot.data ?? new Uint8Array(), update ?? new Uint8Array()]);
     this.#history.push({ data, metadata: { index, term, confState } });
   }

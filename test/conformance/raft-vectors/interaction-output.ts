@@ -24,10 +24,10 @@ export class InteractionOutput {
 
   /** Runs `action` at the given log level, and then restores the previous level. */
   atLevel(name: string | undefined, action: () => void): void {
-    const before = this.#isQuiet;
+    const wasQuiet = this.#isQuiet;
     if (name !== undefined) this.setLevel(name);
     action();
-    this.#isQuiet = before;
+    this.#isQuiet = wasQuiet;
   }
 
   write(text: string): void {
@@ -40,10 +40,10 @@ export class InteractionOutput {
 
   /** Runs `action` and indents its output by two spaces. */
   indented(action: () => void): void {
-    const before = this.#text;
+    const previousText = this.#text;
     this.#text = "";
     action();
     const lines = this.#text.replace(/\n$/, "").split("\n");
-    this.#text = before + (this.#text === "" ? "" : lines.map((line) => `  ${line}\n`).join(""));
+    this.#text = previousText + (this.#text === "" ? "" : lines.map((line) => `  ${line}\n`).join(""));
   }
 }

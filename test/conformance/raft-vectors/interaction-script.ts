@@ -62,7 +62,7 @@ const commands: Readonly<Record<string, Command>> = {
   },
   propose: (interaction, directive) => {
     const data = new TextEncoder().encode(directive.args[1]!.key);
-    interaction.check(interaction.member(firstMemberId(directive)).node.propose([data]));
+    interaction.requireAccepted(interaction.member(firstMemberId(directive)).node.propose([data]));
   },
   "report-unreachable": (interaction, directive) => {
     const [reporter, unreachable] = memberIds(directive);

@@ -10,7 +10,7 @@ import { describeEntries, describeMessage, describeReady, describeRole } from ".
 import { InteractionMember } from "./interaction-member.ts";
 import { InteractionOutput } from "./interaction-output.ts";
 
-const refusals: Readonly<Record<Exclude<StepResult, "accepted">, string>> = {
+const refusalMessages: Readonly<Record<Exclude<StepResult, "accepted">, string>> = {
   dropped: "raft proposal dropped",
   "local-message": "raft: cannot step raft local message",
   "unknown-peer": "raft: cannot step as peer not found",
@@ -27,21 +27,21 @@ export class Interaction {
   readonly #members: InteractionMember[] = [];
   #messages: Message[] = [];
 
-  add(config: Omit<RaftConfig, "id" | "storage" | "random">, start: Snapshot): void {
-    this.#members.push(new InteractionMember(BigInt(this.#members.length + 1), config, start));
+  add(config: Omit<RaftConfig, "id" | "storage" | "random">, initialSnapshot: Snapshot): void {
+    this.#members.push(new InteractionMember(BigInt(this.#members.length + 1), config, initialSnapshot));
   }
 
   member(id: NodeId): InteractionMember {
     return this.#members[Number(id) - 1]!;
   }
 
-  check(result: StepResult): void {
-    if (result !== "accepted") throw new RefusedStep(refusals[result]);
+  requireAccepted(result: StepResult): void {
+    if (result !== "accepted") throw new RefusedStep(refusalMessages[result]);
   }
 
-  tick(id: NodeId, times: "electionTicks" | "heartbeatTicks"): void {
+  tick(id: NodeId, tickSetting: "electionTicks" | "heartbeatTicks"): void {
     const { node, config } = this.member(id);
-    for (let i = 0; i < config[times]; i++) node.tick();
+    for (let i = 0; i < config[tickSetting]; i++) node.tick();
   }
 
   processReady(id: NodeId): void {
@@ -65,8 +65,8 @@ export class Interaction {
     if (work === undefined) return this.output.write("no append work to perform");
     this.output.write(`Processing:\n${describeMessage({ ...work, responses: [] })}\n`);
     const { term, vote, commit } = work;
-    const isHardState = term !== 0 || vote !== 0n || commit !== 0;
-    member.write(isHardState ? { term, vote, commit } : undefined, work.entries, work.snapshot);
+    const hasHardState = term !== 0 || vote !== 0n || commit !== 0;
+    member.write(hasHardState ? { term, vote, commit } : undefined, work.entries, work.snapshot);
     this.#respond(work);
   }
 
@@ -89,7 +89,7 @@ export class Interaction {
       this.output.line(`${options.isDropped ? "dropped: " : ""}${describeMessage(message)}`);
       if (options.isDropped) continue;
       const result = this.member(to).node.step(message);
-      if (result !== "accepted") this.output.line(refusals[result]);
+      if (result !== "accepted") this.output.line(refusalMessages[result]);
     }
     return selected.length;
   }
@@ -100,7 +100,7 @@ export class Interaction {
    */
   stabilize(ids: readonly NodeId[]): void {
     const members = ids.length > 0 ? ids : this.#members.map(({ config }) => config.id);
-    const rounds: [string, (id: NodeId) => boolean, (id: NodeId) => void][] = [
+    const phases: [string, (id: NodeId) => boolean, (id: NodeId) => void][] = [
       ["handling Ready", (id) => this.member(id).node.hasReady(), (id) => this.processReady(id)],
       [
         "receiving messages",
@@ -112,7 +112,7 @@ export class Interaction {
     ];
     for (let isDone = false; !isDone;) {
       isDone = true;
-      for (const [label, hasWork, action] of rounds) {
+      for (const [label, hasWork, action] of phases) {
         for (const id of members) {
           if (!hasWork(id)) continue;
           isDone = false;

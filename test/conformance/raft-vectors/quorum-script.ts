@@ -18,8 +18,8 @@ export function quorumScript(): (directive: Directive) => string {
   return (directive) => {
     const outgoing = argumentValues(directive, "cfgj");
     const quorum: Quorum = {
-      incoming: new Set(ids(argumentValues(directive, "cfg"))),
-      outgoing: new Set(outgoing[0] === "zero" ? [] : ids(outgoing)),
+      incoming: new Set(parseIds(argumentValues(directive, "cfg"))),
+      outgoing: new Set(outgoing[0] === "zero" ? [] : parseIds(outgoing)),
       isJoint: outgoing.length > 0,
     };
     const voters = jointVoters(quorum);
@@ -30,18 +30,20 @@ export function quorumScript(): (directive: Directive) => string {
       const map = sortedIds(voters).map((id) => `${id}:{}`);
       return `error: mismatched input (explicit or _) for voters map[${map.join(" ")}]: [${codes.join(" ")}]`;
     }
-    const byVoter = new Map(
+    const inputsByVoter = new Map(
       [...voters].map((id, i) => [id, nonEmptyInputs[i]!] as const).filter(([, input]) => input !== "_"),
     );
-    return directive.command === "vote" ? vote(quorum, byVoter) : committed(quorum, byVoter);
+    return directive.command === "vote"
+      ? describeVoteResult(quorum, inputsByVoter)
+      : describeCommittedIndex(quorum, inputsByVoter);
   };
 }
 
-function ids(values: readonly string[]): NodeId[] {
+function parseIds(values: readonly string[]): NodeId[] {
   return values.filter((value) => value !== "").map(BigInt);
 }
 
-function vote(quorum: Quorum, inputs: ReadonlyMap<NodeId, string>): string {
+function describeVoteResult(quorum: Quorum, inputs: ReadonlyMap<NodeId, string>): string {
   const votes = new Map([...inputs].map(([id, input]) => [id, input === "y"]));
   const result = quorum.isJoint ? jointVoteResult(quorum, votes) : majorityVoteResult(quorum.incoming, votes);
   const swapped = jointVoteResult({ incoming: quorum.outgoing, outgoing: quorum.incoming }, votes);
@@ -49,23 +51,24 @@ function vote(quorum: Quorum, inputs: ReadonlyMap<NodeId, string>): string {
   return `${warning}${voteNames[result]}`;
 }
 
-function committed(quorum: Quorum, inputs: ReadonlyMap<NodeId, string>): string {
+function describeCommittedIndex(quorum: Quorum, inputs: ReadonlyMap<NodeId, string>): string {
   const { incoming, outgoing, isJoint } = quorum;
   const acked = new Map([...inputs].map(([id, input]) => [id, Number(input)]));
-  const index = (id: NodeId) => acked.get(id);
-  const result = isJoint ? jointCommittedIndex(quorum, index) : majorityCommittedIndex(incoming, index);
+  const ackedIndex = (id: NodeId) => acked.get(id);
+  const result = isJoint ? jointCommittedIndex(quorum, ackedIndex) : majorityCommittedIndex(incoming, ackedIndex);
   let text = describeAcks(jointVoters(quorum), acked);
   const crossChecks: [string, Index][] = isJoint
-    ? [["symmetry", jointCommittedIndex({ incoming: outgoing, outgoing: incoming }, index)]]
+    ? [["symmetry", jointCommittedIndex({ incoming: outgoing, outgoing: incoming }, ackedIndex)]]
     : [
-        ["zero-joint quorum", jointCommittedIndex({ incoming, outgoing: new Set() }, index)],
-        ["self-joint quorum", jointCommittedIndex({ incoming, outgoing: incoming }, index)],
+        ["zero-joint quorum", jointCommittedIndex({ incoming, outgoing: new Set() }, ackedIndex)],
+        ["self-joint quorum", jointCommittedIndex({ incoming, outgoing: incoming }, ackedIndex)],
       ];
-  for (const [variant, other] of crossChecks) if (other !== result) text += `${show(other)} <-- via ${variant}\n`;
-  return `${text}${show(result)}`;
+  for (const [variant, other] of crossChecks)
+    if (other !== result) text += `${formatIndex(other)} <-- via ${variant}\n`;
+  return `${text}${formatIndex(result)}`;
 }
 
-function show(index: Index): string {
+function formatIndex(index: Index): string {
   return index === Infinity ? "∞" : String(index);
 }
 

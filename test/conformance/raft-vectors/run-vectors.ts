@@ -12,7 +12,7 @@ export type Script = (directive: Directive) => string;
 const MODULE = "go.etcd.io/raft/v3@v3.6.0";
 
 /** The module's folders of vectors, and the script that runs each. */
-const folders: Readonly<Record<string, () => Script>> = {
+const scriptsByFolder: Readonly<Record<string, () => Script>> = {
   "quorum/testdata": quorumScript,
   "confchange/testdata": confChangeScript,
   testdata: interactionScript,
@@ -33,7 +33,7 @@ export interface FileOutcome {
 /** Runs every vector file. If a directive throws, the error becomes its output. */
 export function runVectors(): FileOutcome[] {
   const root = goModuleSource(MODULE);
-  return Object.entries(folders).flatMap(([folder, makeScript]) =>
+  return Object.entries(scriptsByFolder).flatMap(([folder, makeScript]) =>
     readdirSync(join(root, folder))
       .filter((file) => file.endsWith(".txt"))
       .toSorted()
@@ -44,11 +44,11 @@ export function runVectors(): FileOutcome[] {
 function runFile(path: string, script: Script): Outcome[] {
   return parseDataDriven(readFileSync(path, "utf8")).map((directive) => ({
     directive,
-    actual: attempt(script, directive),
+    actual: runDirective(script, directive),
   }));
 }
 
-function attempt(script: Script, directive: Directive): string {
+function runDirective(script: Script, directive: Directive): string {
   try {
     return script(directive);
   } catch (error) {

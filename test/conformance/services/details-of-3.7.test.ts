@@ -9,7 +9,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import { metricFamilies } from "../../support/metric-families.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
+const GRPC_HEADERS = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
 /** Returns the nonzero counts of a family's series that have `requiredLabels`, keyed by the value of `groupLabel`. */
 async function countsByLabel(
@@ -34,7 +34,7 @@ async function cancelKeepAlive({ clientUrl }: ClusterMember, headers: object): P
   onTestFinished(() => session.destroy());
   const path = "/etcdserverpb.Lease/LeaseKeepAlive";
   const cancel = new AbortController();
-  const stream = session.request({ ...GRPC, ":path": path, ...headers }, { signal: cancel.signal });
+  const stream = session.request({ ...GRPC_HEADERS, ":path": path, ...headers }, { signal: cancel.signal });
   stream.write(Buffer.from("00000000020809", "hex"));
   await once(stream, "data");
   cancel.abort();
@@ -92,7 +92,7 @@ test.each(["etcd-3.7", "source-3.7"])(
 
     const session = connect(member.clientUrl);
     onTestFinished(() => session.destroy());
-    const watch = session.request({ ...GRPC, ":path": "/etcdserverpb.Watch/Watch" });
+    const watch = session.request({ ...GRPC_HEADERS, ":path": "/etcdserverpb.Watch/Watch" });
     // Watch the key a.
     watch.write(Buffer.from("00000000050a030a0161", "hex"));
     await once(watch, "data");

@@ -9,14 +9,14 @@ const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 
 async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[]> {
   const client = new Client({ endpoints: [endpoint] });
-  const lines: unknown[] = [];
+  const results: unknown[] = [];
   const requestDowngrade = async (action: number, version = ""): Promise<void> => {
     try {
       const response = await client.maintenance.downgrade({ action, version });
-      lines.push([action, version, response.version, response.header?.revision]);
+      results.push([action, version, response.version, response.header?.revision]);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      lines.push([action, version, error.code, error.message]);
+      results.push([action, version, error.code, error.message]);
     }
   };
   const waitForClusterVersion = (version: string) =>
@@ -26,7 +26,7 @@ async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[
     });
   const recordStatus = async (): Promise<void> => {
     const { downgradeInfo } = await client.maintenance.status({});
-    lines.push([downgradeInfo?.enabled, downgradeInfo?.targetVersion]);
+    results.push([downgradeInfo?.enabled, downgradeInfo?.targetVersion]);
   };
   await waitForClusterVersion("3.6.0");
   for (const version of [
@@ -60,11 +60,11 @@ async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[
   await waitForClusterVersion("3.6.0");
   await requestDowngrade(VALIDATE, "3.5.0");
   client.close();
-  return lines;
+  return results;
 }
 
 test("validates, enables and cancels a downgrade as etcd does", async () => {
   const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const [theirs, ours] = await Promise.all(servers.map(({ endpoint }) => runDowngradeScenario(endpoint)));
-  expect(ours).toEqual(theirs);
+  const [etcdResults, kvorumResults] = await Promise.all(servers.map(({ endpoint }) => runDowngradeScenario(endpoint)));
+  expect(kvorumResults).toEqual(etcdResults);
 });

@@ -6,7 +6,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-const WITH_LEADER = { metadata: { hasleader: "true" } };
+const REQUIRE_LEADER = { metadata: { hasleader: "true" } };
 
 /**
  * Opens streams that require a leader, kills two of three members, and returns each stream's status code and message.
@@ -21,10 +21,10 @@ async function collectStreamErrors(server: "source" | "etcd"): Promise<Readonly<
   const { ID } = await client.lease.leaseGrant({ TTL: 60n });
   await client.election.campaign({ name: bytes("vote"), lease: ID, value: bytes("me") });
 
-  const keepAlive = client.lease.leaseKeepAlive(WITH_LEADER);
+  const keepAlive = client.lease.leaseKeepAlive(REQUIRE_LEADER);
   await keepAlive.send({ ID });
-  const observe = client.election.observe({ name: bytes("vote") }, WITH_LEADER);
-  const watch = client.watch.watch(WITH_LEADER);
+  const observe = client.election.observe({ name: bytes("vote") }, REQUIRE_LEADER);
+  const watch = client.watch.watch(REQUIRE_LEADER);
   await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("key") } } });
   const streams = { keepAlive, observe, watch };
   const firstResponses: Promise<unknown>[] = [];
@@ -60,17 +60,17 @@ test("a RangeStream in progress that requires a leader fails after the chunks al
   await cluster.start();
   const { client, clientUrl } = cluster.member(0);
   // More data than the flow control windows and the client's queue can hold.
-  const keys = 40;
-  for (let key = 0; key < keys; key++) await client.put(`k${String(key)}`, "v".repeat(1_000_000));
+  const keyCount = 40;
+  for (let key = 0; key < keyCount; key++) await client.put(`k${String(key)}`, "v".repeat(1_000_000));
   const reader = new Client({ endpoints: [clientUrl] });
   onTestFinished(() => reader.close());
-  const watch = reader.watch.watch(WITH_LEADER);
+  const watch = reader.watch.watch(REQUIRE_LEADER);
   await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("key") } } });
   let received = 0;
   const read = async (): Promise<void> => {
     for await (const { rangeResponse } of reader.kv.rangeStream(
       { key: bytes("k"), rangeEnd: bytes("l") },
-      WITH_LEADER,
+      REQUIRE_LEADER,
     )) {
       if (received === 0) {
         await cluster.member(1).kill();
@@ -83,5 +83,5 @@ test("a RangeStream in progress that requires a leader fails after the chunks al
     }
   };
   await expect(read()).rejects.toMatchObject({ code: 14, message: "etcdserver: no leader" });
-  expect(received).toBeLessThan(keys);
+  expect(received).toBeLessThan(keyCount);
 });

@@ -6,7 +6,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** How long a call may wait for a lock or for leadership. */
 const WAIT_TIMEOUT_MS = 60_000;
 
@@ -34,13 +34,13 @@ async function comparableResult(call: Promise<unknown>): Promise<unknown> {
 /** Waits until `count` keys exist. A blocked lock or campaign call has joined the queue once its key exists. */
 async function waitForKeyCount(client: Client, count: bigint): Promise<void> {
   await waitUntil("the queue has the expected length", async () => {
-    const response = await client.kv.range({ ...ALL, countOnly: true });
+    const response = await client.kv.range({ ...ALL_KEYS, countOnly: true });
     return response.count === count ? true : undefined;
   });
 }
 
-async function contents(client: Client): Promise<unknown> {
-  return comparable((await client.kv.range(ALL)).kvs);
+async function readAllKeys(client: Client): Promise<unknown> {
+  return comparable((await client.kv.range(ALL_KEYS)).kvs);
 }
 
 type Scenario = (client: Client, record: (line: unknown) => void) => Promise<void>;
@@ -54,28 +54,28 @@ const scenarios: Record<string, Scenario> = {
     await waitForKeyCount(client, 2n);
     record(await comparableResult(client.lock.unlock({ key: bytes("l/1") })));
     record(await second);
-    record(await contents(client));
+    record(await readAllKeys(client));
     record(await comparableResult(client.lock.unlock({ key: bytes("l/2") })));
     record(await comparableResult(client.lock.unlock({ key: bytes("l/2") })));
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "a canceled waiter leaves the queue, and the others keep their order": async (client, record) => {
     for (const ID of [1n, 2n, 3n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.lock.lock({ name: bytes("l"), lease: 1n });
-    const waiting = new AbortController();
+    const waitAbort = new AbortController();
     const second = comparableResult(
-      client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS, signal: waiting.signal }),
+      client.lock.lock({ name: bytes("l"), lease: 2n }, { timeoutMs: WAIT_TIMEOUT_MS, signal: waitAbort.signal }),
     );
     await waitForKeyCount(client, 2n);
     const third = comparableResult(client.lock.lock({ name: bytes("l"), lease: 3n }, { timeoutMs: WAIT_TIMEOUT_MS }));
     await waitForKeyCount(client, 3n);
     // Cancel explicitly, because a deadline could expire before the call has joined the queue.
-    waiting.abort();
+    waitAbort.abort();
     record(await second);
     await waitForKeyCount(client, 2n);
     await client.lock.unlock({ key: bytes("l/1") });
     record(await third);
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "a waiter whose lease is revoked does not get the lock": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
@@ -85,7 +85,7 @@ const scenarios: Record<string, Scenario> = {
     await client.lease.leaseRevoke({ ID: 2n });
     await client.lease.leaseRevoke({ ID: 1n });
     record(await second);
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "a lock request without a lease gets a 60-second lease": async (client, record) => {
     const { key } = await client.lock.lock({ name: bytes("l") });
@@ -111,7 +111,7 @@ const scenarios: Record<string, Scenario> = {
       ),
     );
     record(await comparableResult(client.election.resign({ leader: { ...unknownLeader, key: bytes("") } })));
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "a lock or election may have an empty name": async (client, record) => {
     await client.lease.leaseGrant({ ID: 255n, TTL: 60n });
@@ -120,9 +120,9 @@ const scenarios: Record<string, Scenario> = {
   },
   "a candidate wins, proclaims, campaigns again and resigns": async (client, record) => {
     for (const ID of [1n, -2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
-    const won = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
-    record(comparable(won));
-    const { leader } = won;
+    const campaignResponse = await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
+    record(comparable(campaignResponse));
+    const { leader } = campaignResponse;
     if (!leader) throw new Error("a successful campaign must return a leader key");
     record(await comparableResult(client.election.leader({ name: bytes("e") })));
     record(await comparableResult(client.election.proclaim({ leader, value: bytes("more") })));
@@ -139,23 +139,23 @@ const scenarios: Record<string, Scenario> = {
     record(await comparableResult(client.election.leader({ name: bytes("e") })));
     record(await comparableResult(client.election.resign({ leader })));
     record(await comparableResult(client.election.proclaim({ leader, value: bytes("too late") })));
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "a canceled candidate leaves the queue": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     await client.election.campaign({ name: bytes("e"), lease: 1n, value: bytes("one") });
-    const waiting = new AbortController();
+    const waitAbort = new AbortController();
     const second = comparableResult(
       client.election.campaign(
         { name: bytes("e"), lease: 2n, value: bytes("two") },
-        { timeoutMs: WAIT_TIMEOUT_MS, signal: waiting.signal },
+        { timeoutMs: WAIT_TIMEOUT_MS, signal: waitAbort.signal },
       ),
     );
     await waitForKeyCount(client, 2n);
-    waiting.abort();
+    waitAbort.abort();
     record(await second);
     await waitForKeyCount(client, 1n);
-    record(await contents(client));
+    record(await readAllKeys(client));
   },
   "an observer receives every new leader and proclaimed value": async (client, record) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });

@@ -9,21 +9,21 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
 
-const between = (key: string, rangeEnd: string): Request => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
-const ALL = between("p/", "p0");
-const KEYS = 30;
+const keyRange = (key: string, rangeEnd: string): Request => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
+const ALL_KEYS = keyRange("p/", "p0");
+const KEY_COUNT = 30;
 
 const REQUESTS: readonly Request[] = [
-  ALL,
-  ...[1n, 10n, 11n, 29n, 30n, 31n, -1n].map((limit) => ({ ...ALL, limit })),
-  ...[-1n, 3n, 4n, 20n, 99n].map((revision) => ({ ...ALL, revision })),
-  { ...ALL, countOnly: true, limit: 1n },
-  { ...ALL, keysOnly: true },
-  { ...ALL, serializable: true },
+  ALL_KEYS,
+  ...[1n, 10n, 11n, 29n, 30n, 31n, -1n].map((limit) => ({ ...ALL_KEYS, limit })),
+  ...[-1n, 3n, 4n, 20n, 99n].map((revision) => ({ ...ALL_KEYS, revision })),
+  { ...ALL_KEYS, countOnly: true, limit: 1n },
+  { ...ALL_KEYS, keysOnly: true },
+  { ...ALL_KEYS, serializable: true },
   { key: bytes("p/10") },
   { key: bytes("none") },
-  between("p/20", "\0"),
-  between("z", "a"),
+  keyRange("p/20", "\0"),
+  keyRange("z", "a"),
 ];
 
 /**
@@ -53,7 +53,7 @@ function runOnBothServers(scenario: (cluster: Cluster) => Promise<readonly strin
       const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags: ["--bcrypt-cost=4"] });
       onTestFinished(() => cluster.destroy());
       await cluster.start();
-      for (let index = 0; index < KEYS; index++)
+      for (let index = 0; index < KEY_COUNT; index++)
         await cluster.member(0).client.put(`p/${String(index + 10)}`, "x".repeat(100_000), 30_000);
       return scenario(cluster);
     }),
@@ -78,15 +78,15 @@ test("RangeStream checks permissions as etcd does, including two ranges that cov
       await client.call(Auth.method.roleAdd, { name });
       await client.call(Auth.method.userGrantRole, { user: name, role: name });
     }
-    for (const { key, rangeEnd } of [between("p/", "p/20"), between("p/20", "p0")])
+    for (const { key, rangeEnd } of [keyRange("p/", "p/20"), keyRange("p/20", "p0")])
       await client.call(Auth.method.roleGrantPermission, { name: "reader", perm: { key: key!, rangeEnd: rangeEnd! } });
     await client.call(Auth.method.authEnable, {});
     const { token } = await client.call(Auth.method.authenticate, { name: "reader", password: "reader" }, 30_000);
     const requests = [
-      ALL,
-      between("p/", "q"),
-      { ...between("p/", "q"), revision: 99n },
-      { ...ALL, minModRevision: 1n },
+      ALL_KEYS,
+      keyRange("p/", "q"),
+      { ...keyRange("p/", "q"), revision: 99n },
+      { ...ALL_KEYS, minModRevision: 1n },
     ];
     const callers = [{}, { token: "abcdefgh.5" }, { token }];
     return Promise.all(callers.flatMap((headers) => requests.map((request) => readMerged(member, request, headers))));
@@ -99,15 +99,15 @@ test("RangeStream responds as etcd does on a learner and on a member without a l
   const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const driver = new MembershipDriver(cluster);
     const [first, second] = [cluster.member(0), await driver.addLearner()];
-    const serializable = { ...ALL, serializable: true };
-    const learnerResults = [await readMerged(second, ALL), await readMerged(second, serializable)];
+    const serializable = { ...ALL_KEYS, serializable: true };
+    const learnerResults = [await readMerged(second, ALL_KEYS), await readMerged(second, serializable)];
     await driver.promote(second);
     await second.kill();
     await expect.poll(async () => (await first.client.status()).leader, { timeout: 30_000 }).toBe(0n);
     const leaderlessResults = [
       readMerged(first, serializable),
       readMerged(first, serializable, { hasleader: "true" }),
-      readMerged(first, ALL),
+      readMerged(first, ALL_KEYS),
     ];
     return [...learnerResults, ...(await Promise.all(leaderlessResults))];
   });

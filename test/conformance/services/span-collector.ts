@@ -15,8 +15,8 @@ export interface CollectedSpan {
   readonly attributes: Readonly<Record<string, unknown>>;
 }
 
-const EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
-const ERROR = 2n;
+const EXPORT_METHOD = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+const STATUS_CODE_ERROR = 2n;
 
 /** Receives spans by OTLP over gRPC, like the OpenTelemetry Collector. */
 export class SpanCollector implements Disposable {
@@ -26,10 +26,10 @@ export class SpanCollector implements Disposable {
   /** Starts listening and returns the address. */
   async listen(): Promise<string> {
     const handleExport = ({ request }: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>): void => {
-      this.spans.push(...new Fields(request).messages(1).flatMap(decodeSpans));
+      this.spans.push(...new RawMessage(request).messages(1).flatMap(decodeSpans));
       respond(null, Buffer.alloc(0));
     };
-    this.#server.register(EXPORT, handleExport, identity, identity, "unary");
+    this.#server.register(EXPORT_METHOD, handleExport, identity, identity, "unary");
     const bind = promisify(this.#server.bindAsync.bind(this.#server));
     return `127.0.0.1:${String(await bind("127.0.0.1:0", ServerCredentials.createInsecure()))}`;
   }
@@ -44,7 +44,7 @@ function identity(bytes: Buffer): Buffer {
 }
 
 /** Decodes the spans of one resource. The field numbers come from opentelemetry/proto/trace/v1/trace.proto. */
-function decodeSpans(resourceSpans: Fields): CollectedSpan[] {
+function decodeSpans(resourceSpans: RawMessage): CollectedSpan[] {
   const resource = resourceSpans.messages(1).flatMap((message) => message.messages(1));
   const spans = resourceSpans.messages(2).flatMap((scope) => scope.messages(2));
   return spans.map((span) => ({
@@ -54,19 +54,19 @@ function decodeSpans(resourceSpans: Fields): CollectedSpan[] {
     parentId: span.text(4, "hex"),
     traceState: span.text(3),
     kind: Number(span.number(6)),
-    hasFailed: span.messages(15)[0]?.number(3) === ERROR,
+    hasFailed: span.messages(15)[0]?.number(3) === STATUS_CODE_ERROR,
     attributes: Object.fromEntries([...resource, ...span.messages(9)].map(decodeAttribute)),
   }));
 }
 
-function decodeAttribute(pair: Fields): readonly [string, unknown] {
+function decodeAttribute(pair: RawMessage): readonly [string, unknown] {
   const [value] = pair.messages(2);
   const flag = value?.number(2);
   return [pair.text(1), flag === undefined ? (value?.number(3) ?? value?.text(1)) : flag === 1n];
 }
 
 /** A protobuf message that is decoded without its schema. */
-class Fields {
+class RawMessage {
   readonly #bytes = new Map<number, Uint8Array[]>();
   readonly #numbers = new Map<number, bigint>();
 
@@ -80,8 +80,8 @@ class Fields {
     }
   }
 
-  messages(field: number): Fields[] {
-    return (this.#bytes.get(field) ?? []).map((bytes) => new Fields(bytes));
+  messages(field: number): RawMessage[] {
+    return (this.#bytes.get(field) ?? []).map((bytes) => new RawMessage(bytes));
   }
 
   text(field: number, encoding: BufferEncoding = "utf8"): string {

@@ -6,9 +6,9 @@ import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
 
-const TRACE = "0af7651916cd43dd8448eb211c80319c";
-const PARENT = "b7ad6b7169203331";
-const SAMPLED = { metadata: { traceparent: `00-${TRACE}-${PARENT}-01` } };
+const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
+const PARENT_SPAN_ID = "b7ad6b7169203331";
+const SAMPLED = { metadata: { traceparent: `00-${TRACE_ID}-${PARENT_SPAN_ID}-01` } };
 /** The connection attributes that etcd sets and Kvorum does not. */
 const CONNECTION_ATTRIBUTES = /^(net\.sock|server)\./;
 
@@ -33,7 +33,7 @@ async function runWithTracing(
 
 async function collectSpans(
   server: string,
-  rate: number,
+  samplingRate: number,
   work: (client: Client) => Promise<unknown>,
 ): Promise<CollectedSpan[]> {
   using collector = new SpanCollector();
@@ -41,7 +41,7 @@ async function collectSpans(
     address: await collector.listen(),
     "service-name": "store",
     "instance-id": "one",
-    "sampling-rate": rate,
+    "sampling-rate": samplingRate,
   };
   await runWithTracing(
     server,
@@ -92,9 +92,12 @@ function describeSpans(spans: readonly CollectedSpan[]): readonly string[] {
 test.each([
   ["etcd", "source", 12],
   ["etcd-3.7", "kvorum", 25],
-])("calls within a client's trace produce the same spans as in %s", async (theirs, ours, count) => {
-  const work = (client: Client): Promise<void> => runAllOperations(client, theirs === "etcd-3.7");
-  const [expected, actual] = await Promise.all([collectSpans(theirs, 0, work), collectSpans(ours, 0, work)]);
+])("calls within a client's trace produce the same spans as in %s", async (etcdServer, kvorumServer, count) => {
+  const work = (client: Client): Promise<void> => runAllOperations(client, etcdServer === "etcd-3.7");
+  const [expected, actual] = await Promise.all([
+    collectSpans(etcdServer, 0, work),
+    collectSpans(kvorumServer, 0, work),
+  ]);
   expect(describeSpans(actual)).toEqual(describeSpans(expected));
   expect(actual).toHaveLength(count);
 });
@@ -102,7 +105,7 @@ test.each([
 test("samples calls outside a trace at the configured rate, truncates long keys and keeps large IDs exact", async () => {
   const spans = await collectSpans("kvorum", 1_000_000, async ({ kv, lease }) => {
     await kv.put({ key: bytes("k".repeat(100_000)) });
-    await kv.put({ key: bytes("refused") }, { metadata: { traceparent: `00-${TRACE}-${PARENT}-00` } });
+    await kv.put({ key: bytes("refused") }, { metadata: { traceparent: `00-${TRACE_ID}-${PARENT_SPAN_ID}-00` } });
     await lease.leaseGrant({ ID: 2n ** 62n + 1n, TTL: 60n });
   });
   expect(spans.filter(({ kind }) => kind === 1).map(({ attributes }) => attributes["key"] ?? attributes["id"])).toEqual(

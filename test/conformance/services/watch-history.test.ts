@@ -22,14 +22,14 @@ async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
 }
 
 test("the header has the current revision for historical events, and the event's own revision for later ones", async () => {
-  const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+  const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const expected = [
     { revision: 6n, created: true, events: [] },
     { revision: 6n, created: false, events: [2n, 4n] },
     { revision: 7n, created: false, events: [7n] },
   ];
-  expect(await firstResponses(theirs.endpoint)).toEqual(expected);
-  expect(await firstResponses(ours.endpoint)).toEqual(expected);
+  expect(await firstResponses(etcd.endpoint)).toEqual(expected);
+  expect(await firstResponses(kvorum.endpoint)).toEqual(expected);
 });
 
 /** Returns the number of events in each response of a watch that replays ten large events. */
@@ -48,9 +48,9 @@ async function eventsPerResponse(endpoint: string): Promise<readonly number[]> {
 }
 
 test("sends two megabytes of history in one response if the watcher did not request fragments", async () => {
-  const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  expect(await eventsPerResponse(theirs.endpoint)).toEqual([10]);
-  expect(await eventsPerResponse(ours.endpoint)).toEqual([10]);
+  const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+  expect(await eventsPerResponse(etcd.endpoint)).toEqual([10]);
+  expect(await eventsPerResponse(kvorum.endpoint)).toEqual([10]);
 });
 
 /** Returns the responses to a client that keeps using a watch ID after compaction has canceled that watcher. */
@@ -82,8 +82,8 @@ async function responsesAfterCompaction(endpoint: string): Promise<readonly unkn
 }
 
 test("a watcher that compaction has canceled keeps its ID until the client cancels it", async () => {
-  const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const expected = await responsesAfterCompaction(theirs.endpoint);
+  const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+  const expected = await responsesAfterCompaction(etcd.endpoint);
   expect(expected).toContainEqual(expect.objectContaining({ compactRevision: 4n }));
-  expect(await responsesAfterCompaction(ours.endpoint)).toEqual(expected);
+  expect(await responsesAfterCompaction(kvorum.endpoint)).toEqual(expected);
 });

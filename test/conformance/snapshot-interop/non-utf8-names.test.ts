@@ -12,7 +12,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** The names under which Kvorum lists the single bytes 0xfe, 0xff and 0xfd, which are not valid UTF-8. */
-const [FE, FF, FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];
+const [USER_FE, USER_FF, ROLE_FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];
 
 async function createCluster(server: string, flags: readonly string[] = []): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
@@ -20,12 +20,18 @@ async function createCluster(server: string, flags: readonly string[] = []): Pro
   return cluster;
 }
 
-async function send({ clientUrl }: ClusterMember, method: string, hex: string): Promise<void> {
-  const raw = new GrpcClient(new URL(clientUrl).host, credentials.createInsecure());
+async function sendRawAuthRequest({ clientUrl }: ClusterMember, method: string, hex: string): Promise<void> {
+  const rawClient = new GrpcClient(new URL(clientUrl).host, credentials.createInsecure());
   const error = await new Promise((resolve) => {
-    raw.makeUnaryRequest(`/etcdserverpb.Auth/${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
+    rawClient.makeUnaryRequest(
+      `/etcdserverpb.Auth/${method}`,
+      (text) => Buffer.from(text, "hex"),
+      String,
+      hex,
+      resolve,
+    );
   });
-  raw.close();
+  rawClient.close();
   expect(error).toBeNull();
 }
 
@@ -38,9 +44,9 @@ async function startEtcd36(): Promise<Cluster> {
   const cluster = await createCluster("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);
   await cluster.start();
   const etcd = cluster.member(0);
-  for (const name of ["61", "fe", "ff"]) await send(etcd, "UserAdd", `0a01${name}120161`);
-  await send(etcd, "RoleAdd", "0a01fd");
-  await send(etcd, "UserGrantRole", "0a01611201fd");
+  for (const name of ["61", "fe", "ff"]) await sendRawAuthRequest(etcd, "UserAdd", `0a01${name}120161`);
+  await sendRawAuthRequest(etcd, "RoleAdd", "0a01fd");
+  await sendRawAuthRequest(etcd, "UserGrantRole", "0a01611201fd");
   for (const value of ["1", "2", "3", "4"]) await etcd.client.put("k", value);
   return cluster;
 }
@@ -54,14 +60,14 @@ async function readContents({ client }: ClusterMember): Promise<object> {
   };
 }
 
-const FULL_CONTENTS = { keys: 1n, users: ["a", FE, FF], roles: [FD], granted: [FD] };
+const FULL_CONTENTS = { keys: 1n, users: ["a", USER_FE, USER_FF], roles: [ROLE_FD], granted: [ROLE_FD] };
 
 function readWarnings({ logPath }: ClusterMember): unknown[] {
   const lines = readFileSync(logPath, "utf8").split("\n");
   return lines.filter((line) => line.includes("not valid UTF-8")).map((line): unknown => JSON.parse(line));
 }
 
-const WARNING = { level: "warn", users: [FE, FF], roles: [FD] };
+const WARNING = { level: "warn", users: [USER_FE, USER_FF], roles: [ROLE_FD] };
 
 function saveSnapshot({ clientUrl }: ClusterMember): string {
   const file = join(tempFolder(), "saved.db");
@@ -86,17 +92,17 @@ async function restoreAndStart(server: "source-3.7" | "etcd-3.7", file: string):
 
 test("Kvorum serves a snapshot with non-UTF-8 names that crashes etcd 3.7, and etcd 3.7 accepts the data once those names are deleted", async () => {
   const file = saveSnapshot((await startEtcd36()).member(0));
-  const ours = await restoreAndStart("source-3.7", file);
-  await ours.ready();
-  expect(await readContents(ours)).toEqual(FULL_CONTENTS);
-  expect(readWarnings(ours)).toMatchObject([WARNING]);
-  const theirs = await restoreAndStart("etcd-3.7", file);
-  await expect(theirs.ready()).rejects.toThrow("ended");
-  expect(readFileSync(theirs.logPath, "utf8")).toContain("failed to unmarshal 'authpb.User'");
+  const kvorum = await restoreAndStart("source-3.7", file);
+  await kvorum.ready();
+  expect(await readContents(kvorum)).toEqual(FULL_CONTENTS);
+  expect(readWarnings(kvorum)).toMatchObject([WARNING]);
+  const crashingEtcd = await restoreAndStart("etcd-3.7", file);
+  await expect(crashingEtcd.ready()).rejects.toThrow("ended");
+  expect(readFileSync(crashingEtcd.logPath, "utf8")).toContain("failed to unmarshal 'authpb.User'");
 
-  for (const name of [FE, FF]) await ours.client.call(Auth.method.userDelete, { name });
-  await ours.client.call(Auth.method.roleDelete, { role: FD });
-  const repaired = await restoreAndStart("etcd-3.7", saveSnapshot(ours));
+  for (const name of [USER_FE, USER_FF]) await kvorum.client.call(Auth.method.userDelete, { name });
+  await kvorum.client.call(Auth.method.roleDelete, { role: ROLE_FD });
+  const repaired = await restoreAndStart("etcd-3.7", saveSnapshot(kvorum));
   await repaired.ready();
   expect(await readContents(repaired)).toEqual({ keys: 1n, users: ["a"], roles: [], granted: [] });
 });
@@ -104,16 +110,16 @@ test("Kvorum serves a snapshot with non-UTF-8 names that crashes etcd 3.7, and e
 test("a member that receives a snapshot with non-UTF-8 names stays consistent with etcd 3.6, also after a restart", async () => {
   const cluster = await startEtcd36();
   const driver = new MembershipDriver(cluster);
-  const ours = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
-  await ours.logged("applied snapshot");
-  await driver.promote(ours);
-  expect(await readContents(ours)).toEqual(FULL_CONTENTS);
-  expect(readWarnings(ours)).toMatchObject([WARNING]);
+  const kvorum = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
+  await kvorum.logged("applied snapshot");
+  await driver.promote(kvorum);
+  expect(await readContents(kvorum)).toEqual(FULL_CONTENTS);
+  expect(readWarnings(kvorum)).toMatchObject([WARNING]);
 
-  await send(cluster.member(0), "UserGrantRole", "0a01fe1201fd");
-  await send(cluster.member(0), "UserDelete", "0a01ff");
-  await ours.stop();
+  await sendRawAuthRequest(cluster.member(0), "UserGrantRole", "0a01fe1201fd");
+  await sendRawAuthRequest(cluster.member(0), "UserDelete", "0a01ff");
+  await kvorum.stop();
   await cluster.start();
-  await expect.poll(() => readContents(ours)).toEqual({ ...FULL_CONTENTS, users: ["a", FE] });
-  expect((await ours.client.call(Auth.method.userGet, { name: FE })).roles).toEqual([FD]);
+  await expect.poll(() => readContents(kvorum)).toEqual({ ...FULL_CONTENTS, users: ["a", USER_FE] });
+  expect((await kvorum.client.call(Auth.method.userGet, { name: USER_FE })).roles).toEqual([ROLE_FD]);
 });

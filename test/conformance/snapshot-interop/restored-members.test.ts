@@ -37,13 +37,13 @@ type Restore = readonly [snapshot: Snapshot, ...flags: string[]] | undefined;
 async function restoreCluster(...restores: readonly Restore[]): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: restores.length });
   onTestFinished(() => cluster.destroy());
-  const initial = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   for (const [index, restore] of restores.entries()) {
     if (!restore) continue;
     const { name, peerUrl, dataDir } = cluster.member(index);
     const [snapshot, ...flags] = restore;
     const file = join(snapshotFolder(), snapshot);
-    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
+    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initialCluster];
     const { status, stderr } = kvorumTool(
       "etcdutl",
       "snapshot",
@@ -69,15 +69,15 @@ async function hashesAfterWrite(members: readonly ClusterMember[]): Promise<read
   );
 }
 
-const FIRST: Restore = ["first"];
-const BUMP = ["--bump-revision", "1000", "--mark-compacted"] as const;
+const RESTORE_FIRST: Restore = ["first"];
+const BUMP_FLAGS = ["--bump-revision", "1000", "--mark-compacted"] as const;
 
 test.each<[string, Restore, Restore]>([
-  ["a newer snapshot", FIRST, ["later"]],
-  ["an older snapshot", ["later"], FIRST],
-  ["a snapshot of the same revision without the users", ["users"], FIRST],
-  ["a revision that was not bumped", ["first", ...BUMP], FIRST],
-  ["no data", FIRST, undefined],
+  ["a newer snapshot", RESTORE_FIRST, ["later"]],
+  ["an older snapshot", ["later"], RESTORE_FIRST],
+  ["a snapshot of the same revision without the users", ["users"], RESTORE_FIRST],
+  ["a revision that was not bumped", ["first", ...BUMP_FLAGS], RESTORE_FIRST],
+  ["no data", RESTORE_FIRST, undefined],
 ])(
   "a member with %s exits and logs the reason, and the others keep serving",
   async (_, majorityRestore, differentRestore) => {
@@ -116,10 +116,10 @@ test("etcd and Kvorum members form one cluster after each is restored with its o
     peerUrl: `http://127.0.0.1:${String(ports[index])}`,
     clientUrl: `http://127.0.0.1:${String(ports[index + 3])}`,
   }));
-  const initial = memberConfigs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+  const initialCluster = memberConfigs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   const folder = tempFolder();
   const members = memberConfigs.map(({ kind, name, peerUrl, clientUrl }) => {
-    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initial];
+    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initialCluster];
     const memberFolder = join(folder, name);
     const restore = [
       "snapshot",

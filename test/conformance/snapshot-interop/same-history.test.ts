@@ -7,14 +7,14 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** The number of calls per seed. `KVORUM_HISTORY=all` selects the long run. */
-const OPERATIONS = process.env["KVORUM_HISTORY"] === "all" ? 10_000 : 4000;
-const CHECK_EVERY = 500;
+const OPERATION_COUNT = process.env["KVORUM_HISTORY"] === "all" ? 10_000 : 4000;
+const HASH_CHECK_INTERVAL = 500;
 
 /**
  * Returns the `HashKV` responses at and around the current revision, at and just after the compacted revision, and
  * halfway between them.
  */
-async function hashes(client: Client, operations: RandomOperations): Promise<readonly string[]> {
+async function collectHashes(client: Client, operations: RandomOperations): Promise<readonly string[]> {
   const { revision, compactedRevision } = operations;
   const middle = Math.floor((revision + compactedRevision) / 2);
   const revisions = [0, revision, revision - 1, middle, compactedRevision, compactedRevision + 1, revision + 1];
@@ -32,30 +32,31 @@ test.each([
 ])(
   "the same calls get the same responses and hashes from Kvorum and from %s (seed %d)",
   async (reference, seed, server) => {
-    const started = Date.now();
-    const [theirs, ours] = await Promise.all([
+    const startMs = Date.now();
+    const [etcdServer, kvorumServer] = await Promise.all([
       startServer(serverBinary(reference).command, tempFolder()),
       startServer(serverBinary(server).command, tempFolder()),
     ]);
-    const etcd = new Client({ endpoints: [theirs.endpoint] });
-    const kvorum = new Client({ endpoints: [ours.endpoint] });
+    const etcd = new Client({ endpoints: [etcdServer.endpoint] });
+    const kvorum = new Client({ endpoints: [kvorumServer.endpoint] });
     const operations = new RandomOperations(seed);
     let refused = 0;
-    for (let i = 1; i <= OPERATIONS; i++) {
+    for (let i = 1; i <= OPERATION_COUNT; i++) {
       const call = operations.next();
       const [expected, actual] = await Promise.all([comparableResponse(call, etcd), comparableResponse(call, kvorum)]);
       expect(actual, `call ${i}: ${call.name}`).toEqual(expected);
       if (expected.revision === undefined) refused++;
       else operations.observe(expected.revision);
-      if (i % CHECK_EVERY === 0) expect(await hashes(kvorum, operations)).toEqual(await hashes(etcd, operations));
+      if (i % HASH_CHECK_INTERVAL === 0)
+        expect(await collectHashes(kvorum, operations)).toEqual(await collectHashes(etcd, operations));
     }
     expect(await contentsOf(kvorum)).toEqual(await contentsOf(etcd));
     etcd.close();
     kvorum.close();
     const { revision, compactedRevision } = operations;
     process.stdout.write(
-      `seed ${seed}: ${OPERATIONS} calls, ${refused} refused, revision ${revision}, compacted ${compactedRevision}, ` +
-        `${Date.now() - started} ms\n`,
+      `seed ${seed}: ${OPERATION_COUNT} calls, ${refused} refused, revision ${revision}, compacted ${compactedRevision}, ` +
+        `${Date.now() - startMs} ms\n`,
     );
   },
 );

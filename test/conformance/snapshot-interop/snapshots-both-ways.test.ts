@@ -40,18 +40,21 @@ async function readContents(server: Awaited<ReturnType<typeof startEtcd>>): Prom
 
 /** All members use this peer port, because a restored data directory is tied to its peer URL. */
 const [PEER_PORT = 0] = await freePorts(1);
-const PEER = `http://127.0.0.1:${String(PEER_PORT)}`;
-const RESTORE = ["--initial-cluster", `default=${PEER}`, "--initial-advertise-peer-urls", PEER];
-const START = ["--listen-peer-urls", PEER, ...RESTORE];
+const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;
+const RESTORE_FLAGS = ["--initial-cluster", `default=${PEER_URL}`, "--initial-advertise-peer-urls", PEER_URL];
+const START_FLAGS = ["--listen-peer-urls", PEER_URL, ...RESTORE_FLAGS];
 
 test("etcd serves the contents of a Kvorum snapshot", async () => {
   const kvorum = await startKvorum(tempFolder());
   const { file, contents } = await fillAndSave(kvorum, 3);
-  const theirs = run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"]);
-  expect(kvorumTool("etcdutl", "snapshot", "status", file, "-w", "json")).toMatchObject({ stdout: theirs, status: 0 });
+  const etcdStatus = run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"]);
+  expect(kvorumTool("etcdutl", "snapshot", "status", file, "-w", "json")).toMatchObject({
+    stdout: etcdStatus,
+    status: 0,
+  });
   const dataDir = join(tempFolder(), "restored");
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE]);
-  const etcd = await startEtcd(dataDir, ...START);
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE_FLAGS]);
+  const etcd = await startEtcd(dataDir, ...START_FLAGS);
   expect(await readContents(etcd)).toEqual(contents);
 });
 
@@ -59,9 +62,9 @@ test("Kvorum serves the contents of an etcd snapshot, also after a restart", asy
   const etcd = await startEtcd(tempFolder());
   const { file, contents } = await fillAndSave(etcd, 4);
   const dataDir = join(tempFolder(), "restored");
-  expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE).status).toBe(0);
+  expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE_FLAGS).status).toBe(0);
   for (let start = 0; start < 2; start++) {
-    const kvorum = await startKvorum(dataDir, ...START);
+    const kvorum = await startKvorum(dataDir, ...START_FLAGS);
     expect(await readContents(kvorum)).toEqual(contents);
     await kvorum.stop();
   }
@@ -71,45 +74,56 @@ test("Kvorum serves the contents of an etcd snapshot, also after a restart", asy
 test("Kvorum in 3.6 mode restores an etcd 3.7 snapshot and reports version 3.6", async () => {
   const dataDir = join(tempFolder(), "restored");
   const file = goldenPath("snapshots/etcd-3.7.db");
-  expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE).status).toBe(0);
-  const kvorum = await startKvorum(dataDir, ...START);
+  expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE_FLAGS).status).toBe(0);
+  const kvorum = await startKvorum(dataDir, ...START_FLAGS);
   expect(kvorum.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
   const version: unknown = await (await fetch(`${kvorum.endpoint}/version`)).json();
   expect(version).toMatchObject({ etcdcluster: "3.6.0", storage: "3.6.0" });
 });
 
-async function start37(server: "source-3.7" | "etcd-3.7", dataDir: string): ReturnType<typeof startServer> {
-  const started = await startServer(serverBinary(server).command, dataDir, START);
+async function startAsVersion37(server: "source-3.7" | "etcd-3.7", dataDir: string): ReturnType<typeof startServer> {
+  const started = await startServer(serverBinary(server).command, dataDir, START_FLAGS);
   const versions = async (): Promise<unknown> => (await fetch(`${started.endpoint}/version`)).json();
   await expect.poll(versions).toMatchObject({ etcdcluster: "3.7.0", storage: "3.7.0" });
   return started;
 }
 
 test("Kvorum in 3.7 mode restores an etcd 3.7 snapshot as version 3.7, and etcd 3.7 serves Kvorum's snapshot", async () => {
-  const [ours, theirs] = [join(tempFolder(), "ours"), join(tempFolder(), "theirs")];
+  const [kvorumDataDir, etcdDataDir] = [join(tempFolder(), "ours"), join(tempFolder(), "theirs")];
   const golden = goldenPath("snapshots/etcd-3.7.db");
-  expect(kvorumTool("etcdutl", "snapshot", "restore", golden, "--data-dir", ours, ...RESTORE).status).toBe(0);
-  const kvorum = await start37("source-3.7", ours);
+  expect(
+    kvorumTool("etcdutl", "snapshot", "restore", golden, "--data-dir", kvorumDataDir, ...RESTORE_FLAGS).status,
+  ).toBe(0);
+  const kvorum = await startAsVersion37("source-3.7", kvorumDataDir);
   const { file, contents } = await fillAndSave(kvorum, 6, 200);
   await kvorum.stop();
   // etcdutl 3.6 leaves the version unchanged, as etcdutl 3.7 does.
   expect(run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"])).toContain('"version":"3.7.0"');
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE]);
-  expect(await readContents(await start37("etcd-3.7", theirs))).toEqual(contents);
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", etcdDataDir, ...RESTORE_FLAGS]);
+  expect(await readContents(await startAsVersion37("etcd-3.7", etcdDataDir))).toEqual(contents);
 });
 
 test("a restore with a bumped revision gives the same contents with etcd's and Kvorum's etcdutl", async () => {
   const etcd = await startEtcd(tempFolder());
   const { file } = await fillAndSave(etcd, 5);
   const bump = ["--bump-revision", "1000000000", "--mark-compacted"];
-  const [theirs, ours] = [join(tempFolder(), "theirs"), join(tempFolder(), "ours")];
-  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE, ...bump]);
-  const restored = kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", ours, ...RESTORE, ...bump);
+  const [etcdDataDir, kvorumDataDir] = [join(tempFolder(), "theirs"), join(tempFolder(), "ours")];
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", etcdDataDir, ...RESTORE_FLAGS, ...bump]);
+  const restored = kvorumTool(
+    "etcdutl",
+    "snapshot",
+    "restore",
+    file,
+    "--data-dir",
+    kvorumDataDir,
+    ...RESTORE_FLAGS,
+    ...bump,
+  );
   expect(restored.status).toBe(0);
-  const etcdMember = await startEtcd(theirs, ...START);
+  const etcdMember = await startEtcd(etcdDataDir, ...START_FLAGS);
   const expected = await contentsAfterCompaction(etcdMember);
   await etcdMember.stop();
-  expect(await contentsAfterCompaction(await startKvorum(ours, ...START))).toEqual(expected);
+  expect(await contentsAfterCompaction(await startKvorum(kvorumDataDir, ...START_FLAGS))).toEqual(expected);
 });
 
 /**
@@ -119,12 +133,14 @@ async function contentsAfterCompaction(server: Awaited<ReturnType<typeof startEt
   const client = new Client({ endpoints: [server.endpoint] });
   const read = { key: Buffer.from("key/"), revision: 5n };
   await expect(client.kv.range(read)).rejects.toThrow("required revision has been compacted");
-  await expect.poll(async () => (await client.maintenance.hashKV({})).hash === (await pauseAndHash(client))).toBe(true);
+  await expect
+    .poll(async () => (await client.maintenance.hashKV({})).hash === (await hashAfterDelay(client)))
+    .toBe(true);
   client.close();
   return readContents(server);
 }
 
-async function pauseAndHash(client: Client): Promise<number> {
+async function hashAfterDelay(client: Client): Promise<number> {
   await new Promise((resolve) => setTimeout(resolve, 500));
   return (await client.maintenance.hashKV({})).hash;
 }

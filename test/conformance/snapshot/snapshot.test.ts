@@ -17,11 +17,11 @@ function etcdutl(...args: string[]): string {
 }
 
 /** Returns the status of a snapshot file as reported by etcdutl and by Kvorum. */
-async function statuses(path: string): Promise<readonly [unknown, unknown]> {
+async function readBothStatuses(path: string): Promise<readonly [unknown, unknown]> {
   const file = await nodeDisk.open(path, "read");
-  const ours = await snapshotStatus(file);
+  const kvorumStatus = await snapshotStatus(file);
   await file.close();
-  return [JSON.parse(etcdutl("snapshot", "status", path, "-w", "json")), ours];
+  return [JSON.parse(etcdutl("snapshot", "status", path, "-w", "json")), kvorumStatus];
 }
 
 function restore(path: string): string {
@@ -43,9 +43,9 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
     const golden = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const rows = await gather(readDatabase(golden));
     const path = await writeSnapshot(() => slicesOf(rows));
-    const [theirs, ours] = await statuses(path);
-    expect(ours).toEqual(theirs);
-    expect({ ...ours!, totalSize: 0 }).toEqual({ ...(await snapshotStatus(golden)), totalSize: 0 });
+    const [etcdStatus, kvorumStatus] = await readBothStatuses(path);
+    expect(kvorumStatus).toEqual(etcdStatus);
+    expect({ ...kvorumStatus!, totalSize: 0 }).toEqual({ ...(await snapshotStatus(golden)), totalSize: 0 });
     restore(path);
     await golden.close();
   },
@@ -61,8 +61,8 @@ test("etcd serves, compacts and saves the data restored from a snapshot that Kvo
   etcd.etcdctl("defrag");
   const saved = join(tempFolder(), "saved.db");
   etcd.etcdctl("snapshot", "save", saved);
-  const [theirs, ours] = await statuses(saved);
-  expect(ours).toEqual(theirs);
+  const [etcdStatus, kvorumStatus] = await readBothStatuses(saved);
+  expect(kvorumStatus).toEqual(etcdStatus);
   const file = await nodeDisk.open(saved, "read");
   await verifyTrailer(file);
   await file.close();
@@ -75,15 +75,15 @@ test("etcd checks, serves and compacts a snapshot with large leaves and unused p
   const slices = () => slicesOf([...rows, ...metaRows()]);
   const results = [];
   for (const path of [await writeSnapshot(slices), await writeSnapshot(slices, layOutByTotals)]) {
-    const [theirs, ours] = await statuses(path);
-    expect(ours).toEqual(theirs);
+    const [etcdStatus, kvorumStatus] = await readBothStatuses(path);
+    expect(kvorumStatus).toEqual(etcdStatus);
     const etcd = await startEtcd(restore(path));
     etcd.etcdctl("del", "key5", "key6");
     etcd.etcdctl("put", "new", "value");
     etcd.etcdctl("compact", "--physical", "20003");
     const saved = join(tempFolder(), "saved.db");
     etcd.etcdctl("snapshot", "save", saved);
-    expect((await statuses(saved))[0]).toMatchObject({ revision: 20_003, totalKey: 5891 });
+    expect((await readBothStatuses(saved))[0]).toMatchObject({ revision: 20_003, totalKey: 5891 });
     results.push([etcd.etcdctl("get", "key7"), etcdutl("hashkv", saved)]);
     await etcd.stop();
   }
@@ -98,24 +98,24 @@ test("reads a copy of etcd's live database file, whose pages are out of order", 
   await etcd.stop();
   const copy = join(tempFolder(), "db");
   cpSync(join(dataDir, "member/snap/db"), copy);
-  const [theirs, ours] = await statuses(copy);
-  expect(ours).toEqual(theirs);
+  const [etcdStatus, kvorumStatus] = await readBothStatuses(copy);
+  expect(kvorumStatus).toEqual(etcdStatus);
 });
 
-const ROWS = 300_000;
+const ROW_COUNT = 300_000;
 /** The memory that writing the rows may add to the process. It is much less than their 100 MB. */
 const MAX_GROWTH_MIB = 64;
 
 test("writes a 100 MB snapshot in bounded memory, and etcdutl accepts it", async () => {
   const path = join(tempFolder(), "large.db");
   const script = join(import.meta.dirname, "write-many-rows.ts");
-  const [grownMiB = 0, elapsedMs = 0] = run(process.execPath, [script, path, `${ROWS}`])
+  const [memoryGrowthMiB = 0, elapsedMs = 0] = run(process.execPath, [script, path, `${ROW_COUNT}`])
     .split(" ")
     .map(Number);
-  const [theirs, ours] = await statuses(path);
-  expect(ours).toEqual(theirs);
-  expect(ours).toMatchObject({ totalKey: ROWS, revision: ROWS + 1 });
+  const [etcdStatus, kvorumStatus] = await readBothStatuses(path);
+  expect(kvorumStatus).toEqual(etcdStatus);
+  expect(kvorumStatus).toMatchObject({ totalKey: ROW_COUNT, revision: ROW_COUNT + 1 });
   restore(path);
-  process.stdout.write(`100 MB of rows: ${elapsedMs} ms, memory grew by ${grownMiB} MiB\n`);
-  expect(grownMiB).toBeLessThan(MAX_GROWTH_MIB);
+  process.stdout.write(`100 MB of rows: ${elapsedMs} ms, memory grew by ${memoryGrowthMiB} MiB\n`);
+  expect(memoryGrowthMiB).toBeLessThan(MAX_GROWTH_MIB);
 });

@@ -12,7 +12,7 @@ const [path = "", count = "0"] = process.argv.slice(2);
 const SLICE_ROWS = 1000;
 const VALUE_BYTES = 300;
 
-function anonymousMiB(): number {
+function anonymousMemoryMiB(): number {
   const match = /RssAnon:\s+(\d+) kB/.exec(readFileSync("/proc/self/status", "utf8"));
   return Math.round(Number(match?.[1]) / 1024);
 }
@@ -20,11 +20,11 @@ function anonymousMiB(): number {
 let peakMiB = 0;
 
 async function* slices(): AsyncGenerator<readonly SnapshotRow[]> {
-  for (let main = 2; main < Number(count) + 2; main += SLICE_ROWS) {
+  for (let revision = 2; revision < Number(count) + 2; revision += SLICE_ROWS) {
     yield Array.from({ length: SLICE_ROWS }, (_, i) =>
-      putRow(main + i, `key${main + i}`, new Uint8Array(VALUE_BYTES).fill(i)),
+      putRow(revision + i, `key${revision + i}`, new Uint8Array(VALUE_BYTES).fill(i)),
     );
-    peakMiB = Math.max(peakMiB, anonymousMiB());
+    peakMiB = Math.max(peakMiB, anonymousMemoryMiB());
   }
   yield metaRows();
 }
@@ -34,8 +34,8 @@ async function* slices(): AsyncGenerator<readonly SnapshotRow[]> {
 for await (const _ of slices());
 const baselineMiB = peakMiB;
 peakMiB = 0;
-const started = performance.now();
+const startMs = performance.now();
 await writeDatabase(nodeDisk, path, ETCD_BUCKETS, slices);
 await appendTrailer(nodeDisk, path);
-peakMiB = Math.max(peakMiB, anonymousMiB());
-writeSync(1, `${peakMiB - baselineMiB} ${Math.round(performance.now() - started)}`);
+peakMiB = Math.max(peakMiB, anonymousMemoryMiB());
+writeSync(1, `${peakMiB - baselineMiB} ${Math.round(performance.now() - startMs)}`);

@@ -67,7 +67,9 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
  * The response that demonstrates each difference. The type requires an entry for every difference. The last test covers
  * the stream limit with TLS.
  */
-const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>> = {
+const RESPONSE_BY_DIFFERENCE: Readonly<
+  Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>
+> = {
   version: "versions",
   release: "down to 3.6",
   keysOnlyHasLease: "keys only",
@@ -108,22 +110,24 @@ async function collectResponses(server: string, version: string): Promise<readon
   // Some builds of Go's protobuf library write a non-breaking space.
   responses.push(`malformed request: ${String(error?.details.replace("\u00A0", " "))}`);
   const metrics = await (await fetch(`${endpoint}/metrics`)).text();
-  for (const family of [SHOWN_BY.hasLatencyMetrics, SHOWN_BY.hasV2StoreMetrics])
+  for (const family of [RESPONSE_BY_DIFFERENCE.hasLatencyMetrics, RESPONSE_BY_DIFFERENCE.hasV2StoreMetrics])
     responses.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
   return responses;
 }
 
 test("where etcd 3.6 and 3.7 differ, a member responds like the release of its compatibility mode", async () => {
-  const [older, ourOlder, newer, ourNewer] = await Promise.all([
+  const [etcd36Responses, kvorum36Responses, etcd37Responses, kvorum37Responses] = await Promise.all([
     collectResponses("etcd", "3.6.0"),
     collectResponses("source", "3.6.0"),
     collectResponses("etcd-3.7", "3.7.0"),
     collectResponses("source-3.7", "3.7.0"),
   ]);
-  expect(ourOlder).toEqual(older);
-  expect(ourNewer).toEqual(newer);
-  const changed = newer.filter((response) => !older.includes(response)).map((response) => response.split(":")[0]);
-  expect(changed).toEqual(expect.arrayContaining(Object.values(SHOWN_BY)));
+  expect(kvorum36Responses).toEqual(etcd36Responses);
+  expect(kvorum37Responses).toEqual(etcd37Responses);
+  const changed = etcd37Responses
+    .filter((response) => !etcd36Responses.includes(response))
+    .map((response) => response.split(":")[0]);
+  expect(changed).toEqual(expect.arrayContaining(Object.values(RESPONSE_BY_DIFFERENCE)));
   expect(changed).toHaveLength(12);
 });
 
@@ -156,12 +160,12 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 upgrades to 3.7 when its last 3
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const driver = new MembershipDriver(cluster);
-  const join = async (server: string, sender: ClusterMember): Promise<ClusterMember> => {
-    await moveLeader(cluster, sender);
+  const join = async (server: string, snapshotSender: ClusterMember): Promise<ClusterMember> => {
+    await moveLeader(cluster, snapshotSender);
     const member = await driver.add({ isLearner: true, binary: serverBinary(server) });
     onTestFinished(() => member.kill());
     await member.logged("applied snapshot");
-    expect((await cluster.leader()).name).toBe(sender.name);
+    expect((await cluster.leader()).name).toBe(snapshotSender.name);
     await driver.promote(member);
     return member;
   };
@@ -172,29 +176,29 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 upgrades to 3.7 when its last 3
     await first.ready();
   };
   await expectVersion(cluster.endpoints, "3.6.0");
-  const [older, newer] = [await join("etcd", first), await join("etcd-3.7", first)];
-  await driver.remove(await join("source", older));
+  const [etcd36Member, etcd37Member] = [await join("etcd", first), await join("etcd-3.7", first)];
+  await driver.remove(await join("source", etcd36Member));
   await restart("3.7");
   for (const member of cluster.members) await moveLeader(cluster, member);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
   await expectVersion(cluster.endpoints, "3.6.0");
 
-  await driver.remove(older);
+  await driver.remove(etcd36Member);
   await expectVersion(cluster.endpoints, "3.7.0");
-  await join("source-3.7", newer);
+  await join("source-3.7", etcd37Member);
   await expect(restart("3.6")).rejects.toThrow("--compatibility");
   await restart("3.7");
   const metrics = await (await fetch(`${first.clientUrl}/metrics`)).text();
   expect(metrics).toContain('etcd_cluster_version{cluster_version="3.7"} 1');
 
-  await newer.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);
+  await etcd37Member.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);
   await expectVersion(cluster.endpoints, "3.6.0");
   await restart("3.6");
   await moveLeader(cluster, first);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
 });
 
-async function streamsOfferedWithTls(server: string): Promise<number | undefined> {
+async function maxStreamsWithTls(server: string): Promise<number | undefined> {
   const testCA = await TestCA.make(tempFolder(), "streams");
   const tls = { caFile: testCA.caFile, ...(await testCA.issue("member", ["127.0.0.1"])) };
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, tls });
@@ -210,6 +214,6 @@ async function streamsOfferedWithTls(server: string): Promise<number | undefined
 test.each([
   ["etcd", "source", 2 ** 32 - 1],
   ["etcd-3.7", "source-3.7", 2 ** 31 - 1],
-])("with TLS, a member allows as many concurrent streams as %s", async (theirs, ours, streams) => {
-  expect(await Promise.all([theirs, ours].map(streamsOfferedWithTls))).toEqual([streams, streams]);
+])("with TLS, a member allows as many concurrent streams as %s", async (etcdServer, kvorumServer, streams) => {
+  expect(await Promise.all([etcdServer, kvorumServer].map(maxStreamsWithTls))).toEqual([streams, streams]);
 });

@@ -8,7 +8,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** A config file full of constructs that a YAML 1.2 parser or a strict parser would interpret differently. */
-const FILE = `---
+const CONFIG_TEXT = `---
 defaults: &defaults
   snapshot-count: 01_0
   name: merged
@@ -37,7 +37,7 @@ test.each(["etcd", "etcd-3.7", "source-3.7"])(
   async (name) => {
     const folder = tempFolder();
     const file = join(folder, "etcd.yml");
-    writeFileSync(file, `\uFEFF${FILE.replaceAll("\n", "\r\n")}`, "utf16le");
+    writeFileSync(file, `\uFEFF${CONFIG_TEXT.replaceAll("\n", "\r\n")}`, "utf16le");
     const [program, ...args] = serverBinary(name).command;
     const server = spawn(program, [...args, "--config-file", file], {
       cwd: folder,

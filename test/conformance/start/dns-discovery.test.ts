@@ -8,7 +8,7 @@ import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../suppor
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const DOMAIN = "kvorum.test";
-const SRV = [`--discovery-srv=${DOMAIN}`];
+const SRV_FLAGS = [`--discovery-srv=${DOMAIN}`];
 
 interface DnsClusterOptions {
   readonly servers: readonly DiscoveryMemberOptions["server"][];
@@ -26,7 +26,7 @@ async function createDnsMembers({
   servers,
   service = "etcd-server",
   scheme = "http",
-  flags = SRV,
+  flags = SRV_FLAGS,
   wrapper = [],
 }: DnsClusterOptions) {
   const ports = await freePorts(servers.length);
@@ -50,7 +50,7 @@ async function createDnsMembers({
       }),
     );
   }
-  return { members, places: targets, dns: dns.server };
+  return { members, srvTargets: targets, dns: dns.server };
 }
 
 async function startAll(members: readonly ClusterMember[]): Promise<void> {
@@ -80,12 +80,12 @@ test.each([
   {
     servers: ["source", "etcd"],
     service: "etcd-server-blue",
-    flags: [...SRV, "--discovery-srv-name=blue"],
+    flags: [...SRV_FLAGS, "--discovery-srv-name=blue"],
   },
 ] satisfies readonly DnsClusterOptions[])(
   "members ($servers) bootstrap a cluster from DNS SRV records",
   async (options) => {
-    const { members, places: targets, dns } = await createDnsMembers(options);
+    const { members, srvTargets: targets, dns } = await createDnsMembers(options);
     await startAll(members);
     const urls = targets.map(({ host, port }) => `http://${host}:${String(port)}`);
     expectOneCluster(members, urls);
@@ -93,10 +93,10 @@ test.each([
 
     // After a restart, the members read the membership from their logs and send no SRV queries.
     for (const member of members) await member.stop();
-    const before = dns.questions.length;
+    const previousQueryCount = dns.questions.length;
     await startAll(members);
     expectOneCluster(members, urls);
-    expect(dns.questions.slice(before).filter((query) => query.startsWith("33 "))).toEqual([]);
+    expect(dns.questions.slice(previousQueryCount).filter((query) => query.startsWith("33 "))).toEqual([]);
   },
 );
 
@@ -106,11 +106,11 @@ test("members discovered through DNS with https verify each other's certificates
   // The certificate lists only the domain, not the host names.
   const { certFile, keyFile } = await ca.issue("peers", [DOMAIN]);
   const trustWrapper = ["env", `SSL_CERT_FILE=${ca.caFile}`];
-  const { members, places: targets } = await createDnsMembers({
+  const { members, srvTargets: targets } = await createDnsMembers({
     servers: ["source", "etcd"],
     service: "etcd-server-ssl",
     scheme: "https",
-    flags: [...SRV, `--peer-cert-file=${certFile}`, `--peer-key-file=${keyFile}`],
+    flags: [...SRV_FLAGS, `--peer-cert-file=${certFile}`, `--peer-key-file=${keyFile}`],
     wrapper: trustWrapper,
   });
   await startAll(members);
@@ -125,7 +125,7 @@ test.each(["source", "etcd"] as const)("%s exits with an error if DNS does not l
     srv: { [`_etcd-server._tcp.${DOMAIN}`]: [{ host: `other.${DOMAIN}`, port: 1 }] },
     a: { [`other.${DOMAIN}`]: "127.0.0.1" },
   });
-  const flags = ["--initial-advertise-peer-urls=http://127.0.0.1:4242", ...SRV];
+  const flags = ["--initial-advertise-peer-urls=http://127.0.0.1:4242", ...SRV_FLAGS];
   const unlistedMember = await createDiscoveryMember({ server, name: "stranger", flags, wrapper });
   unlistedMember.start();
   await unlistedMember.ended();

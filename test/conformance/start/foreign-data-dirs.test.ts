@@ -8,7 +8,7 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-const GET = ["get", "key", "--print-value-only"];
+const GET_KEY_ARGS = ["get", "key", "--print-value-only"];
 
 /** Restores with Kvorum's etcdutl and returns the new data directory. */
 function restoreToNewDir(source: string, ...flags: readonly string[]): string {
@@ -55,7 +55,7 @@ test("Kvorum rejects an older data directory of its own that etcd has written to
   expect(result.last).toContain("etcd has written to it");
   expect(result.last).toContain(`etcdutl snapshot restore ${dataDir} --data-dir NEW`);
   expect(folderContents(dataDir)).toBe(before);
-  expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET)).toBe("ours\n");
+  expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET_KEY_ARGS)).toBe("ours\n");
 });
 
 test("Kvorum creates nothing in etcd's data directory, and the suggested command migrates the data of a stopped etcd", async () => {
@@ -71,5 +71,5 @@ test("Kvorum creates nothing in etcd's data directory, and the suggested command
   expect(result.last).toMatch(/remove that member and add it again.*cleanly stopped etcd.*new cluster/);
   const migratedDataDir = restoreToNewDir(database, "--skip-hash-check");
   expect([listFiles(dataDir), folderContents(dataDir)]).toEqual([names, contents]);
-  expect((await startKvorum(migratedDataDir)).etcdctl(...GET)).toBe("theirs\n");
+  expect((await startKvorum(migratedDataDir)).etcdctl(...GET_KEY_ARGS)).toBe("theirs\n");
 });

@@ -6,7 +6,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import type { LogRow } from "../../support/flag-row.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-type Line = Readonly<Record<string, unknown>>;
+type LogLine = Readonly<Record<string, unknown>>;
 
 /** The messages and fields that only one release logs. The type requires an entry for every logging difference. */
 const RELEASE_SPECIFIC: Readonly<Record<LogRow, Readonly<Record<"3.6" | "3.7", readonly string[]>>>> = {
@@ -18,20 +18,20 @@ const RELEASE_SPECIFIC: Readonly<Record<LogRow, Readonly<Record<"3.6" | "3.7", r
   },
 };
 
-const IN_BOTH = [
+const COMMON_MESSAGES = [
   "ready to serve client requests",
   "serving client traffic insecurely; this is strongly discouraged!",
   "apply request took too long",
   "request stats",
 ];
 
-const textsOfRelease = (release: "3.6" | "3.7"): string[] =>
+const releaseSpecificTexts = (release: "3.6" | "3.7"): string[] =>
   Object.values(RELEASE_SPECIFIC).flatMap((row) => row[release]);
 
 /** Returns the log of a member that treats every request as slow and is restarted after a snapshot. */
 async function collectLog(
   server: string,
-): Promise<{ readonly lines: readonly Line[]; readonly id: bigint | undefined }> {
+): Promise<{ readonly lines: readonly LogLine[]; readonly id: bigint | undefined }> {
   const flags = [
     "--snapshot-count=2",
     "--bcrypt-cost=4",
@@ -43,19 +43,19 @@ async function collectLog(
   await cluster.start();
   const member = cluster.member(0);
   for (const value of ["1", "2", "3", "4"]) await member.client.put("a", value);
-  await sendEachKind(member);
+  await sendSampleRequests(member);
   const id = (await member.client.status()).header?.memberId;
   await member.logged("saved snapshot");
   await member.stop();
   await cluster.start();
   await member.stop();
   const texts = readFileSync(member.logPath, "utf8").split("\n");
-  return { id, lines: texts.filter((text) => text.startsWith("{")).map((text) => JSON.parse(text) as Line) };
+  return { id, lines: texts.filter((text) => text.startsWith("{")).map((text) => JSON.parse(text) as LogLine) };
 }
 
 const SECRET = "secret value";
 
-async function sendEachKind({ client, clientUrl }: ClusterMember): Promise<void> {
+async function sendSampleRequests({ client, clientUrl }: ClusterMember): Promise<void> {
   const [key, value] = [Uint8Array.of(0x6b, 0x22, 0xff), bytes(SECRET)];
   await client.call(KV.method.put, { key, value, prevKv: true });
   await client.range({ key: bytes("a"), rangeEnd: bytes("z"), limit: 5n, keysOnly: true });
@@ -74,7 +74,7 @@ function normalizeSpaces(text: unknown): string {
 }
 
 /** Checks the warnings about the requests of `sendEachKind`. */
-function expectSlowRequests(lines: readonly Line[]): void {
+function expectSlowRequests(lines: readonly LogLine[]): void {
   const stats = lines.filter(({ msg }) => msg === "request stats");
   const first = stats.findIndex((line) => String(line["request content"]).includes("prev_kv"));
   const key = String.raw`key:"k\"\377"`;
@@ -113,8 +113,8 @@ test.each([
   const { lines, id } = await collectLog(server);
   const start = lines.find(({ msg }) => String(msg).startsWith("starting an etcd")) ?? {};
   const logged = new Set([...Object.keys(start), ...lines.map(({ msg }) => msg)]);
-  const known = [...IN_BOTH, ...textsOfRelease("3.6"), ...textsOfRelease("3.7")];
-  expect(known.filter((text) => logged.has(text))).toEqual([...IN_BOTH, ...textsOfRelease(release)]);
+  const known = [...COMMON_MESSAGES, ...releaseSpecificTexts("3.6"), ...releaseSpecificTexts("3.7")];
+  expect(known.filter((text) => logged.has(text))).toEqual([...COMMON_MESSAGES, ...releaseSpecificTexts(release)]);
 
   // etcd 3.7 prints the same requests with another protobuf library.
   if (server !== "etcd-3.7") expectSlowRequests(lines);

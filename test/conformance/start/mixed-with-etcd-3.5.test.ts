@@ -8,26 +8,26 @@ import { createDiscoveryMember } from "../../support/discovery-member.ts";
 const POLL_OPTIONS = { timeout: 30_000 };
 
 test("a Kvorum member starts as the third member with two etcd 3.5 members, and can lead them", async () => {
-  const [ours, ...theirs] = await createInitialMembers(["source", etcdWithV2(), etcdWithV2()]);
-  const first = theirs[0]!;
+  const [kvorum, ...etcdMembers] = await createInitialMembers(["source", etcdWithV2(), etcdWithV2()]);
+  const first = etcdMembers[0]!;
   // The etcd 3.5 members publish their names and the initial cluster version with v2 API requests.
-  await startAll(theirs);
-  await startAll([ours!]);
-  await expect.poll(() => memberList(ours!), POLL_OPTIONS).toMatch(/, m0, .*, m1, .*, m2, /);
-  expect(memberList(ours!)).toBe(memberList(first));
+  await startAll(etcdMembers);
+  await startAll([kvorum!]);
+  await expect.poll(() => memberList(kvorum!), POLL_OPTIONS).toMatch(/, m0, .*, m1, .*, m2, /);
+  expect(memberList(kvorum!)).toBe(memberList(first));
   await expect
-    .poll(async () => (await fetch(`${ours!.clientUrl}/version`)).json(), POLL_OPTIONS)
+    .poll(async () => (await fetch(`${kvorum!.clientUrl}/version`)).json(), POLL_OPTIONS)
     .toMatchObject({
       etcdcluster: "3.5.0",
     });
 
-  const { header } = await ours!.client.status();
+  const { header } = await kvorum!.client.status();
   for (const leader of [undefined, header!.memberId]) {
-    if (leader !== undefined) await moveLeader([ours!, ...theirs], leader);
-    for (const member of [ours!, ...theirs]) etcdctl([member], "put", `by ${member.name}`, String(leader));
+    if (leader !== undefined) await moveLeader([kvorum!, ...etcdMembers], leader);
+    for (const member of [kvorum!, ...etcdMembers]) etcdctl([member], "put", `by ${member.name}`, String(leader));
   }
-  etcdctl([ours!], "compaction", "5");
-  await expect.poll(() => distinctHashes([ours!, ...theirs]).size, POLL_OPTIONS).toBe(1);
+  etcdctl([kvorum!], "compaction", "5");
+  await expect.poll(() => distinctHashes([kvorum!, ...etcdMembers]).size, POLL_OPTIONS).toBe(1);
 });
 
 /** Creates members named m0, m1 and so on with the same --initial-cluster. Does not start them. */

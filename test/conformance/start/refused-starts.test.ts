@@ -7,7 +7,7 @@ import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-s
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** Returns a folder's contents without LevelDB's own files, which it rewrites whenever it is opened. */
-function contents(folder: string): string {
+function stableContents(folder: string): string {
   return folderContents(folder, (name) => /store-\w+\/(LOG|LOCK|MANIFEST|CURRENT|\d+\.(log|ldb))/.test(name));
 }
 
@@ -45,11 +45,11 @@ test.each([
     1,
     /invalid URL .*ftp:.*--discovery must begin with http/,
   ],
-])("%s fails the start with an error message and no stack trace", async (_, flags, status, line) => {
+])("%s fails the start with an error message and no stack trace", async (_, flags, status, expectedMessage) => {
   const folder = tempFolder();
   const result = runUntilExit(join(folder, "data"), ...flags);
   expect(result.status).toBe(status);
-  expect(result.stderr).toMatch(line);
+  expect(result.stderr).toMatch(expectedMessage);
   expect(result.stderr).not.toMatch(/^\s+at /m);
 });
 
@@ -78,11 +78,11 @@ test("rejects etcd's data directory with instructions, and leaves it unchanged",
   mkdirSync(join(folder, "member/snap"), { recursive: true });
   mkdirSync(join(folder, "member/wal"), { recursive: true });
   writeFileSync(join(folder, "member/snap/db"), "a bbolt database");
-  const before = contents(folder);
+  const before = stableContents(folder);
   const result = runUntilExit(folder, ...ANY_PORTS);
   expect(result.status).toBe(1);
   expect(result.last).toMatch(/written by etcd.*snapshot restore/);
-  expect(contents(folder)).toBe(before);
+  expect(stableContents(folder)).toBe(before);
 });
 
 test("rejects the WAL of a running etcd, and leaves it unchanged", async () => {
@@ -119,15 +119,15 @@ test("rejects a data directory that another process has open", async () => {
 test("rejects a WAL that another process is writing, even from a copy of its data directory", async () => {
   const folder = tempFolder();
   const [data, copy, wal] = ["data", "copy", "wal"].map((name) => join(folder, name)) as [string, string, string];
-  for (const [log, flags] of [
+  for (const [walDir, flags] of [
     [wal, [`--wal-dir=${wal}`]],
     [join(data, "member/wal"), []],
   ] as const) {
     const running = await startKvorum(data, ...flags);
     cpSync(data, copy, { recursive: true });
-    const result = runUntilExit(copy, ...ANY_PORTS, `--wal-dir=${log}`);
+    const result = runUntilExit(copy, ...ANY_PORTS, `--wal-dir=${walDir}`);
     expect(result.status).toBe(1);
-    expect(result.last).toContain(`lock ${log}/lock: held by another process`);
+    expect(result.last).toContain(`lock ${walDir}/lock: held by another process`);
     await running.stop();
     for (const path of [data, copy]) rmSync(path, { recursive: true });
   }
@@ -145,10 +145,10 @@ test("reports the file and offset of WAL corruption, and overwrites nothing", as
   const offset = bytes.indexOf("valuevalue");
   bytes.writeUInt8(bytes.readUInt8(offset) ^ 0xff, offset);
   writeFileSync(segment, bytes);
-  const before = contents(folder);
+  const before = stableContents(folder);
   const result = runUntilExit(folder, ...ANY_PORTS);
   expect(result.status).toBe(1);
   expect(result.last).toContain(segment);
   expect(result.last).toMatch(/offset \d+/);
-  expect(contents(folder)).toBe(before);
+  expect(stableContents(folder)).toBe(before);
 });

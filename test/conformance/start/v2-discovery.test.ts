@@ -23,12 +23,14 @@ test("Kvorum and etcd members bootstrap one cluster through a discovery token on
     members.push(await createDiscoveryMember({ server, name: `m${String(i)}`, flags: [`--discovery=${url}`] }));
   }
   await startAll(members);
-  const text = members.map(({ peerUrl }, i) => `m${String(i)}=${peerUrl}`);
-  expect((await registry.members(url)).map(({ value }) => value).toSorted()).toEqual(text);
-  const list = members.map(({ clientUrl }) => etcdctl(clientUrl, "member", "list").trim().split("\n").toSorted());
-  expect(list[0]).toHaveLength(3);
-  expect(list[1]).toEqual(list[0]);
-  expect(list[2]).toEqual(list[0]);
+  const expectedRegistrations = members.map(({ peerUrl }, i) => `m${String(i)}=${peerUrl}`);
+  expect((await registry.members(url)).map(({ value }) => value).toSorted()).toEqual(expectedRegistrations);
+  const memberLists = members.map(({ clientUrl }) =>
+    etcdctl(clientUrl, "member", "list").trim().split("\n").toSorted(),
+  );
+  expect(memberLists[0]).toHaveLength(3);
+  expect(memberLists[1]).toEqual(memberLists[0]);
+  expect(memberLists[2]).toEqual(memberLists[0]);
   etcdctl(members[1]!.clientUrl, "put", "key", "value");
   expect(etcdctl(members[0]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
 
@@ -40,18 +42,18 @@ test("Kvorum and etcd members bootstrap one cluster through a discovery token on
 });
 
 test("Kvorum and etcd members register under the same key and get the same IDs", async () => {
-  let service = "";
+  let registryOrigin = "";
   // The IDs are derived from the whole discovery URL, so both members must use the same one.
-  const frontServer = await startHttpServer((incoming, response) =>
-    forward(service + String(incoming.url), incoming, response),
+  const reverseProxy = await startHttpServer((incoming, response) =>
+    forward(registryOrigin + String(incoming.url), incoming, response),
   );
   const results = [];
   for (const server of SERVERS) {
     const registry = await V2Registry.start();
     const url = await registry.token("t", 1);
-    service = new URL(url).origin;
+    registryOrigin = new URL(url).origin;
     const flags = [
-      `--discovery=${frontServer.url}${new URL(url).pathname}`,
+      `--discovery=${reverseProxy.url}${new URL(url).pathname}`,
       "--initial-advertise-peer-urls=http://127.0.0.1:4242",
     ];
     const member = await createDiscoveryMember({ server, name: "a", flags });
@@ -66,9 +68,9 @@ test("Kvorum and etcd members register under the same key and get the same IDs",
 
 test.each(SERVERS)("%s exits and logs the reason when discovery fails permanently", async (server) => {
   const registry = await V2Registry.start();
-  const full = await registry.token("full", 1);
-  await registry.write(full, "1", "first=http://127.0.0.1:1");
-  expect(await logOfFailedStart(server, full)).toContain("discovery: cluster is full");
+  const fullClusterUrl = await registry.token("full", 1);
+  await registry.write(fullClusterUrl, "1", "first=http://127.0.0.1:1");
+  expect(await logOfFailedStart(server, fullClusterUrl)).toContain("discovery: cluster is full");
 
   const duplicateIdUrl = await registry.token("once", 2);
   const first = await createDiscoveryMember({
@@ -86,13 +88,15 @@ test.each(SERVERS)("%s exits and logs the reason when discovery fails permanentl
   expect(await logOfFailedStart(server, duplicateNameUrl)).toContain("discovery: found duplicate name");
 
   expect(await logOfFailedStart(server, await registry.token("many", "many"))).toContain("discovery: size key is bad");
-  const unset = full.replace("full", "unset");
-  expect(await logOfFailedStart(server, unset)).toMatch(
+  const missingSizeUrl = fullClusterUrl.replace("full", "unset");
+  expect(await logOfFailedStart(server, missingSizeUrl)).toMatch(
     /100: Key not found \(\/discovery\/unset(\/_config\/size)?\) \[\d+\]/,
   );
-  expect(await logOfFailedStart(server, full.replace("/v2/keys", ""))).toContain("discovery: bad discovery endpoint");
-  const free = await registry.token("free", 1);
-  expect(await logOfFailedStart(server, free, "--initial-cluster-state=existing")).toContain(
+  expect(await logOfFailedStart(server, fullClusterUrl.replace("/v2/keys", ""))).toContain(
+    "discovery: bad discovery endpoint",
+  );
+  const unusedTokenUrl = await registry.token("free", 1);
+  expect(await logOfFailedStart(server, unusedTokenUrl, "--initial-cluster-state=existing")).toContain(
     "discovery URL should not be set when joining existing initial cluster",
   );
   const unresponsive = await startHttpServer(() => undefined);

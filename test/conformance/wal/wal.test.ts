@@ -12,15 +12,15 @@ import { readSnapshotMarkers } from "../../support/wal-markers.ts";
  * Tests WAL compatibility in both directions with etcd's wal package, through test/conformance/wal-go, and with a
  * running etcd.
  */
-const source = join(import.meta.dirname, "../wal-go");
-const program = join(source, "../../../node_modules/.cache/wal-go");
+const goSourceFolder = join(import.meta.dirname, "../wal-go");
+const goProgram = join(goSourceFolder, "../../../node_modules/.cache/wal-go");
 
 beforeAll(() => {
-  run("go", ["build", "-C", source, "-o", program, "."]);
+  run("go", ["build", "-C", goSourceFolder, "-o", goProgram, "."]);
 });
 
 function readWithEtcd(folder: string, index: number, term: number): GoContents {
-  return JSON.parse(run(program, ["read", folder, `${index}`, `${term}`]));
+  return JSON.parse(run(goProgram, ["read", folder, `${index}`, `${term}`]));
 }
 
 test.each([
@@ -46,7 +46,7 @@ test.each([
   "Kvorum reads a WAL that etcd's package wrote with %d bytes per segment and %d entries",
   async (segmentBytes, count) => {
     const folder = join(tempFolder(), "wal");
-    run(program, ["write", folder, `${segmentBytes}`, `${count}`]);
+    run(goProgram, ["write", folder, `${segmentBytes}`, `${count}`]);
     const index = Math.floor(count / 2) - 1;
     for (const from of [
       { index: 0, term: 0 },
@@ -62,7 +62,7 @@ test.each([
 
 test("etcd's package reads the entries that Kvorum appended to its WAL", async () => {
   const folder = join(tempFolder(), "wal");
-  run(program, ["write", folder, "8192", "40"]);
+  run(goProgram, ["write", folder, "8192", "40"]);
   const { wal } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 }, segmentBytes: 8192 });
   for (let index = 41; index <= 80; index++)
     await wal.append({ entries: [{ type: 0, term: 3, index, data: new Uint8Array(index * 9) }], sync: true });

@@ -16,12 +16,12 @@ export async function checkNewIncarnation(
 ): Promise<void> {
   const hashes = (await etcdutlHashes(cluster)).join();
   const [{ revision } = { revision: 0 }] = await hashMembers(await cluster.servingMembers());
-  const expected = (await Promise.all(snapshots.map((snapshot) => restoredHash(snapshot, revision)))).join();
-  test.check(hashes === expected, `etcdutl's HashKV: ${hashes}; of its own restore: ${expected}`);
+  const expectedHashes = (await Promise.all(snapshots.map((snapshot) => restoredHash(snapshot, revision)))).join();
+  test.check(hashes === expectedHashes, `etcdutl's HashKV: ${hashes}; of its own restore: ${expectedHashes}`);
   const { revisions, compactions } = cluster.observer.watcher;
   const eventCount = revisions.length;
-  const [first] = await cluster.servingMembers();
-  await first?.client.kv.put({ key: Buffer.from(`${APPEND_PREFIX}later`) });
+  const [firstMember] = await cluster.servingMembers();
+  await firstMember?.client.kv.put({ key: Buffer.from(`${APPEND_PREFIX}later`) });
   const nextRevision = await waitUntil("the watcher sees a new write", () => revisions[eventCount]);
   test.check(
     eventCount > 0 && compactions.length === 1,

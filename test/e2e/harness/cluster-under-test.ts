@@ -24,14 +24,14 @@ export class ClusterUnderTest {
     this.#test = test;
   }
 
-  async object(): Promise<EtcdCluster> {
+  async fetchResource(): Promise<EtcdCluster> {
     const object = await this.#test.objects.cluster(this.name);
     if (!object) throw new Error(`there is no EtcdCluster ${this.name}`);
     return object;
   }
 
   async status(): Promise<EtcdClusterStatus> {
-    return (await this.object()).status ?? {};
+    return (await this.fetchResource()).status ?? {};
   }
 
   pods(): Promise<readonly Pod[]> {
@@ -96,7 +96,7 @@ export class ClusterUnderTest {
   }
 
   /** Checks that most of the target write rate was acknowledged. Otherwise the test would prove little. */
-  checkRate(writesPerSecond: number): void {
+  checkWriteRate(writesPerSecond: number): void {
     const rate = this.observer.writer.perSecond;
     this.#test.check(rate > 0, "writes were acknowledged");
     this.#test.checkTime(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
@@ -108,19 +108,19 @@ export class ClusterUnderTest {
     predicate: (object: EtcdCluster) => boolean,
     timeoutMs = SETTLE_LIMIT_MS,
   ): Promise<EtcdCluster> {
-    let last: EtcdCluster | undefined;
+    let lastObserved: EtcdCluster | undefined;
     try {
       return await waitUntil(
         description,
         async () => {
-          last = await this.object();
-          return predicate(last) ? last : undefined;
+          lastObserved = await this.fetchResource();
+          return predicate(lastObserved) ? lastObserved : undefined;
         },
         { timeoutMs, everyMs: POLL_MS },
       );
     } catch (error) {
       throw new Error(
-        `${this.name}: waited ${String(timeoutMs / 1000)} s until ${description}; it is ${describeStatus(last)}`,
+        `${this.name}: waited ${String(timeoutMs / 1000)} s until ${description}; it is ${describeStatus(lastObserved)}`,
         {
           cause: error,
         },
@@ -134,13 +134,13 @@ export class ClusterUnderTest {
    */
   async waitUntilSettled(replicas: number, timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
-    const isReadyNow = async (): Promise<true | undefined> => {
+    const arePodsReady = async (): Promise<true | undefined> => {
       const pods = await this.pods();
       return pods.length === replicas && pods.every(isServing) ? true : undefined;
     };
-    await waitUntil(`${this.name} has ${String(replicas)} ready pods`, isReadyNow, { timeoutMs, everyMs: POLL_MS });
+    await waitUntil(`${this.name} has ${String(replicas)} ready pods`, arePodsReady, { timeoutMs, everyMs: POLL_MS });
     await this.waitFor(`it has settled at ${String(replicas)}`, (object) => isSettled(object, replicas), timeoutMs);
-    await waitUntil(`${this.name} has ${String(replicas)} ready pods`, isReadyNow, { timeoutMs, everyMs: POLL_MS });
+    await waitUntil(`${this.name} has ${String(replicas)} ready pods`, arePodsReady, { timeoutMs, everyMs: POLL_MS });
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
@@ -196,13 +196,13 @@ export class ClusterUnderTest {
 
   /** Returns the Raft term that the first serving member reports. */
   async raftTerm(): Promise<number> {
-    const [first] = await this.servingMembers();
-    return Number((await first?.client.maintenance.status({}))?.raftTerm);
+    const [firstMember] = await this.servingMembers();
+    return Number((await firstMember?.client.maintenance.status({}))?.raftTerm);
   }
 
   /** Returns the cluster's current state, for comparison with the expected end state (invariant I8). */
   async endState(): Promise<EndState> {
-    const object = await this.object();
+    const object = await this.fetchResource();
     const { members = [], clusterID = "", conditions } = object.status ?? {};
     const [pods, claims] = await Promise.all([this.pods(), this.claims()]);
     return {

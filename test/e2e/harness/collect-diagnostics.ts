@@ -8,7 +8,7 @@ export async function collectDiagnostics(namespace: string, operator: OperatorDe
   const sections: readonly (readonly [title: string, text: Promise<string>])[] = [
     [
       "clusters",
-      read(
+      kubectlOutput(
         namespace,
         "get",
         "etcdclusters",
@@ -17,14 +17,14 @@ export async function collectDiagnostics(namespace: string, operator: OperatorDe
     ],
     [
       "objects",
-      read(
+      kubectlOutput(
         namespace,
         "get",
         "pods,persistentvolumeclaims,jobs,etcdbackups,etcdrestores,etcdbackupschedules,etcdusers",
         "--output=wide",
       ),
     ],
-    ["events", read(namespace, "get", "events", "--sort-by=.metadata.creationTimestamp")],
+    ["events", kubectlOutput(namespace, "get", "events", "--sort-by=.metadata.creationTimestamp")],
     ["operator", operator.logTail(LOG_LINES)],
   ];
   const renderedSections = await Promise.all(
@@ -33,7 +33,7 @@ export async function collectDiagnostics(namespace: string, operator: OperatorDe
   return renderedSections.join("\n");
 }
 
-function read(namespace: string, ...args: readonly string[]): Promise<string> {
+function kubectlOutput(namespace: string, ...args: readonly string[]): Promise<string> {
   return kubectl(`--namespace=${namespace}`, ...args).catch(String);
 }
 

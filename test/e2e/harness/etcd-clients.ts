@@ -27,7 +27,7 @@ export class EtcdClients {
   }
 
   /** Closes the clients for all addresses that are not in the list. */
-  keepOnly(addresses: readonly string[]): void {
+  closeAllExcept(addresses: readonly string[]): void {
     for (const [address, client] of this.#byAddress) {
       if (addresses.includes(address)) continue;
       client.close();
@@ -36,6 +36,6 @@ export class EtcdClients {
   }
 
   close(): void {
-    this.keepOnly([]);
+    this.closeAllExcept([]);
   }
 }

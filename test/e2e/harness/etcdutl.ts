@@ -40,8 +40,8 @@ export async function etcdutlHashes(cluster: ClusterUnderTest, revision = 0): Pr
 export async function restoredHash(snapshot: Buffer, revision: number): Promise<number> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-restored-"));
   writeFileSync(join(folder.path, "db"), snapshot);
-  const bump = `--bump-revision=${String(revision - (await hashKv(snapshot)).hashRevision)}`;
-  await etcdutl(folder.path, "snapshot", "restore", "db", "--data-dir=data", bump, "--mark-compacted");
+  const bumpFlag = `--bump-revision=${String(revision - (await hashKv(snapshot)).hashRevision)}`;
+  await etcdutl(folder.path, "snapshot", "restore", "db", "--data-dir=data", bumpFlag, "--mark-compacted");
   return (await hashKv(readFileSync(join(folder.path, "data/member/snap/db")))).hash;
 }
 

@@ -9,7 +9,7 @@ import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
 import type { TestCase } from "./test-case.ts";
 
-const LIMIT_MS = 120_000;
+const COMMAND_TIMEOUT_MS = 120_000;
 
 /** Runs the commands of a runbook section verbatim against the cluster `x`, and returns their output. */
 export async function followRunbook(
@@ -34,7 +34,11 @@ export async function runCommands(
   writeFileSync(join(folder.path, "kubectl"), kubectl, { mode: 0o755 });
   const PATH = `${folder.path}:${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
   const env = { HOME: folder.path, PATH, KUBECONFIG: kubeconfigPath, NAME: "x", ...variables };
-  const { stdout } = await promisify(execFile)("sh", ["-euc", commands], { env, cwd: folder.path, timeout: LIMIT_MS });
+  const { stdout } = await promisify(execFile)("sh", ["-euc", commands], {
+    env,
+    cwd: folder.path,
+    timeout: COMMAND_TIMEOUT_MS,
+  });
   return stdout.trim();
 }
 

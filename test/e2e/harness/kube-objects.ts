@@ -1,7 +1,7 @@
 /* The fields of Kubernetes objects that the scenarios read, in their JSON form. */
 
 /** The metadata common to all objects. */
-export interface Meta {
+export interface ObjectMeta {
   readonly name: string;
   readonly namespace?: string;
   readonly uid: string;
@@ -19,7 +19,7 @@ export interface ContainerStatus {
 }
 
 export interface Pod {
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
   readonly status?: {
     readonly phase?: string;
     readonly podIP?: string;
@@ -29,22 +29,22 @@ export interface Pod {
 }
 
 export interface Claim {
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
 }
 
 export interface Secret {
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
   readonly data: Readonly<Record<string, string>>;
 }
 
 export interface StatefulSet {
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
   readonly spec: { readonly replicas: number; readonly template: unknown };
 }
 
 /** An event of events.k8s.io/v1. */
 export interface KubeEvent {
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
   readonly reason?: string;
   readonly note?: string;
   readonly type?: string;

@@ -6,18 +6,18 @@ import { allowsIngress } from "../../support/network-policy.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
-const PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
+const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
 
 /**
  * Returns the manual's code block that contains this text, with the scenario's namespaces in place of `shop` and `web`.
  */
 export function manualBlock(test, text) {
-  const blocks = Array.from(PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
+  const blocks = Array.from(MANUAL_PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
     block.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
   );
-  const found = blocks.find((block) => block.includes(text));
-  if (found === undefined) throw new Error(`move-in.md has no code block with "${text}"`);
-  return found.replaceAll(/\bshop\b/g, test.namespace).replaceAll(/\bweb\b/g, `${test.namespace}-web`);
+  const matchingBlock = blocks.find((block) => block.includes(text));
+  if (matchingBlock === undefined) throw new Error(`move-in.md has no code block with "${text}"`);
+  return matchingBlock.replaceAll(/\bshop\b/g, test.namespace).replaceAll(/\bweb\b/g, `${test.namespace}-web`);
 }
 
 /**
@@ -25,27 +25,27 @@ export function manualBlock(test, text) {
  * and reads its password from the Secret copy that the manual creates. The other runs in another namespace.
  */
 export async function checkApplications(test) {
-  const web = `${test.namespace}-web`;
+  const webNamespace = `${test.namespace}-web`;
   await using cleanUp = new AsyncDisposableStack();
-  await test.kubectl("create", "namespace", web);
-  cleanUp.defer(async () => void (await test.kubectl("delete", "namespace", web)));
+  await test.kubectl("create", "namespace", webNamespace);
+  cleanUp.defer(async () => void (await test.kubectl("delete", "namespace", webNamespace)));
   const secretKeyRef = { name: "etcd-root", key: "etcd-root-password" };
-  const sameNamespaceResult = await put(test, test.namespace, { valueFrom: { secretKeyRef } });
+  const sameNamespaceResult = await putFromPod(test, test.namespace, { valueFrom: { secretKeyRef } });
   test.check(
     sameNamespaceResult === "OK",
     `an application logs in with the copy of the password: ${sameNamespaceResult}`,
   );
-  const otherNamespaceResult = await put(test, web, { value: ROOT.password });
+  const otherNamespaceResult = await putFromPod(test, webNamespace, { value: ROOT.password });
   test.check(otherNamespaceResult === "OK", `an application in another namespace writes: ${otherNamespaceResult}`);
   // The throwaway Kubernetes enforces no NetworkPolicy, so the test evaluates the stored one.
   const policy = JSON.parse(await test.kubectl("get", "networkpolicy", "main-kvorum", "-o=json"));
-  const admitted = [test.namespace, web, "other"].map((namespace) =>
+  const admitted = [test.namespace, webNamespace, "other"].map((namespace) =>
     allowsIngress(policy, { namespace, labels: {} }, 2379),
   );
   test.check(String(admitted) === "true,true,false", "the NetworkPolicy admits both of their namespaces, and no other");
 }
 
-async function put(test, namespace, password) {
+async function putFromPod(test, namespace, password) {
   const container = {
     name: "etcdctl",
     image: await loadProgram("etcdctl"),

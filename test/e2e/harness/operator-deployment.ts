@@ -8,14 +8,14 @@ import { waitUntil } from "../../support/wait-until.ts";
 import type { List, Pod } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 const NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
 const CHART = join(repositoryRoot, "charts/kvorum");
-const HELM_LIMIT_MS = 240_000;
+const HELM_TIMEOUT_MS = 240_000;
 /** 128 plus the signal number 9. */
 const SIGKILL_EXIT_CODE = 137;
-const KILL_LIMIT_MS = 180_000;
+const KILL_TIMEOUT_MS = 180_000;
 
 /** The operator under test, installed once from its Helm chart. */
 export class OperatorDeployment {
@@ -55,7 +55,7 @@ export class OperatorDeployment {
   async #upgradeWithValues(values: string): Promise<void> {
     await helm("--reuse-values", `--set-json=${values}`);
     await waitUntil("one operator is left", async () => (await this.#pods()).length === 1 || undefined, {
-      timeoutMs: HELM_LIMIT_MS,
+      timeoutMs: HELM_TIMEOUT_MS,
       everyMs: 500,
     });
   }
@@ -68,7 +68,7 @@ export class OperatorDeployment {
         const containers = (await this.#pods()).flatMap(({ status }) => status?.containerStatuses ?? []);
         return containers.find(({ lastState }) => lastState?.terminated?.exitCode === SIGKILL_EXIT_CODE)?.restartCount;
       },
-      { timeoutMs: KILL_LIMIT_MS, everyMs: 300 },
+      { timeoutMs: KILL_TIMEOUT_MS, everyMs: 300 },
     );
   }
 
@@ -101,7 +101,7 @@ export class OperatorDeployment {
 }
 
 async function helm(...args: readonly string[]): Promise<void> {
-  const common = ["upgrade", "--install", RELEASE, CHART, `--namespace=${NAMESPACE}`, "--wait", "--timeout=3m"];
+  const commonArgs = ["upgrade", "--install", RELEASE, CHART, `--namespace=${NAMESPACE}`, "--wait", "--timeout=3m"];
   const environment = { ...process.env, KUBECONFIG: kubeconfigPath };
-  await run(helmPath, [...common, ...args], { env: environment, timeout: HELM_LIMIT_MS });
+  await execFileAsync(helmPath, [...commonArgs, ...args], { env: environment, timeout: HELM_TIMEOUT_MS });
 }

@@ -6,7 +6,7 @@ import { S3Client } from "@aws-sdk/client-s3";
  * Returns the manifests for an S3 server pod and a backup store that points to it. The helper image creates the bucket.
  * Both images must already be on the node.
  */
-export function s3Server({ image, helper }: { readonly image: string; readonly helper: string }): string {
+export function s3ServerManifests({ image, helper }: { readonly image: string; readonly helper: string }): string {
   return readFileSync(join(import.meta.dirname, "s3-server.yaml"), "utf8")
     .replaceAll("HELPER-IMAGE", helper)
     .replaceAll("S3-IMAGE", image);

@@ -15,7 +15,7 @@ const ports = [
   { name: "peer", port: 2380 },
   { name: "tls", port: TLS_PORT },
 ];
-const object = (apiVersion, kind, name, rest) => ({ apiVersion, kind, metadata: { name, labels }, ...rest });
+const manifest = (apiVersion, kind, name, rest) => ({ apiVersion, kind, metadata: { name, labels }, ...rest });
 
 /**
  * Returns the objects of a Helm release `etcd` that mimics Bitnami's chart 12.0.20 with its defaults: the same names,
@@ -27,15 +27,15 @@ export function sourceChart(source) {
   const selector = { matchLabels: labels };
   const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
   return [
-    object("v1", "Secret", "etcd", { stringData: { "etcd-root-password": ROOT.password } }),
-    object("v1", "Secret", "etcd-jwt-token", {
+    manifest("v1", "Secret", "etcd", { stringData: { "etcd-root-password": ROOT.password } }),
+    manifest("v1", "Secret", "etcd-jwt-token", {
       stringData: { "jwt-token.pem": privateKey.export({ type: "pkcs1", format: "pem" }) },
     }),
-    object("v1", "Service", "etcd", { spec: { selector: labels, ports } }),
-    object("v1", "Service", "etcd-headless", {
+    manifest("v1", "Service", "etcd", { spec: { selector: labels, ports } }),
+    manifest("v1", "Service", "etcd-headless", {
       spec: { selector: labels, ports, clusterIP: "None", publishNotReadyAddresses: true },
     }),
-    object("networking.k8s.io/v1", "NetworkPolicy", "etcd", {
+    manifest("networking.k8s.io/v1", "NetworkPolicy", "etcd", {
       spec: {
         podSelector: selector,
         policyTypes: ["Ingress", "Egress"],
@@ -43,8 +43,8 @@ export function sourceChart(source) {
         egress: [{}],
       },
     }),
-    object("policy/v1", "PodDisruptionBudget", "etcd", { spec: { selector, maxUnavailable: 1 } }),
-    object("apps/v1", "StatefulSet", "etcd", {
+    manifest("policy/v1", "PodDisruptionBudget", "etcd", { spec: { selector, maxUnavailable: 1 } }),
+    manifest("apps/v1", "StatefulSet", "etcd", {
       spec: {
         replicas: source.replicas,
         serviceName: "etcd-headless",

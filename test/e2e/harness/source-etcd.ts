@@ -13,16 +13,16 @@ import { manualBlock } from "./move-in-manual.ts";
 import { ROOT, sourceChart } from "./source-chart.ts";
 
 /** Refers to the copy of the release's Secret that the manual creates. */
-export const LOGIN = { userSecretRef: { name: "etcd-root" }, passwordKey: "etcd-root-password" };
+export const SOURCE_CREDENTIALS = { userSecretRef: { name: "etcd-root" }, passwordKey: "etcd-root-password" };
 
 /**
  * Installs real etcd 3.6 or 3.5 as the Helm release `etcd`, enables authentication, and copies its Secret as the manual
  * describes. Returns the addresses of its pods.
  */
 export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "none", tokens = "jwt" } = {}) {
-  const isOld = release === "3.5";
-  (isOld ? etcdWithV2 : etcdBinaries)();
-  const image = await loadProgram(isOld ? "etcd-3.5" : "etcd");
+  const isEtcd35 = release === "3.5";
+  (isEtcd35 ? etcdWithV2 : etcdBinaries)();
+  const image = await loadProgram(isEtcd35 ? "etcd-3.5" : "etcd");
   using chart = mkdtempDisposableSync(join(tmpdir(), "kvorum-source-chart-"));
   mkdirSync(join(chart.path, "templates"));
   writeFileSync(join(chart.path, "Chart.yaml"), "apiVersion: v2\nname: etcd\nversion: 1.0.0\n");

@@ -1,7 +1,7 @@
 import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { kubectl, kubectlWithInput, loadS3Gateway } from "../../../tools/kubernetes/cluster.ts";
-import { s3Server } from "./s3-server.ts";
+import { s3ServerManifests } from "./s3-server.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { Observer, type Finding, type InvariantOptions } from "../observer/observer.ts";
@@ -11,7 +11,7 @@ import type { KubeReader } from "./kube-reader.ts";
 import { NamespaceObjects } from "./namespace-objects.ts";
 import type { OperatorDeployment } from "./operator-deployment.ts";
 
-const CREATE_LIMIT_MS = 120_000;
+const CREATE_TIMEOUT_MS = 120_000;
 const DEFAULT_WRITES_PER_SECOND = 40;
 
 /** The environment shared by all scenarios of a run. */
@@ -32,8 +32,8 @@ export class TestCase {
   readonly objects: NamespaceObjects;
   readonly operator: OperatorDeployment;
   readonly #environment: TestEnvironment;
-  readonly #observed = new Map<ClusterUnderTest, Observer>();
-  #failures = 0;
+  readonly #observers = new Map<ClusterUnderTest, Observer>();
+  #failureCount = 0;
 
   constructor(environment: TestEnvironment, namespace: string) {
     this.namespace = namespace;
@@ -48,11 +48,11 @@ export class TestCase {
   }
 
   get hasFailed(): boolean {
-    return this.#failures > 0;
+    return this.#failureCount > 0;
   }
 
   check(isPassed: boolean, message: string): boolean {
-    if (!isPassed) this.#failures++;
+    if (!isPassed) this.#failureCount++;
     return this.#environment.verdicts.check(isPassed, `  ${message}`);
   }
 
@@ -110,7 +110,7 @@ export class TestCase {
     await waitUntil(
       "the namespace admits pods",
       () => this.kubectl("get", "serviceaccount", "default", "--output=name"),
-      { timeoutMs: CREATE_LIMIT_MS },
+      { timeoutMs: CREATE_TIMEOUT_MS },
     );
   }
 
@@ -130,7 +130,7 @@ export class TestCase {
     const observer = new Observer({ objects: this.objects, cluster: name, writesPerSecond });
     observer.start();
     const cluster = new ClusterUnderTest(this, name, observer);
-    this.#observed.set(cluster, observer);
+    this.#observers.set(cluster, observer);
     return cluster;
   }
 
@@ -144,14 +144,14 @@ export class TestCase {
   /** Starts an S3 server in a pod, and creates the EtcdBackupStore `s3` that points to it. */
   async startS3(): Promise<void> {
     const image = await loadS3Gateway();
-    await this.apply(s3Server({ image, helper: this.#environment.image }));
+    await this.apply(s3ServerManifests({ image, helper: this.#environment.image }));
     await this.kubectl("wait", "--for=condition=Ready", "pod/s3", "--timeout=90s");
   }
 
   /** Stops observing a cluster and checks its invariants, without waiting for the end of the scenario. */
   async checkInvariants(cluster: ClusterUnderTest, options: InvariantOptions = {}): Promise<void> {
-    const observer = this.#observed.get(cluster);
-    this.#observed.delete(cluster);
+    const observer = this.#observers.get(cluster);
+    this.#observers.delete(cluster);
     const findings: readonly Finding[] = (await observer?.finish(options)) ?? [];
     for (const { isSatisfied, message, isTimed } of findings) {
       if (isTimed === true) this.checkTime(isSatisfied, message);
@@ -161,13 +161,13 @@ export class TestCase {
 
   /** Checks the invariants of all clusters that are still being observed. */
   async checkAllInvariants(): Promise<void> {
-    for (const cluster of this.#observed.keys()) await this.checkInvariants(cluster);
+    for (const cluster of this.#observers.keys()) await this.checkInvariants(cluster);
   }
 
   /** Stops the remaining observers. */
   async close(): Promise<void> {
-    const observers = [...this.#observed.values()];
-    this.#observed.clear();
+    const observers = [...this.#observers.values()];
+    this.#observers.clear();
     await Promise.all(observers.map((observer) => observer.stop()));
   }
 

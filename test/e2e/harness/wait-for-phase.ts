@@ -3,16 +3,24 @@ import type { EtcdRestoreStatus } from "../../../operator/types/restore/etcd-res
 import { waitUntil } from "../../support/wait-until.ts";
 import type { TestCase } from "./test-case.ts";
 
-const LIMIT_MS = 240_000;
+const DEFAULT_TIMEOUT_MS = 240_000;
 
 /** Waits until an EtcdBackup is verified. */
-export function waitForVerifiedBackup(test: TestCase, name: string, limitMs = LIMIT_MS): Promise<EtcdBackupStatus> {
+export function waitForVerifiedBackup(
+  test: TestCase,
+  name: string,
+  limitMs = DEFAULT_TIMEOUT_MS,
+): Promise<EtcdBackupStatus> {
   return waitForPhase<EtcdBackupStatus>(test, "etcdbackups", { name, phase: "Verified", limitMs });
 }
 
 /** Waits until an EtcdRestore is complete. */
 export function waitForCompletedRestore(test: TestCase, name: string): Promise<EtcdRestoreStatus> {
-  return waitForPhase<EtcdRestoreStatus>(test, "etcdrestores", { name, phase: "Completed", limitMs: LIMIT_MS });
+  return waitForPhase<EtcdRestoreStatus>(test, "etcdrestores", {
+    name,
+    phase: "Completed",
+    limitMs: DEFAULT_TIMEOUT_MS,
+  });
 }
 
 function waitForPhase<Status extends EtcdBackupStatus | EtcdRestoreStatus>(

@@ -7,7 +7,7 @@ import type { AcknowledgedWrite, StoredKey } from "./no-write-lost.ts";
 const ATTEMPT_TIMEOUT_MS = 1000;
 const FAILURE_PAUSE_MS = 20;
 const MAX_CATCH_UP_MS = 1000;
-const PAGE_KEYS = 1000;
+const KEYS_PER_PAGE = 1000;
 const VALUE_BYTES = 64;
 /** Kept low so that the total rate holds even when responses are slow. */
 const WRITES_PER_SECOND_PER_LANE = 2;
@@ -31,7 +31,7 @@ export interface AppendOptions {
 export class AppendingClient {
   readonly #options: AppendOptions;
   readonly #writes: AcknowledgedWrite[] = [];
-  readonly #acknowledged: { readonly atMs: number; readonly awakeMs: number }[] = [];
+  readonly #acknowledgmentTimes: { readonly atMs: number; readonly awakeMs: number }[] = [];
   /** Excludes pauses of this process, so that a stalled machine does not count as a cluster outage. */
   readonly #clock = new AwakeClock();
   readonly #lanes: Promise<void>[] = [];
@@ -44,9 +44,9 @@ export class AppendingClient {
 
   start(): void {
     this.#clock.start();
-    const count = Math.ceil(this.#options.perSecond / WRITES_PER_SECOND_PER_LANE);
-    const intervalMs = (1000 * count) / this.#options.perSecond;
-    for (let lane = 0; lane < count; lane++) this.#lanes.push(this.#append(lane, intervalMs));
+    const laneCount = Math.ceil(this.#options.perSecond / WRITES_PER_SECOND_PER_LANE);
+    const intervalMs = (1000 * laneCount) / this.#options.perSecond;
+    for (let lane = 0; lane < laneCount; lane++) this.#lanes.push(this.#runLane(lane, intervalMs));
   }
 
   /** The acknowledged writes, in order of acknowledgment. */
@@ -59,8 +59,8 @@ export class AppendingClient {
   }
 
   get perSecond(): number {
-    const [first = 0, last = 0] = [this.#acknowledged[0]?.atMs, this.#acknowledged.at(-1)?.atMs];
-    return last > first ? (this.#acknowledged.length * 1000) / (last - first) : 0;
+    const [first = 0, last = 0] = [this.#acknowledgmentTimes[0]?.atMs, this.#acknowledgmentTimes.at(-1)?.atMs];
+    return last > first ? (this.#acknowledgmentTimes.length * 1000) / (last - first) : 0;
   }
 
   /**
@@ -70,9 +70,9 @@ export class AppendingClient {
   longestGapMs(sinceMs = 0): number {
     const from = Math.max(
       0,
-      this.#acknowledged.findLastIndex(({ atMs }) => atMs < sinceMs),
+      this.#acknowledgmentTimes.findLastIndex(({ atMs }) => atMs < sinceMs),
     );
-    const timestamps = this.#acknowledged.slice(from).map(({ awakeMs }) => awakeMs);
+    const timestamps = this.#acknowledgmentTimes.slice(from).map(({ awakeMs }) => awakeMs);
     return longestGap(this.#isStopped ? timestamps : [...timestamps, this.#clock.nowMs()]);
   }
 
@@ -82,28 +82,28 @@ export class AppendingClient {
     this.#clock.stop();
   }
 
-  async #append(lane: number, intervalMs: number): Promise<void> {
-    let [endpoint, dueMs] = [lane, performance.now() + (lane * intervalMs) / 7];
-    for (let n = 0; !this.#isStopped; n++) {
+  async #runLane(lane: number, intervalMs: number): Promise<void> {
+    let [endpointIndex, dueMs] = [lane, performance.now() + (lane * intervalMs) / 7];
+    for (let sequence = 0; !this.#isStopped; sequence++) {
       await sleep(Math.max(0, dueMs - performance.now()));
       // Catch up after slow responses, but not after an outage.
       dueMs = Math.max(dueMs + intervalMs, performance.now() - MAX_CATCH_UP_MS);
       const clients = this.#options.endpoints();
-      const client = clients[endpoint % Math.max(1, clients.length)];
-      if (client && (await this.#write(client, lane, n))) continue;
-      endpoint++;
+      const client = clients[endpointIndex % Math.max(1, clients.length)];
+      if (client && (await this.#write(client, lane, sequence))) continue;
+      endpointIndex++;
       await sleep(FAILURE_PAUSE_MS);
     }
   }
 
-  async #write({ kv }: Client, lane: number, n: number): Promise<boolean> {
-    const key = `${APPEND_PREFIX}${String(lane)}/${String(n).padStart(7, "0")}`;
+  async #write({ kv }: Client, lane: number, sequence: number): Promise<boolean> {
+    const key = `${APPEND_PREFIX}${String(lane)}/${String(sequence).padStart(7, "0")}`;
     const value = key.padEnd(VALUE_BYTES, ".");
     try {
       const request = { key: Buffer.from(key), value: Buffer.from(value) };
       const { header } = await kv.put(request, { timeoutMs: ATTEMPT_TIMEOUT_MS });
       this.#writes.push({ lane, key, value, revision: Number(header?.revision) });
-      this.#acknowledged.push({ atMs: performance.now(), awakeMs: this.#clock.nowMs() });
+      this.#acknowledgmentTimes.push({ atMs: performance.now(), awakeMs: this.#clock.nowMs() });
       return true;
     } catch {
       this.#failures++;
@@ -114,22 +114,22 @@ export class AppendingClient {
 
 /** Returns all keys under the append prefix, using linearizable reads. */
 export async function readAppendedKeys({ kv }: Client): Promise<ReadonlyMap<string, StoredKey>> {
-  const found = new Map<string, StoredKey>();
+  const storedKeys = new Map<string, StoredKey>();
   const rangeEnd = Buffer.from(`${APPEND_PREFIX.slice(0, -1)}0`);
   let revision = 0n;
   for (let from = Buffer.from(APPEND_PREFIX); ;) {
-    const page = await kv.range({ key: from, rangeEnd, limit: BigInt(PAGE_KEYS), revision }, { timeoutMs: 10_000 });
+    const page = await kv.range({ key: from, rangeEnd, limit: BigInt(KEYS_PER_PAGE), revision }, { timeoutMs: 10_000 });
     // Read all pages at the same revision.
     if (revision === 0n) revision = page.header?.revision ?? 0n;
     for (const { key, value, createRevision, modRevision } of page.kvs) {
-      found.set(Buffer.from(key).toString(), {
+      storedKeys.set(Buffer.from(key).toString(), {
         value: Buffer.from(value).toString(),
         createRevision: Number(createRevision),
         modRevision: Number(modRevision),
       });
     }
     const last = page.kvs.at(-1);
-    if (!page.more || !last) return found;
+    if (!page.more || !last) return storedKeys;
     from = Buffer.concat([last.key, Buffer.of(0)]);
   }
 }

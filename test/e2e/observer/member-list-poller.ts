@@ -40,8 +40,8 @@ export class MemberListPoller {
 
   async #poll(): Promise<void> {
     while (!this.#isStopped) {
-      const members = await fetchMemberList(this.#endpoints(), RESPONSE_TIMEOUT_MS).catch(() => undefined);
-      if (members) this.#lists.push({ atMs: performance.now(), members: members.members });
+      const response = await fetchMemberList(this.#endpoints(), RESPONSE_TIMEOUT_MS).catch(() => undefined);
+      if (response) this.#lists.push({ atMs: performance.now(), members: response.members });
       await sleep(POLL_INTERVAL_MS);
     }
   }

@@ -32,7 +32,7 @@ export async function observeCluster(sources: ObservationSources): Promise<Obser
     onPodAddress(metadata.uid, status.podIP);
     return [status.podIP];
   });
-  clients.keepOnly(addresses);
+  clients.closeAllExcept(addresses);
   const memberClients = addresses.map((address) => clients.forAddress(address));
   const [observedPods, list, isReadable] = await Promise.all([
     Promise.all(pods.map((pod) => observePod(pod, clients))),

@@ -131,9 +131,9 @@ export class Observer {
 
   async #checkData(members: readonly NamedClient[]): Promise<readonly Finding[]> {
     const { writes, failures, perSecond } = this.#writer;
-    const [first] = members;
-    if (!first) return [finding("I1 nothing acknowledged is lost", ["no member serves at the end"], "")];
-    const found = await readAppendedKeys(first.client);
+    const [firstMember] = members;
+    if (!firstMember) return [finding("I1 nothing acknowledged is lost", ["no member serves at the end"], "")];
+    const storedKeys = await readAppendedKeys(firstMember.client);
     const hashes = await hashMembers(members);
     await this.#waitForWatcher(writes.reduce((last, { revision }) => Math.max(last, revision), 0));
     const gap = `longest gap ${String(Math.round(this.#writer.longestGapMs()))} ms`;
@@ -141,7 +141,7 @@ export class Observer {
     return [
       finding(
         "I1 nothing acknowledged is lost or reordered",
-        noWriteLost(writes, found),
+        noWriteLost(writes, storedKeys),
         `${writes.length} writes, ${rate}`,
       ),
       finding(
@@ -235,10 +235,10 @@ export class Observer {
 
 function finding(invariantName: string, violations: readonly string[], summary: string): Finding {
   const isSatisfied = violations.length === 0;
-  const more =
+  const overflowSuffix =
     violations.length > MAX_VIOLATIONS_SHOWN ? ` and ${String(violations.length - MAX_VIOLATIONS_SHOWN)} more` : "";
   return {
     isSatisfied,
-    message: `${invariantName}: ${isSatisfied ? summary : `${violations.slice(0, MAX_VIOLATIONS_SHOWN).join("; ")}${more}`}`,
+    message: `${invariantName}: ${isSatisfied ? summary : `${violations.slice(0, MAX_VIOLATIONS_SHOWN).join("; ")}${overflowSuffix}`}`,
   };
 }

@@ -18,8 +18,8 @@ export function oneChangeAtATime(lists: readonly TimedMemberList[]): readonly st
       violations.push(
         `${formatElapsed(list, lists[0])}: ${learners.map(({ id }) => id).join(" and ")} learn at the same time`,
       );
-    const isClose = previous !== undefined && list.atMs - previous.atMs <= MAX_GAP_MS;
-    for (const { id, peerUrl, isLearner } of isClose ? list.members : []) {
+    const isGapShort = previous !== undefined && list.atMs - previous.atMs <= MAX_GAP_MS;
+    for (const { id, peerUrl, isLearner } of isGapShort ? list.members : []) {
       if (!isLearner && !knownIds.has(id))
         violations.push(`${formatElapsed(list, lists[0])}: ${id} (${peerUrl}) votes and was never seen as a learner`);
     }

@@ -5,17 +5,18 @@ import { formatElapsed, type Observation } from "./observation.ts";
  * the violations.
  */
 export function oneClusterId(observations: readonly Observation[]): readonly string[] {
-  const firstSeen = new Map<string, string>();
+  const firstOccurrenceById = new Map<string, string>();
   for (const observation of observations) {
     const elapsed = formatElapsed(observation, observations[0]);
     const record = (id: string | undefined, source: string): void => {
-      if (id !== undefined && !firstSeen.has(id)) firstSeen.set(id, `${id} (${source} at ${elapsed})`);
+      if (id !== undefined && !firstOccurrenceById.has(id))
+        firstOccurrenceById.set(id, `${id} (${source} at ${elapsed})`);
     };
     for (const { name, process } of observation.pods) record(process?.clusterId, name);
     record(observation.listedClusterId, "the member list");
     record(observation.recordedClusterId, "status.clusterID");
   }
-  return firstSeen.size > 1
-    ? [`there are ${String(firstSeen.size)} cluster ids: ${[...firstSeen.values()].join(", ")}`]
+  return firstOccurrenceById.size > 1
+    ? [`there are ${String(firstOccurrenceById.size)} cluster ids: ${[...firstOccurrenceById.values()].join(", ")}`]
     : [];
 }

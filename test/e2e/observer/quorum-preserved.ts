@@ -26,25 +26,25 @@ export function quorumPreserved(observations: readonly Observation[]): readonly 
 
 interface OperatorStep {
   readonly text: string;
-  readonly isStop: boolean;
+  readonly isPodStop: boolean;
 }
 
 function stepBetween(before: Observation, after: Observation): OperatorStep | undefined {
-  const current = votingMembers(after.members ? after : before);
-  const stopped = before.pods.find(({ uid, name, isTerminating, isStoppedByScenario, isReady, process }) => {
+  const currentVoters = votingMembers(after.members ? after : before);
+  const stoppedPod = before.pods.find(({ uid, name, isTerminating, isStoppedByScenario, isReady, process }) => {
     // Stopping a pod that is neither responsive nor ready does not reduce availability.
     if (!isReady && !process) return false;
-    if (isTerminating || isStoppedByScenario || !current.some(({ peerUrl }) => isPeerUrlOfPod(peerUrl, name)))
+    if (isTerminating || isStoppedByScenario || !currentVoters.some(({ peerUrl }) => isPeerUrlOfPod(peerUrl, name)))
       return false;
     return after.pods.find((pod) => pod.uid === uid)?.isTerminating ?? true;
   });
-  if (stopped) return { text: `the operator stopped ${stopped.name}`, isStop: true };
+  if (stoppedPod) return { text: `the operator stopped ${stoppedPod.name}`, isPodStop: true };
   const previousIds = new Set(votingMembers(before).map(({ id }) => id));
-  const currentIds = new Set(current.map(({ id }) => id));
+  const currentIds = new Set(currentVoters.map(({ id }) => id));
   const added = [...currentIds].filter((id) => !previousIds.has(id)).map((id) => `+${id}`);
   const removed = [...previousIds].filter((id) => !currentIds.has(id)).map((id) => `-${id}`);
   if (added.length + removed.length === 0 || previousIds.size === 0) return undefined;
-  return { text: `the operator changed the voters (${[...added, ...removed].join(" ")})`, isStop: false };
+  return { text: `the operator changed the voters (${[...added, ...removed].join(" ")})`, isPodStop: false };
 }
 
 /**
@@ -55,11 +55,11 @@ function stepBetween(before: Observation, after: Observation): OperatorStep | un
 function quorumProblem(
   before: Observation,
   after: Observation,
-  { isStop }: OperatorStep,
+  { isPodStop }: OperatorStep,
   next = after,
 ): string | undefined {
   const voters = votingMembers(after.members ? after : before);
-  if (isStop && voters.length < MIN_FAULT_TOLERANT_VOTERS) return undefined;
+  if (isPodStop && voters.length < MIN_FAULT_TOLERANT_VOTERS) return undefined;
   const healthy = voters.filter(({ id }) => {
     const isNew = !votingMembers(before).some((voter) => voter.id === id);
     const pods = [before, after, isNew ? next : after].flatMap((observation) =>
@@ -68,10 +68,10 @@ function quorumProblem(
     const currentPod = after.pods.find(({ uid }) => pods.some((pod) => pod.uid === uid));
     return currentPod !== undefined && !currentPod.isTerminating && pods.some(({ process }) => process?.hasLeader);
   });
-  const needed = Math.floor(voters.length / 2) + 1;
-  return healthy.length >= needed
+  const quorumSize = Math.floor(voters.length / 2) + 1;
+  return healthy.length >= quorumSize
     ? undefined
-    : `${String(healthy.length)} of ${String(voters.length)} voters are healthy, ${String(needed)} are needed`;
+    : `${String(healthy.length)} of ${String(voters.length)} voters are healthy, ${String(quorumSize)} are needed`;
 }
 
 /** Returns whether the peer URL belongs to the pod. */

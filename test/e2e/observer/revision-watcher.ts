@@ -40,9 +40,9 @@ export class RevisionWatcher {
   }
 
   async #run(): Promise<void> {
-    for (let n = 0; !this.#isStopped; n++) {
+    for (let attempt = 0; !this.#isStopped; attempt++) {
       const clients = this.#endpoints();
-      const client = clients[n % Math.max(1, clients.length)];
+      const client = clients[attempt % Math.max(1, clients.length)];
       // A failed watch is reopened. The revisions recorded so far are kept.
       if (client) await this.#watch(client).catch(() => undefined);
       await sleep(RECONNECT_PAUSE_MS);

@@ -17,7 +17,7 @@ export const apiServerDown: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
-    const before = (await cluster.pods()).map(describePod);
+    const podsBefore = (await cluster.pods()).map(describePod);
     const [term, fromMs] = [await cluster.raftTerm(), performance.now()];
     await stopClusterProgram(API_SERVER, "KILL");
     try {
@@ -30,15 +30,18 @@ export const apiServerDown: Scenario = {
       timeoutMs: RECOVERY_LIMIT_MS,
     });
     test.check(gapMs <= 2000, `the longest write gap during the outage was ${gapMs.toFixed(0)} ms`);
-    const after = (await cluster.pods()).map(describePod);
-    test.check(after.join() === before.join(), `the pods are the same, none was restarted: ${after.join(", ")}`);
+    const podsAfter = (await cluster.pods()).map(describePod);
+    test.check(
+      podsAfter.join() === podsBefore.join(),
+      `the pods are the same, none was restarted: ${podsAfter.join(", ")}`,
+    );
     test.check((await cluster.raftTerm()) === term, "no election took place");
 
     await cluster.scale(5);
     const time = await cluster.waitUntilSettled(5);
     test.check(true, `the operator resumes: 3 → 5 after ${time}`);
     const originalPods = (await cluster.pods()).slice(0, 3).map(describePod);
-    test.check(originalPods.join() === before.join(), "the first three pods are unchanged");
+    test.check(originalPods.join() === podsBefore.join(), "the first three pods are unchanged");
   },
 };
 

@@ -9,7 +9,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const GO_EXAMPLE = "go-example";
-const RESTRICTED = {
+const RESTRICTED_SECURITY_CONTEXT = {
   runAsNonRoot: true,
   allowPrivilegeEscalation: false,
   capabilities: { drop: ["ALL"] },
@@ -26,13 +26,13 @@ export const applications: Scenario = {
   run: async (test) => {
     etcdctlBinary();
     buildGoExample();
-    const [etcdctl, go] = [await loadProgram("etcdctl"), await loadProgram(GO_EXAMPLE)];
+    const [etcdctlImage, goImage] = [await loadProgram("etcdctl"), await loadProgram(GO_EXAMPLE)];
     const checkWithSecret = async (secret: string): Promise<void> => {
-      await runPod(test, { name: `go-${secret}`, secret, image: go, args: [] });
+      await runPod(test, { name: `go-${secret}`, secret, image: goImage, args: [] });
       const args = ["get", "shop/open", "--print-value-only"];
-      const value = await runPod(test, { name: `etcdctl-${secret}`, secret, image: etcdctl, args });
+      const value = await runPod(test, { name: `etcdctl-${secret}`, secret, image: etcdctlImage, args });
       test.check(value === "yes", `with the Secret ${secret} etcdctl reads what the Go example has written: ${value}`);
-      await runPod(test, { name: `delete-${secret}`, secret, image: etcdctl, args: ["del", "shop/open"] });
+      await runPod(test, { name: `delete-${secret}`, secret, image: etcdctlImage, args: ["del", "shop/open"] });
     };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
     await cluster.waitUntilSettled(3);
@@ -69,7 +69,13 @@ async function runPod(test: TestCase, { name, secret, image, args }: ClientPod):
     readChartExample("cluster-with-tls.yaml").replaceAll("secure-connection", secret),
   );
   const pod = document?.toJS() as { readonly spec: { readonly containers: readonly object[] } };
-  const program = { image, imagePullPolicy: "Never", command: undefined, args, securityContext: RESTRICTED };
+  const program = {
+    image,
+    imagePullPolicy: "Never",
+    command: undefined,
+    args,
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
+  };
   const containers = pod.spec.containers.map((container) => ({ ...container, ...program }));
   await test.apply({ ...pod, metadata: { name }, spec: { ...pod.spec, containers } });
   await test.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", `pod/${name}`, "--timeout=60s");

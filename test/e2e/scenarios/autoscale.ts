@@ -7,7 +7,7 @@ import { TestCA } from "../../support/certificates.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** Returns one of the chart's examples, adapted to the cluster `x` and the image under test. */
-const example = (name) =>
+const readExample = (name) =>
   readFileSync(`charts/kvorum/examples/${name}.yaml`, "utf8")
     .replaceAll(/image: \S+/g, `image: ${KVORUM_IMAGE}`)
     .replaceAll(/\bexample\b/g, "x");
@@ -19,7 +19,7 @@ export const autoscale: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
     await cluster.waitUntilSettled(3);
-    await test.apply(example("autoscaler"));
+    await test.apply(readExample("autoscaler"));
     for (const size of [5, 3]) {
       const patch = JSON.stringify({ spec: { minReplicas: size, maxReplicas: size } });
       await test.kubectl("patch", "hpa", "x", "--type=merge", `--patch=${patch}`);
@@ -31,7 +31,7 @@ export const autoscale: Scenario = {
     const ca = await TestCA.make(folder.path, "ca");
     const { certFile, keyFile } = await ca.issue("proxy", ["x-proxy"]);
     await test.kubectl("create", "secret", "tls", "x-proxy-tls", `--cert=${certFile}`, `--key=${keyFile}`);
-    await test.apply(example("grpc-proxy"));
+    await test.apply(readExample("grpc-proxy"));
     await test.kubectl("wait", "deployment/x-proxy", "--for=jsonpath={.spec.replicas}=2", "--timeout=100s");
     await test.kubectl("rollout", "status", "deployment/x-proxy", "--timeout=100s");
     const address = await test.kubectl(

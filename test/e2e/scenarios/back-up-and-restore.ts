@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 
-const KEYS = 200;
+const MIN_KEYS = 200;
 
 /** Backs up a cluster to S3 and restores the backup into a second cluster. */
 export const backUpAndRestore: Scenario = {
@@ -20,7 +20,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
   await source.waitUntilSettled(3);
   await waitUntil(
     "there is something to back up",
-    () => (source.observer.writer.writes.length >= KEYS ? true : undefined),
+    () => (source.observer.writer.writes.length >= MIN_KEYS ? true : undefined),
     { timeoutMs: 60_000 },
   );
   const { clusterID: sourceId } = await source.status();
@@ -55,22 +55,22 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
     `restored after ${seconds()} at revision ${String(restore.restoredRevision)}`,
   );
   await copy.waitUntilSettled(3);
-  const restored = await copy.servingMembers();
-  for (const { name, client } of restored) {
+  const restoredMembers = await copy.servingMembers();
+  for (const { name, client } of restoredMembers) {
     const response = await client.maintenance.hashKV({ revision: BigInt(revision) });
     test.check(
       response.hash === hashKV,
       `${name} has the same HashKV at revision ${String(revision)}: ${String(response.hash)}`,
     );
   }
-  const [first] = restored;
-  const found = first ? await readAppendedKeys(first.client) : new Map<string, never>();
+  const [firstMember] = restoredMembers;
+  const restoredKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();
   const backedUpWrites = source.observer.writer.writes.filter((write) => write.revision <= revision);
   const lost = backedUpWrites.filter(
-    ({ key, revision: writeRevision }) => found.get(key)?.modRevision !== writeRevision,
+    ({ key, revision: writeRevision }) => restoredKeys.get(key)?.modRevision !== writeRevision,
   );
   test.check(
-    lost.length === 0 && backedUpWrites.length >= KEYS,
+    lost.length === 0 && backedUpWrites.length >= MIN_KEYS,
     `all ${String(backedUpWrites.length)} writes up to that revision are restored with their revisions`,
   );
   const { clusterID } = await copy.status();

@@ -18,15 +18,15 @@ export const createThree: Scenario = {
     );
     await cluster.waitUntilSettled(3);
     test.check(true, `three members vote after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-    const added = await waitUntil("MemberAdded is reported three times", async () => {
+    const memberAddedEvents = await waitUntil("MemberAdded is reported three times", async () => {
       const events = await cluster.events("MemberAdded");
       return events.length >= 3 ? events : undefined;
     });
-    test.check(added.length === 3, `MemberAdded is reported ${String(added.length)} times`);
+    test.check(memberAddedEvents.length === 3, `MemberAdded is reported ${String(memberAddedEvents.length)} times`);
     const { endpoints, members = [] } = await cluster.status();
-    const client = `${test.isPlain ? "http" : "https"}://x-client.${test.namespace}.svc:2379`;
+    const clientUrl = `${test.isPlain ? "http" : "https"}://x-client.${test.namespace}.svc:2379`;
     test.check(
-      endpoints?.client === client,
+      endpoints?.client === clientUrl,
       `status.endpoints.client is the URL that clients use: ${String(endpoints?.client)}`,
     );
     test.check(
@@ -36,20 +36,20 @@ export const createThree: Scenario = {
         ),
       `status.members has the ID, version and Raft term of each member: ${members.map(({ name, id, role }) => `${name} ${String(id)} ${String(role)}`).join(", ")}`,
     );
-    const budget = await test.kubectl(
+    const minAvailable = await test.kubectl(
       "get",
       "poddisruptionbudget",
       "x-kvorum",
       "--output=jsonpath={.spec.minAvailable}",
     );
-    test.check(budget === "2", `evictions leave two of three (minAvailable ${budget})`);
+    test.check(minAvailable === "2", `evictions leave two of three (minAvailable ${minAvailable})`);
     const policy = await test.kubectl("get", "networkpolicy", "x-kvorum", "--output=jsonpath={.spec.policyTypes}");
     test.check(policy === '["Ingress"]', `a NetworkPolicy restricts access to the members (${policy})`);
     const [pod] = await test.objects.pods("x");
-    const metrics = `http://${pod?.status?.podIP ?? ""}:2381`;
-    const text = await (await fetch(`${metrics}/metrics`)).text();
+    const metricsUrl = `http://${pod?.status?.podIP ?? ""}:2381`;
+    const text = await (await fetch(`${metricsUrl}/metrics`)).text();
     test.check(text.includes("etcd_server_has_leader 1"), "metrics are served on a separate port");
-    const { status } = await fetch(`${metrics}/v3/kv/range`, { method: "POST", body: '{"key":"YQ=="}' });
+    const { status } = await fetch(`${metricsUrl}/v3/kv/range`, { method: "POST", body: '{"key":"YQ=="}' });
     test.check(status === 404, `the metrics port does not serve the API: a read returns ${String(status)}`);
     const requests = ["readyz", "metrics"].map((page) => fetch(`http://${pod?.status?.podIP ?? ""}:2382/${page}`));
     const codes = (await Promise.all(requests)).map((response) => response.status).join();

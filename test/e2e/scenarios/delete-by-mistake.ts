@@ -5,7 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import { hashMembers } from "../observer/hash-members.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-const DELETION_LIMIT_MS = 180_000;
+const DELETION_TIMEOUT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;
 
 /** A user deletes the cluster, applies the same manifest again, and follows the instructions in the status. */
@@ -30,7 +30,7 @@ export const deleteByMistake: Scenario = {
         const [object, pods] = await Promise.all([test.objects.cluster("x"), test.objects.pods("x")]);
         return object === undefined && pods.length === 0 ? true : undefined;
       },
-      { timeoutMs: DELETION_LIMIT_MS, everyMs: 300 },
+      { timeoutMs: DELETION_TIMEOUT_MS, everyMs: 300 },
     );
     await test.applyKvorum("EtcdCluster", "x", SPEC);
     const { status } = await cluster.waitFor("the cluster is Degraded", (object) => {
@@ -46,12 +46,15 @@ export const deleteByMistake: Scenario = {
     await waitForReason(test, "Degraded", "AdoptionBlocked");
     await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
     const time = await cluster.waitUntilSettled(3);
-    const [membersAfter, claimsAfter, adopted] = [
+    const [membersAfter, claimsAfter, adoptedStatus] = [
       await cluster.memberIds(),
       await cluster.claims(),
       await cluster.status(),
     ];
-    test.check(adopted.clusterID === clusterID, `after ${time} it is cluster ${String(adopted.clusterID)} again`);
+    test.check(
+      adoptedStatus.clusterID === clusterID,
+      `after ${time} it is cluster ${String(adoptedStatus.clusterID)} again`,
+    );
     test.check(
       [...members].every(([name, id]) => membersAfter.get(name) === id),
       "the members are the same",

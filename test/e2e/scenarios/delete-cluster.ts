@@ -2,7 +2,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
-const DELETION_LIMIT_MS = 180_000;
+const DELETION_TIMEOUT_MS = 180_000;
 
 /** Deletes one cluster with each deletion policy. */
 export const deleteCluster: Scenario = {
@@ -20,20 +20,20 @@ export const deleteCluster: Scenario = {
     });
     await retainCluster.waitUntilSettled(3);
     for (const cluster of [deletePolicyCluster, snapshotCluster]) await cluster.waitUntilSettled(1);
-    const retained = await retainCluster.claims();
+    const retainedClaims = await retainCluster.claims();
     for (const cluster of [retainCluster, deletePolicyCluster, snapshotCluster]) await test.checkInvariants(cluster);
 
-    test.check(true, `Retain: deleted in ${await remove(test, "keep")}`);
+    test.check(true, `Retain: deleted in ${await deleteAndWait(test, "keep")}`);
     const remainingUids = new Set((await test.objects.claims("keep")).map(({ metadata }) => metadata.uid));
     test.check(
-      [...retained.values()].every((uid) => remainingUids.has(uid)),
+      [...retainedClaims.values()].every((uid) => remainingUids.has(uid)),
       `its ${String(remainingUids.size)} claims are kept`,
     );
 
-    test.check(true, `Delete: deleted in ${await remove(test, "drop")}`);
+    test.check(true, `Delete: deleted in ${await deleteAndWait(test, "drop")}`);
     test.check(await waitForClaimDeletion(test, "drop"), "its claim is deleted");
 
-    test.check(true, `SnapshotThenDelete: deleted in ${await remove(test, "save")}`);
+    test.check(true, `SnapshotThenDelete: deleted in ${await deleteAndWait(test, "save")}`);
     const [backup] = (await test.objects.backups()).filter(({ spec }) => spec.clusterRef.name === "save");
     const phase = backup?.status?.phase ?? "none";
     test.check(
@@ -49,12 +49,12 @@ export const deleteCluster: Scenario = {
       storage: { size: "1Gi" },
     });
     await waitUntil("its first pod is created", async () => (await test.objects.pods("dead"))[0]);
-    test.check(true, `a cluster that never ran: deleted in ${await remove(test, "dead")}`);
+    test.check(true, `a cluster that never ran: deleted in ${await deleteAndWait(test, "dead")}`);
     test.check(await waitForClaimDeletion(test, "dead"), "its claims are deleted");
   },
 };
 
-async function remove(test: TestCase, name: string): Promise<string> {
+async function deleteAndWait(test: TestCase, name: string): Promise<string> {
   const startMs = performance.now();
   await test.kubectl("delete", "etcdcluster", name, "--wait=false");
   await waitUntil(
@@ -67,7 +67,7 @@ async function remove(test: TestCase, name: string): Promise<string> {
       ]);
       return cluster === undefined && statefulSet === undefined && pods.length === 0 ? true : undefined;
     },
-    { timeoutMs: DELETION_LIMIT_MS, everyMs: 300 },
+    { timeoutMs: DELETION_TIMEOUT_MS, everyMs: 300 },
   );
   return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
 }

@@ -21,10 +21,10 @@ export const followRunbooks: Scenario = {
     await test.applyKvorum("EtcdCluster", "x", SPEC);
     await repair(test, "ForeignObject", "foreign-object.md#delete-it", { OBJECT: "service/x-client" });
     await repairClientProblems(test);
-    await patch(test, { tls: { mode: "Disabled" } });
+    await patchCluster(test, { tls: { mode: "Disabled" } });
     await repair(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
     await test.kubectl("delete", "pvc", "data-x-0", "--wait=false");
-    await patch(test, { server: { quotaBackendBytes: "64Mi" } });
+    await patchCluster(test, { server: { quotaBackendBytes: "64Mi" } });
     await repair(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
 
     await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD: "x-2" });
@@ -66,6 +66,6 @@ async function repair(test: TestCase, reason: string, link: string, variables = 
   await waitForReason(test, "Ready", "ClusterAvailable");
 }
 
-async function patch(test: TestCase, spec: object): Promise<void> {
+async function patchCluster(test: TestCase, spec: object): Promise<void> {
   await test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=${JSON.stringify({ spec })}`);
 }

@@ -12,13 +12,13 @@ export const forbidParallelBackups: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
     await cluster.waitUntilSettled(1);
-    const pods = (await test.kubectl("get", "pods", "--output=name")).trim().split("\n").length;
+    const podCount = (await test.kubectl("get", "pods", "--output=name")).trim().split("\n").length;
     // The quota blocks the backup's pod, so the test controls how long the backup takes.
     await test.apply({
       apiVersion: "v1",
       kind: "ResourceQuota",
       metadata: { name: "full" },
-      spec: { hard: { pods: String(pods) } },
+      spec: { hard: { pods: String(podCount) } },
     });
     await test.apply({
       apiVersion: "kvorum.io/v1alpha1",
@@ -26,15 +26,15 @@ export const forbidParallelBackups: Scenario = {
       metadata: { name: "often" },
       spec: { clusterRef: { name: "x" }, storeRef: { name: "s3" }, schedule: "* * * * *", immediate: true },
     });
-    const schedule = (): Promise<EtcdBackupSchedule | undefined> =>
+    const fetchSchedule = (): Promise<EtcdBackupSchedule | undefined> =>
       test.objects.custom<EtcdBackupSchedule>("etcdbackupschedules", "often");
     let maxBackups = 0;
     const status = await waitUntil(
       "two runs are skipped",
       async () => {
         maxBackups = Math.max(maxBackups, (await test.objects.backups()).length);
-        const found = (await schedule())?.status;
-        return (found?.skippedRuns ?? 0) >= MIN_SKIPPED_RUNS ? found : undefined;
+        const scheduleStatus = (await fetchSchedule())?.status;
+        return (scheduleStatus?.skippedRuns ?? 0) >= MIN_SKIPPED_RUNS ? scheduleStatus : undefined;
       },
       { timeoutMs: 200_000, everyMs: 1000 },
     );

@@ -16,12 +16,12 @@ export const foreignObjects: Scenario = {
     await test.apply({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "shop" } });
     const spec = { selector: { app: "shop" }, ports: [{ port: 80 }] };
     await test.apply({ apiVersion: "v1", kind: "Service", metadata: { name: "shop-client" }, spec });
-    const objects = (): Promise<readonly string[]> =>
+    const describeApplicationObjects = (): Promise<readonly string[]> =>
       Promise.all([
         test.kubectl("get", "serviceaccount", "shop", IDENTITY_OUTPUT),
         test.kubectl("get", "service", "shop-client", IDENTITY_OUTPUT),
       ]);
-    const before = await objects();
+    const before = await describeApplicationObjects();
     await test.applyKvorum("EtcdCluster", "shop", {
       replicas: 1,
       storage: { size: "1Gi" },
@@ -29,8 +29,8 @@ export const foreignObjects: Scenario = {
     });
     const progressing = await waitUntil("the conflict is reported", async () => {
       const { status } = (await test.objects.cluster("shop")) ?? {};
-      const found = findCondition(status?.conditions, "Progressing");
-      return found?.reason === "ForeignObject" ? found : undefined;
+      const condition = findCondition(status?.conditions, "Progressing");
+      return condition?.reason === "ForeignObject" ? condition : undefined;
     });
     test.check(
       progressing.message.includes("Service shop-client"),
@@ -38,7 +38,7 @@ export const foreignObjects: Scenario = {
     );
     test.check((await test.objects.pods("shop")).length === 0, "no pod was created");
     await test.kubectl("delete", "etcdcluster", "shop", "--timeout=60s");
-    const after = await objects();
+    const after = await describeApplicationObjects();
     test.check(before.join() === after.join(), "the application's objects are unchanged");
   },
 };

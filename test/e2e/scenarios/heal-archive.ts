@@ -5,12 +5,12 @@ import { nodeName } from "../../../tools/kubernetes/layout.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
-import { plugin } from "../harness/plugin.ts";
+import { runPlugin } from "../harness/run-plugin.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 
-const WAIT = { timeoutMs: 240_000, everyMs: 500 };
+const WAIT_OPTIONS = { timeoutMs: 240_000, everyMs: 500 };
 
 /**
  * Tests the continuous archive, which stores every change of a cluster in a series of objects called segments. The
@@ -33,9 +33,9 @@ export const healArchive: Scenario = {
     );
     const clients = new EtcdClients();
     if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
-    const members = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
+    const memberClients = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
     // The writer keeps using these original members for as long as they respond.
-    const originalMembers = await members();
+    const originalMembers = await memberClients();
     const writer = new AppendingClient({ perSecond: 60, endpoints: () => originalMembers });
     writer.start();
     try {
@@ -54,25 +54,31 @@ export const healArchive: Scenario = {
       await checkUnschedulableRestore(test, cluster);
 
       const { time } = (await waitUntilArchiving(test)).archive;
-      const restored = await restoreInPlace(test, time);
+      const restoreOutput = await restoreInPlace(test, time);
       await writer.stop();
-      const last = Math.max(...writer.writes.map(({ revision }) => revision));
-      const restoredKeys = await readAppendedKeys((await members())[0]);
-      const target = Math.max(...[...restoredKeys.values()].map(({ modRevision }) => modRevision));
-      const isExact = writer.writes.every(({ key, revision }) => restoredKeys.has(key) === revision <= target);
-      test.check(isExact && target < last, `it has the writes up to revision ${target}, and none up to ${last}`);
-      const archived = Number(/previous data up to revision (\d+)$/m.exec(restored)?.[1]);
-      test.check(archived >= last, `the archive has revision ${archived}, and the last acknowledged one is ${last}`);
+      const lastAcknowledgedRevision = Math.max(...writer.writes.map(({ revision }) => revision));
+      const restoredKeys = await readAppendedKeys((await memberClients())[0]);
+      const targetRevision = Math.max(...[...restoredKeys.values()].map(({ modRevision }) => modRevision));
+      const isExact = writer.writes.every(({ key, revision }) => restoredKeys.has(key) === revision <= targetRevision);
+      test.check(
+        isExact && targetRevision < lastAcknowledgedRevision,
+        `it has the writes up to revision ${targetRevision}, and none up to ${lastAcknowledgedRevision}`,
+      );
+      const archivedRevision = Number(/previous data up to revision (\d+)$/m.exec(restoreOutput)?.[1]);
+      test.check(
+        archivedRevision >= lastAcknowledgedRevision,
+        `the archive has revision ${archivedRevision}, and the last acknowledged one is ${lastAcknowledgedRevision}`,
+      );
       await waitUntilArchiving(test);
-      const { stderr } = await plugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
+      const { stderr } = await runPlugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
       test.check(
         stderr.includes("--into past"),
         `an undo to a time before the restore suggests an alternative: ${stderr}`,
       );
 
-      await restoreInPlace(test, last);
-      const found = await readAppendedKeys((await members())[0]);
-      const lost = writer.writes.filter(({ key, revision }) => found.get(key)?.modRevision !== revision);
+      await restoreInPlace(test, lastAcknowledgedRevision);
+      const keysAfterReversal = await readAppendedKeys((await memberClients())[0]);
+      const lost = writer.writes.filter(({ key, revision }) => keysAfterReversal.get(key)?.modRevision !== revision);
       test.check(
         lost.length === 0,
         `the reversal has lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
@@ -92,7 +98,7 @@ function waitForSchedule(test, description, predicate) {
     const { status = {} } = JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json"));
     return predicate(status) ? status : undefined;
   };
-  return waitUntil(description, poll, WAIT);
+  return waitUntil(description, poll, WAIT_OPTIONS);
 }
 
 function waitUntilArchiving(test) {
@@ -116,23 +122,27 @@ async function loseTwoSegments(test) {
   s3.destroy();
   const startMs = Date.now();
   const gap = `revisions ${lost[0].first} to ${lost[1].last}`;
-  const broken = await waitForSchedule(test, "the status reports the gap", ({ archive }) => archive.lastGap === gap);
-  const { status, message } = findCondition(broken.conditions, "Archiving");
+  const statusWithGap = await waitForSchedule(
+    test,
+    "the status reports the gap",
+    ({ archive }) => archive.lastGap === gap,
+  );
+  const { status, message } = findCondition(statusWithGap.conditions, "Archiving");
   test.check(
-    status === "False" && broken.archive.revision === lost[0].first - 1,
+    status === "False" && statusWithGap.archive.revision === lost[0].first - 1,
     `after ${Math.round((Date.now() - startMs) / 1000)} s the window ends before ${gap}: ${message}`,
   );
   const { archive } = await waitUntilArchiving(test);
   test.check(
-    archive.revision > lost[1].last && archive.recoverableFrom > broken.archive.time,
+    archive.revision > lost[1].last && archive.recoverableFrom > statusWithGap.archive.time,
     `after ${Math.round((Date.now() - startMs) / 1000)} s a new window runs from ${archive.recoverableFrom}`,
   );
   const event = await test.kubectl("get", "events", "--field-selector=reason=ArchiveGap", "-o=jsonpath={..message}");
   test.check(event.includes(gap), `the ArchiveGap event names the gap: ${event}`);
   const timeInGap = new Date(lost[0].timeMs).toISOString();
-  const { code, stderr } = await plugin(test, ["restore", "x", `--to=${timeInGap}`, "--into=never"]);
+  const { code, stderr } = await runPlugin(test, ["restore", "x", `--to=${timeInGap}`, "--into=never"]);
   test.check(
-    code === 1 && stderr.includes(broken.archive.time),
+    code === 1 && stderr.includes(statusWithGap.archive.time),
     `a time in the gap is refused: ${stderr.trim().split("\n").at(-1)}`,
   );
 }
@@ -142,11 +152,12 @@ async function loseTwoSegments(test) {
  * member's volume. Running pods are not affected.
  */
 async function checkUnschedulableRestore(test, cluster) {
-  const label = (name) => test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
-  const uids = async () =>
+  const setHostnameLabel = (name) =>
+    test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
+  const podUids = async () =>
     (await cluster.pods()).map(({ metadata }) => metadata.deletionTimestamp ?? metadata.uid).join();
-  const before = await uids();
-  await label("elsewhere");
+  const uidsBefore = await podUids();
+  await setHostnameLabel("elsewhere");
   try {
     const source = { latest: { storeRef: { name: "s3" } } };
     await test.applyKvorum("EtcdRestore", "unplaceable", { clusterName: "x", inPlace: true, source });
@@ -154,16 +165,16 @@ async function checkUnschedulableRestore(test, cluster) {
       const message = await test.kubectl("get", "etcdrestore", "unplaceable", "-o=jsonpath={.status.message}");
       return message.includes("cannot be scheduled") ? message : undefined;
     };
-    const message = await waitUntil("the restore waits for a node", poll, WAIT);
-    test.check(message.includes("data-x-0") && (await uids()) === before, `no member stops: ${message}`);
+    const message = await waitUntil("the restore waits for a node", poll, WAIT_OPTIONS);
+    test.check(message.includes("data-x-0") && (await podUids()) === uidsBefore, `no member stops: ${message}`);
     await test.kubectl("delete", "etcdrestore", "unplaceable", "--cascade=foreground");
   } finally {
-    await label(nodeName);
+    await setHostnameLabel(nodeName);
   }
 }
 
 async function restoreInPlace(test, point) {
-  const { code, stdout, text } = await plugin(test, ["restore", "x", `--to=${point}`, "--in-place", "--yes"]);
+  const { code, stdout, text } = await runPlugin(test, ["restore", "x", `--to=${point}`, "--in-place", "--yes"]);
   if (code !== 0) throw new Error(`the restore to ${point} failed:${text}`);
   test.check(/x is restored/.test(stdout), `restored in place to ${point}: ${stdout.trim()}`);
   return stdout;

@@ -3,10 +3,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TestCA } from "../../support/certificates.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
-import { plugin } from "../harness/plugin.ts";
+import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { TLS_PORT } from "../harness/source-chart.ts";
-import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
+import {
+  SOURCE_CREDENTIALS,
+  podAddresses,
+  rootClient,
+  startSourceEtcd,
+  uninstallSourceEtcd,
+} from "../harness/source-etcd.ts";
 
 /** Imports the data of an existing etcd, which is installed like Bitnami's Helm chart, into a new EtcdCluster. */
 export const importEtcd: Scenario = {
@@ -20,16 +26,16 @@ export const importEtcd: Scenario = {
     const key = Buffer.from("/shop/a");
     await source.kv.put({ key, value: Buffer.from("a"), lease: ID });
     const flags = ["--endpoints=etcd:2379", "--size=1Gi"];
-    const refused = await plugin(test, ["import", "never", ...flags]);
+    const refusedImport = await runPlugin(test, ["import", "never", ...flags]);
     test.check(
-      refused.code === 1 && /role root/.test(refused.stderr),
-      `without a password it is refused${refused.text}`,
+      refusedImport.code === 1 && /role root/.test(refusedImport.stderr),
+      `without a password it is refused${refusedImport.text}`,
     );
     const command = manualBlock(test, "kubectl kvorum import")
       .trim()
       .split(/[\s\\]+/)
       .slice(2);
-    const imported = await plugin(test, [...command, "--size=1Gi"]);
+    const imported = await runPlugin(test, [...command, "--size=1Gi"]);
     test.check(
       imported.code === 0 && /was not written to/.test(imported.stdout),
       `the import succeeds${imported.text}`,
@@ -70,14 +76,14 @@ export const importOverTls: Scenario = {
     const source = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
     await source.kv.put({ key: Buffer.from("/shop/a"), value: Buffer.from("from 3.5") });
     const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi"];
-    const imported = await plugin(test, ["import", "x", ...flags, "--tls-secret=root"]);
+    const imported = await runPlugin(test, ["import", "x", ...flags, "--tls-secret=root"]);
     test.check(
       imported.code === 0 && /was not written to/.test(imported.stdout),
       `the import succeeds${imported.text}`,
     );
     const mode = await test.kubectl("get", "etcdcluster", "x", "-o=jsonpath={.status.tls.mode}");
     test.check(mode.trim() === "Required", "the new cluster requires TLS");
-    const read = await plugin(test, ["etcdctl", "x", "--as-root", "--", "get", "/shop/a"]);
+    const read = await runPlugin(test, ["etcdctl", "x", "--as-root", "--", "get", "/shop/a"]);
     test.check(/from 3\.5/.test(read.stdout), `it has the key${read.text}`);
   },
 };
@@ -88,14 +94,17 @@ export const importOverAutoTls: Scenario = {
   needsS3: true,
   run: async (test) => {
     await startSourceEtcd(test, 1, { tls: "auto" });
-    const login = [`--user-secret=${LOGIN.userSecretRef.name}`, `--password-key=${LOGIN.passwordKey}`];
-    const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi", ...login];
-    const refused = await plugin(test, ["import", "never", ...flags]);
+    const credentialFlags = [
+      `--user-secret=${SOURCE_CREDENTIALS.userSecretRef.name}`,
+      `--password-key=${SOURCE_CREDENTIALS.passwordKey}`,
+    ];
+    const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi", ...credentialFlags];
+    const refusedImport = await runPlugin(test, ["import", "never", ...flags]);
     test.check(
-      refused.code === 1 && /--source-skip-verify/.test(refused.stderr),
-      `the certificate is refused, with the remedy${refused.text}`,
+      refusedImport.code === 1 && /--source-skip-verify/.test(refusedImport.stderr),
+      `the certificate is refused, with the remedy${refusedImport.text}`,
     );
-    const imported = await plugin(test, ["import", "x", ...flags, "--source-skip-verify"]);
+    const imported = await runPlugin(test, ["import", "x", ...flags, "--source-skip-verify"]);
     test.check(
       imported.code === 0 && /was not written to/.test(imported.stdout),
       `the import succeeds${imported.text}`,

@@ -5,7 +5,7 @@ import { withCertManager } from "../harness/cert-manager.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
-const WAIT = { timeoutMs: 90_000, everyMs: 500 } as const;
+const WAIT_OPTIONS = { timeoutMs: 90_000, everyMs: 500 } as const;
 
 /** A cluster is created under a company root CA that cert-manager manages, and then switches to another issuer. */
 export const issuer: Scenario = {
@@ -46,12 +46,18 @@ async function run(test: TestCase): Promise<void> {
   test.check(!isAccepted, "a certificate named root from the same issuer is rejected on both ports");
 
   await cluster.patch({ tls: { issuerRef: { name: "self" } } });
-  const trustsBoth = async () =>
+  const trustsBothCAs = async () =>
     secretTrustedCAs((await test.objects.secret("x-connection"))?.data).length === 2 || undefined;
-  test.check(await waitUntil("two CAs are trusted", trustsBoth, WAIT), "changing the issuer creates a new CA");
+  test.check(
+    await waitUntil("two CAs are trusted", trustsBothCAs, WAIT_OPTIONS),
+    "changing the issuer creates a new CA",
+  );
   await cluster.waitUntilSettled(3);
   await test.checkInvariants(cluster);
   await test.kubectl("delete", "etcdcluster", "x");
   const isGone = async () => (await test.objects.secret("x-kvorum-issued")) === undefined || undefined;
-  test.check(await waitUntil("the issued Secret is gone", isGone, WAIT), "the CA's key is deleted with the cluster");
+  test.check(
+    await waitUntil("the issued Secret is gone", isGone, WAIT_OPTIONS),
+    "the CA's key is deleted with the cluster",
+  );
 }

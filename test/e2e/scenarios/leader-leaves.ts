@@ -1,6 +1,6 @@
 import type { Scenario } from "../harness/scenario.ts";
 
-const GAP_MAX_MS = 1000;
+const MAX_WRITE_GAP_MS = 1000;
 
 /** A scale-down removes the member that is currently the leader. */
 export const leaderLeaves: Scenario = {
@@ -15,13 +15,13 @@ export const leaderLeaves: Scenario = {
     await cluster.scale(1);
     const time = await cluster.waitUntilSettled(1);
     const leaderMovedEvents = await cluster.events("LeaderMoved");
-    const terms = (await cluster.raftTerm()) - term;
+    const termIncrease = (await cluster.raftTerm()) - term;
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(
       leaderMovedEvents.length >= 1,
       `one member after ${time}; leadership was transferred: ${leaderMovedEvents[0]?.note ?? "never"}`,
     );
-    test.check(terms <= 1, `the term grew by ${String(terms)}`);
-    test.check(gapMs < GAP_MAX_MS, `longest write gap ${gapMs.toFixed(0)} ms`);
+    test.check(termIncrease <= 1, `the term grew by ${String(termIncrease)}`);
+    test.check(gapMs < MAX_WRITE_GAP_MS, `longest write gap ${gapMs.toFixed(0)} ms`);
   },
 };

@@ -7,7 +7,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const MEBIBYTE = 2 ** 20;
 const VALUE = Buffer.alloc(MEBIBYTE / 4, 7);
-const PLAIN = { replicas: 3, tls: { mode: "Disabled" } } as const;
+const PLAINTEXT_SPEC = { replicas: 3, tls: { mode: "Disabled" } } as const;
 
 async function withClient(cluster: ClusterUnderTest, use: (client: Client) => Promise<void>): Promise<void> {
   const client = new Client({ endpoints: [`http://${(await cluster.pod(0)).status?.podIP ?? ""}:2379`] });
@@ -26,7 +26,7 @@ export const steadyOverwrites: Scenario = {
   title: "overwrites that total ten times the quota succeed with automatic compaction",
   run: async (test) => {
     const server = { quotaBackendBytes: "16Mi", autoCompaction: { retention: "2s" } } as const;
-    const cluster = await test.createCluster("x", { ...PLAIN, server });
+    const cluster = await test.createCluster("x", { ...PLAINTEXT_SPEC, server });
     await cluster.waitUntilSettled(3);
     await withClient(cluster, async (client) => {
       const puts = (10 * 16 * MEBIBYTE) / VALUE.length;
@@ -46,13 +46,13 @@ export const recoverFromNoSpace: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster(
       "x",
-      { ...PLAIN, server: { quotaBackendBytes: "8Mi" } },
+      { ...PLAINTEXT_SPEC, server: { quotaBackendBytes: "8Mi" } },
       { writesPerSecond: 0 },
     );
     await cluster.waitUntilSettled(3);
     await withClient(cluster, async (client) => {
-      let keys = 0;
-      await waitUntil("a write is refused", () => put(client, `k${String(keys++)}`).then(() => undefined, String));
+      let keyCount = 0;
+      await waitUntil("a write is refused", () => put(client, `k${String(keyCount++)}`).then(() => undefined, String));
       await waitForReason(test, "Ready", "NoSpace");
       const message = findCondition((await cluster.status()).conditions, "SpaceLow")?.message ?? "";
       test.check(
@@ -80,7 +80,7 @@ export const growVolumes: Scenario = {
   title: "the volumes and the quota grow before they fill",
   run: async (test) => {
     const storage = { size: "256Mi", storageClassName: "expandable", autoGrow: { limit: "1Gi" } } as const;
-    const cluster = await test.createCluster("x", { ...PLAIN, storage });
+    const cluster = await test.createCluster("x", { ...PLAINTEXT_SPEC, storage });
     await cluster.waitUntilSettled(3);
     const write = (prefix: string, mebibytes: number) =>
       withClient(cluster, async (client) => {

@@ -10,7 +10,10 @@ export const oneToSeven: Scenario = {
     await cluster.scale(7);
     const time = await cluster.waitUntilSettled(7);
     test.check(true, `seven members vote after ${time}`);
-    const members = cluster.observer.allMemberIds().size;
-    test.check(members === 7, `six members joined, each only once; distinct member IDs: ${String(members)}`);
+    const memberIdCount = cluster.observer.allMemberIds().size;
+    test.check(
+      memberIdCount === 7,
+      `six members joined, each only once; distinct member IDs: ${String(memberIdCount)}`,
+    );
   },
 };

@@ -4,13 +4,13 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
-import type { List, Meta } from "../harness/kube-objects.ts";
+import type { List, ObjectMeta } from "../harness/kube-objects.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { APPEND_PREFIX, AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 
-const LIMIT = { timeoutMs: 240_000, everyMs: 500 } as const;
+const WAIT_OPTIONS = { timeoutMs: 240_000, everyMs: 500 } as const;
 const RESOURCES = { requests: { cpu: "20m", memory: "128Mi" }, limits: { cpu: "1", memory: "512Mi" } } as const;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" }, resources: RESOURCES } as const;
 const STORE = { storeRef: { name: "s3" } } as const;
@@ -39,7 +39,7 @@ export const otherTools: Scenario = {
     await cluster.scale(3);
     await cluster.waitUntilSettled(3);
     await checkWritesSurvive(test, cluster, "Retain, --cascade=foreground, new UIDs", () => recreateAll(test, cluster));
-    await checkWritesSurvive(test, cluster, "--cascade=orphan", () => orphan(test, cluster));
+    await checkWritesSurvive(test, cluster, "--cascade=orphan", () => orphanAndAdopt(test, cluster));
     for (const cascade of ["foreground", "background"]) {
       const action = (): Promise<void> => deleteAndRestore(test, cluster, cascade);
       await checkWritesSurvive(test, cluster, `SnapshotThenDelete, --cascade=${cascade}`, action);
@@ -56,7 +56,7 @@ async function checkWritesSurvive(
   description: string,
   action: () => Promise<void>,
 ) {
-  const member = async () => {
+  const servingClient = async () => {
     const [first] = await cluster.servingMembers();
     if (!first) throw new Error("no member serves");
     return first.client;
@@ -64,24 +64,24 @@ async function checkWritesSurvive(
   const range = { key: Buffer.from(APPEND_PREFIX), rangeEnd: Buffer.from(`${APPEND_PREFIX}~`) };
   await waitUntil(
     "earlier writes are deleted",
-    async () => (await member()).kv.deleteRange(range).catch(() => undefined),
-    LIMIT,
+    async () => (await servingClient()).kv.deleteRange(range).catch(() => undefined),
+    WAIT_OPTIONS,
   );
   const endpoints = () => cluster.observer.servingMembers().map(({ client }) => client);
   const writer = new AppendingClient({ perSecond: 20, endpoints });
   writer.start();
   try {
-    await waitUntil("writes are acknowledged", () => writer.writes.length >= 20 || undefined, LIMIT);
+    await waitUntil("writes are acknowledged", () => writer.writes.length >= 20 || undefined, WAIT_OPTIONS);
     await action();
   } finally {
     await writer.stop();
   }
-  const found = await waitUntil(
+  const storedKeys = await waitUntil(
     "the keys can be read",
-    async () => readAppendedKeys(await member()).catch(() => undefined),
-    LIMIT,
+    async () => readAppendedKeys(await servingClient()).catch(() => undefined),
+    WAIT_OPTIONS,
   );
-  const lost = noWriteLost(writer.writes, found);
+  const lost = noWriteLost(writer.writes, storedKeys);
   test.check(
     lost.length === 0,
     `${description}: ${String(writer.writes.length)} acknowledged writes are preserved ${lost[0] ?? ""}`,
@@ -89,21 +89,21 @@ async function checkWritesSurvive(
 }
 
 async function recreateAll(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  const [{ metadata, status }, backup] = [await cluster.object(), await waitForVerifiedBackup(test, "first")];
+  const [{ metadata, status }, backup] = [await cluster.fetchResource(), await waitForVerifiedBackup(test, "first")];
   const caSecret = await test.objects.secret("x-kvorum-authority");
   const items = [
     ...(await exportObjects(test, OWNED_KINDS, "--selector=kvorum.io/cluster=x")),
     ...(await exportObjects(test, KVORUM_KINDS)),
   ];
-  await remove(test, "foreground");
+  await deleteClusterAndWait(test, "foreground");
   await test.kubectl("delete", KVORUM_KINDS, "--all", "--timeout=100s");
   await waitUntil(
     "the user's Secret is gone",
     async () => !(await test.objects.secret("x-observer")) || undefined,
-    LIMIT,
+    WAIT_OPTIONS,
   );
   await test.apply({ apiVersion: "v1", kind: "List", items });
-  await adopt(test, cluster, metadata.uid);
+  await adoptVolumes(test, cluster, metadata.uid);
 
   const { clusterID, tls } = await cluster.status();
   test.check(
@@ -115,35 +115,38 @@ async function recreateAll(test: TestCase, cluster: ClusterUnderTest): Promise<v
     tls?.mode === status?.tls?.mode && tls?.notice === undefined && isSameCa,
     "its TLS mode and CA are the same",
   );
-  const copy = await waitForVerifiedBackup(test, "first");
-  test.check(copy.key === backup.key && copy.completedAt === backup.completedAt, "the backup did not run again");
+  const recreatedBackup = await waitForVerifiedBackup(test, "first");
+  test.check(
+    recreatedBackup.key === backup.key && recreatedBackup.completedAt === backup.completedAt,
+    "the backup did not run again",
+  );
   const restore = await test.objects.custom<EtcdRestore>("etcdrestores", "rewind");
   const reason = findCondition(restore?.status?.conditions, "Complete")?.reason;
   test.check(reason === "AlreadyRestored", `the restore did not run again: ${String(reason)}`);
   await test.kubectl("wait", "etcdusers", "--all", "--for=condition=Ready", "--timeout=100s");
 }
 
-async function orphan(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+async function orphanAndAdopt(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   await cluster.patch(WITH_FINAL_BACKUP);
-  const { metadata } = await cluster.object();
-  const uids = async (): Promise<string> => {
+  const { metadata } = await cluster.fetchResource();
+  const podAndClaimUids = async (): Promise<string> => {
     const objects = [...(await cluster.pods()), ...(await test.objects.claims("x"))];
     return objects.map((object) => object.metadata.deletionTimestamp ?? object.metadata.uid).join();
   };
-  const before = await uids();
-  await remove(test, "orphan");
+  const uidsBefore = await podAndClaimUids();
+  await deleteClusterAndWait(test, "orphan");
   await test.applyKvorum("EtcdCluster", "x", SPEC);
   await waitForReason(test, "Degraded", "ForeignVolume");
-  test.check((await uids()) === before, "no pod and no claim is deleted");
-  await adopt(test, cluster, metadata.uid);
+  test.check((await podAndClaimUids()) === uidsBefore, "no pod and no claim is deleted");
+  await adoptVolumes(test, cluster, metadata.uid);
 }
 
 async function deleteAndRestore(test: TestCase, cluster: ClusterUnderTest, cascade: string): Promise<void> {
   await cluster.patch(WITH_FINAL_BACKUP);
-  const { metadata } = await cluster.object();
-  await remove(test, cascade);
+  const { metadata } = await cluster.fetchResource();
+  await deleteClusterAndWait(test, cascade);
   const finalBackup = await waitForVerifiedBackup(test, finalBackupName("x", metadata.uid), 1000);
-  await waitUntil("the claims are gone", async () => (await cluster.claims()).size === 0 || undefined, LIMIT);
+  await waitUntil("the claims are gone", async () => (await cluster.claims()).size === 0 || undefined, WAIT_OPTIONS);
   const template = await test.withSecurityDefaults("x", { ...SPEC, replicas: 1 });
   await test.applyKvorum("EtcdRestore", cascade, { clusterName: "x", source: { latest: STORE }, template });
   const { snapshot } = await waitForCompletedRestore(test, cascade);
@@ -151,14 +154,14 @@ async function deleteAndRestore(test: TestCase, cluster: ClusterUnderTest, casca
   await cluster.waitUntilSettled(1);
 }
 
-async function remove(test: TestCase, cascade: string): Promise<void> {
+async function deleteClusterAndWait(test: TestCase, cascade: string): Promise<void> {
   const startMs = performance.now();
   await test.kubectl("delete", "etcdcluster", "x", `--cascade=${cascade}`, "--wait=false");
-  await waitUntil("the deletion finishes", async () => !(await test.objects.cluster("x")) || undefined, LIMIT);
+  await waitUntil("the deletion finishes", async () => !(await test.objects.cluster("x")) || undefined, WAIT_OPTIONS);
   test.check(true, `--cascade=${cascade} finishes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 }
 
-async function adopt(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {
+async function adoptVolumes(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {
   await waitForReason(test, "Degraded", "ForeignVolume");
   await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
   test.check(true, `adopted after ${await cluster.waitUntilSettled(3)}`);
@@ -166,7 +169,7 @@ async function adopt(test: TestCase, cluster: ClusterUnderTest, oldUid: string):
 
 interface ExportedObject {
   readonly kind: string;
-  readonly metadata: Meta;
+  readonly metadata: ObjectMeta;
   readonly spec?: object;
   readonly status?: object;
 }

@@ -2,7 +2,7 @@ import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
-const OPERATOR = "--as=system:serviceaccount:kvorum-system:kvorum";
+const AS_OPERATOR_FLAG = "--as=system:serviceaccount:kvorum-system:kvorum";
 
 /** Installs the chart as users do. The operator has a Role in each listed namespace, and no permissions elsewhere. */
 export const ownNamespaces: Scenario = {
@@ -32,26 +32,28 @@ export const ownNamespaces: Scenario = {
 
 /** Checks that both shortcuts are rejected, and then removes the namespace as docs/operator/install.md describes. */
 async function stopWatchingNamespace(test: TestCase): Promise<void> {
-  const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
-  const isProtected = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
+  const tryDeleteNamespace = (...flags: readonly string[]) =>
+    test.refusal("delete", "namespace", test.namespace, ...flags);
+  const isProtected =
+    (await tryDeleteNamespace("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
   test.check(isProtected, "the namespace cannot be deleted while it is in the list");
-  const upgrade = await test.operator.watchNamespaces(["default"]).then(() => "done", String);
+  const upgradeResult = await test.operator.watchNamespaces(["default"]).then(() => "done", String);
   test.check(
-    upgrade.includes(`EtcdCluster ${test.namespace}/x`),
+    upgradeResult.includes(`EtcdCluster ${test.namespace}/x`),
     "it cannot be removed from the list while it has a cluster",
   );
   for (const kind of ["etcdclusters", "etcdbackupstores", "kvorum"])
     await test.kubectl("delete", kind, "--all", "--timeout=100s");
   await test.operator.watchNamespaces(["default"]);
   test.check(
-    (await deletion("--timeout=100s")) === undefined,
+    (await tryDeleteNamespace("--timeout=100s")) === undefined,
     "without Kvorum's objects, it can be removed from the list and deleted",
   );
 }
 
 async function checkPermissions(test: TestCase): Promise<void> {
   const isAllowed = async (...args: readonly string[]): Promise<boolean> =>
-    (await test.refusal("auth", "can-i", OPERATOR, ...args)) === undefined;
+    (await test.refusal("auth", "can-i", AS_OPERATOR_FLAG, ...args)) === undefined;
   test.check(await isAllowed("list", "secrets"), "the operator may read the Secrets of that namespace");
   for (const [verb, resource] of [
     ["get", "secrets"],

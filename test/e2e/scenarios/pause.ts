@@ -13,17 +13,17 @@ export const pause: Scenario = {
       "the cluster is Paused",
       ({ status }) => findCondition(status?.conditions, "Paused")?.status === "True",
     );
-    const [before, { metadata }] = [await test.objects.statefulSet("x"), await cluster.pod(1)];
+    const [statefulSetBefore, { metadata }] = [await test.objects.statefulSet("x"), await cluster.pod(1)];
     await cluster.patch({ replicas: 5, server: { snapshotCount: 20_000 } });
     await cluster.deletePods(1);
     const { status } = await cluster.waitFor("the pod is ready again, and the status shows it", (object) => {
       const { observedGeneration, readyReplicas, members = [] } = object.status ?? {};
-      const isBack =
+      const isPodReadyAgain =
         cluster.observer.observations
           .at(-1)
           ?.pods.some(({ name, uid, isReady }) => name === "x-1" && isReady && uid !== metadata.uid) ?? false;
       return (
-        isBack &&
+        isPodReadyAgain &&
         observedGeneration === object.metadata.generation &&
         readyReplicas === 3 &&
         members.every(({ healthy }) => healthy)
@@ -33,10 +33,11 @@ export const pause: Scenario = {
       true,
       `the status is still updated: ${String(status?.readyReplicas)} ready, generation ${String(status?.observedGeneration)} seen`,
     );
-    const after = await test.objects.statefulSet("x");
+    const statefulSetAfter = await test.objects.statefulSet("x");
     test.check(
-      after?.spec.replicas === 3 && JSON.stringify(after.spec.template) === JSON.stringify(before?.spec.template),
-      `the edit was not applied (${String(after?.spec.replicas)} pods)`,
+      statefulSetAfter?.spec.replicas === 3 &&
+        JSON.stringify(statefulSetAfter.spec.template) === JSON.stringify(statefulSetBefore?.spec.template),
+      `the edit was not applied (${String(statefulSetAfter?.spec.replicas)} pods)`,
     );
     test.check(status?.voters === 3 && cluster.observer.allMemberIds().size === 3, "no member was added or removed");
     await cluster.patch({ paused: false });

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { generateIdentity } from "age-encryption";
-import { plugin } from "../harness/plugin.ts";
+import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 
-const PERIOD_MS = 2000;
+const ARCHIVE_PERIOD_MS = 2000;
 
 async function checkPluginSucceeds(test, args, expected) {
-  const { code, stdout, text } = await plugin(test, args);
+  const { code, stdout, text } = await runPlugin(test, args);
   test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
 }
 
@@ -35,7 +35,7 @@ export const pointInTime: Scenario = {
       "--type=merge",
       "--patch=spec: {encryption: {keySecretRef: {name: age}}}",
     );
-    const archive = { period: `${PERIOD_MS}ms` };
+    const archive = { period: `${ARCHIVE_PERIOD_MS}ms` };
     await test.applyKvorum("EtcdBackupSchedule", "h", {
       clusterRef: { name: "x" },
       storeRef: { name: "s3" },
@@ -46,15 +46,15 @@ export const pointInTime: Scenario = {
     await checkPluginSucceeds(test, ["status", "x"], /Archive: +any moment from/);
 
     const etcdctl = async (name, ...args) =>
-      (await plugin(test, ["etcdctl", name, "--as-root", "--", ...args])).stdout.trim();
+      (await runPlugin(test, ["etcdctl", name, "--as-root", "--", ...args])).stdout.trim();
     for (const key of ["a", "b"]) await etcdctl("x", "put", `/shop/${key}`, key);
     await sleep(3000);
     const time = new Date().toISOString();
     await etcdctl("x", "del", "--prefix", "/shop/");
-    await sleep(2 * PERIOD_MS);
-    const undo = ["undo", "x", "--as-root", "--prefix=/shop/", `--to=${time}`];
-    await checkPluginSucceeds(test, undo, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
-    await checkPluginSucceeds(test, [...undo, "--apply"], /Wrote 2 keys/);
+    await sleep(2 * ARCHIVE_PERIOD_MS);
+    const undoArgs = ["undo", "x", "--as-root", "--prefix=/shop/", `--to=${time}`];
+    await checkPluginSucceeds(test, undoArgs, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
+    await checkPluginSucceeds(test, [...undoArgs, "--apply"], /Wrote 2 keys/);
     test.check(
       (await etcdctl("x", "del", "--prefix", "/shop/")) === "2",
       "the undo restored both keys, and they are deleted again",
@@ -64,15 +64,15 @@ export const pointInTime: Scenario = {
     await test.checkInvariants(cluster);
     await test.kubectl("delete", "etcdcluster", "x");
     await test.kubectl("wait", "pvc", "--all", "--for=delete", "--timeout=110s");
-    const refused = await plugin(test, ["restore", "x", "--to=999999", "--into=never"]);
+    const refused = await runPlugin(test, ["restore", "x", "--to=999999", "--into=never"]);
     test.check(
       refused.code === 1 && /nearest that can be restored is revision/.test(refused.stderr),
       `a revision past the end of the archive is rejected${refused.text}`,
     );
 
     await checkPluginSucceeds(test, ["restore", "x", `--to=${time}`, "--size=1Gi"], /x-restored is restored/);
-    const restored = await etcdctl("x-restored", "get", "--prefix", "/shop/", "--print-value-only");
-    test.check(restored === "a\nb", "the restored cluster has the deleted keys");
+    const restoredValues = await etcdctl("x-restored", "get", "--prefix", "/shop/", "--print-value-only");
+    test.check(restoredValues === "a\nb", "the restored cluster has the deleted keys");
     const revision = Number(
       await test.kubectl(
         "get",
@@ -86,12 +86,12 @@ export const pointInTime: Scenario = {
       roles: ["root"],
     });
     await test.kubectl("wait", "etcduser/x-restored-observer", "--for=condition=Ready", "--timeout=60s");
-    const copy = test.observe("x-restored", 0);
-    const found = await readAppendedKeys((await copy.servingMembers())[0].client);
-    const mismatches = writes.filter((write) => found.has(write.key) !== write.revision <= revision);
+    const restoredCluster = test.observe("x-restored", 0);
+    const restoredKeys = await readAppendedKeys((await restoredCluster.servingMembers())[0].client);
+    const mismatches = writes.filter((write) => restoredKeys.has(write.key) !== write.revision <= revision);
     test.check(
-      mismatches.length === 0 && found.size > 0,
-      `it has the ${found.size} writes up to revision ${revision}, and none of the later ones`,
+      mismatches.length === 0 && restoredKeys.size > 0,
+      `it has the ${restoredKeys.size} writes up to revision ${revision}, and none of the later ones`,
     );
   },
 };

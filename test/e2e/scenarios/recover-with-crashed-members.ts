@@ -13,21 +13,21 @@ export const recoverWithCrashedMembers: Scenario = {
   title: "a recovery backs up the volume of a member that does not start, and skips a damaged volume",
   needsS3: true,
   run: async (test) => {
-    const before = await test.createCluster("x", { replicas: 3 });
-    await before.waitUntilSettled(3);
-    const { writes } = before.observer.writer;
+    const originalCluster = await test.createCluster("x", { replicas: 3 });
+    await originalCluster.waitUntilSettled(3);
+    const { writes } = originalCluster.observer.writer;
     await waitUntil("200 keys are written", () => (writes.length >= 200 ? true : undefined), { timeoutMs: 60_000 });
-    await test.checkInvariants(before);
-    const after = test.observe("x", 0);
+    await test.checkInvariants(originalCluster);
+    const recoveredCluster = test.observe("x", 0);
     writeFileSync(join(await volumePath(test, "data-x-0"), "member/format"), "not what was written");
     writeFileSync(join(await volumePath(test, "data-x-1"), "owner.json"), "not what was written");
     await test.kubectl("delete", "pod", "x-0", "x-1", "--grace-period=1");
-    await after.waitFor("the survivor is named", ({ status }) => {
+    await recoveredCluster.waitFor("the survivor is named", ({ status }) => {
       return findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
 
     await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
-    await after.waitUntilSettled(3);
+    await recoveredCluster.waitUntilSettled(3);
     const { items } = JSON.parse(await test.kubectl("get", "etcdbackups", "-o=json")) as { items: EtcdBackup[] };
     const [damaged, intact, survivor] = ["x-0", "x-1", "x-2"].map(
       (pod) => items.find(({ spec }) => spec.member === pod)?.status,
@@ -39,9 +39,9 @@ export const recoverWithCrashedMembers: Scenario = {
     );
     const reason = findCondition(damaged?.conditions, "Failed")?.reason;
     test.check(reason === "VolumeUnreadable", `the volume of x-0 is skipped: ${String(damaged?.message)}`);
-    const [event] = await after.events("VolumeNotBackedUp");
+    const [event] = await recoveredCluster.events("VolumeNotBackedUp");
     test.check(event?.note?.includes("x-0") === true, `an event reports the skipped volume: ${String(event?.note)}`);
-    await test.checkInvariants(after, { except: ["I3", "I4"] });
+    await test.checkInvariants(recoveredCluster, { except: ["I3", "I4"] });
   },
 };
 

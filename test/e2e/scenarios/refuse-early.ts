@@ -18,22 +18,22 @@ export const unexpandedVolume: Scenario = {
     const { uid } = (await cluster.pod(0)).metadata;
     await test.kubectl("annotate", "pvc", "data-x-0", "--overwrite", "volume.kubernetes.io/storage-provisioner=none");
     await cluster.patch({ storage: { size: "20Ti" }, server: { quotaBackendBytes: "4Gi" } });
-    const waiting = await cluster.waitFor("the status quotes the claim's event", ({ status }) => {
+    const waitingCluster = await cluster.waitFor("the status quotes the claim's event", ({ status }) => {
       return findCondition(status?.conditions, "Ready")?.message.includes("256Mi of 20Ti (ExternalExpanding") === true;
     });
     test.check(
-      waiting.status?.volumeSize === "256Mi",
-      findCondition(waiting.status?.conditions, "Ready")?.message ?? "",
+      waitingCluster.status?.volumeSize === "256Mi",
+      findCondition(waitingCluster.status?.conditions, "Ready")?.message ?? "",
     );
 
     const conditions = [{ type: "ControllerResizeError", status: "True", message: "the limit is 16Ti" }];
-    const failed = `--patch=${JSON.stringify({ status: { conditions } })}`;
-    await test.kubectl("patch", "pvc", "data-x-0", "--subresource=status", "--type=merge", failed);
+    const resizeErrorPatch = `--patch=${JSON.stringify({ status: { conditions } })}`;
+    await test.kubectl("patch", "pvc", "data-x-0", "--subresource=status", "--type=merge", resizeErrorPatch);
     await waitForReason(test, "Degraded", "ExpansionStalled");
     await cluster.patch({ storage: { size: "1Gi" }, server: { quotaBackendBytes: null } });
-    const lowered = "--for=jsonpath={.spec.resources.requests.storage}=1Gi";
+    const lowerSizeCondition = "--for=jsonpath={.spec.resources.requests.storage}=1Gi";
     test.check(
-      (await test.refusal("wait", "pvc/data-x-0", lowered)) === undefined,
+      (await test.refusal("wait", "pvc/data-x-0", lowerSizeCondition)) === undefined,
       "a corrected size reaches the claim",
     );
     await followRunbook(test, "expansion-stalled.md#take-the-size-back");

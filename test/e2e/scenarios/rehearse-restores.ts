@@ -27,8 +27,9 @@ export const rehearseRestores: Scenario = {
       "--type=merge",
       "--patch=spec: {encryption: {keySecretRef: {name: age}}}",
     );
-    const status = async () => JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;
-    let changes = 0;
+    const scheduleStatus = async () =>
+      JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;
+    let specChangeCount = 0;
     const expectRehearsalResult = async (expected) => {
       // Changing the spec makes the operator repeat a rehearsal that did not pass.
       const spec = {
@@ -36,11 +37,11 @@ export const rehearseRestores: Scenario = {
         storeRef: { name: "s3" },
         schedule: "@yearly",
         immediate: true,
-        startingDeadlineSeconds: 3600 + changes++,
+        startingDeadlineSeconds: 3600 + specChangeCount++,
       };
       await test.applyKvorum("EtcdBackupSchedule", "h", { ...spec, rehearsal: { schedule: "* * * * *" } });
       const findMatch = async () =>
-        [findCondition((await status()).conditions, "Restorable")].find((restorable) =>
+        [findCondition((await scheduleStatus()).conditions, "Restorable")].find((restorable) =>
           expected.test(`${restorable.status} ${restorable.reason}`),
         );
       const { reason, message } = await waitUntil(`Restorable is ${expected}`, findMatch, {
@@ -55,7 +56,7 @@ export const rehearseRestores: Scenario = {
     await cluster.patch({ resources: { requests: null, limits: { memory: "256Mi" } } });
     await test.kubectl("delete", "job", "h-rehearsal");
     await expectRehearsalResult(/True/);
-    const { backup, revision, seconds } = (await status()).lastRehearsal;
+    const { backup, revision, seconds } = (await scheduleStatus()).lastRehearsal;
     test.check(revision > 1 && seconds > 0, `the status has the revision ${revision} and ${seconds} s`);
 
     await setKey(await generateIdentity());
@@ -70,14 +71,14 @@ export const rehearseRestores: Scenario = {
     );
     await cluster.patch({ resources: { limits: { memory: "48Mi" } } });
     await expectRehearsalResult(/False (OOMKilled|OutOfMemory)/);
-    await damage(test, await test.kubectl("get", "etcdbackup", backup, "-o=jsonpath={.status.key}"));
+    await overwriteBackupObject(test, await test.kubectl("get", "etcdbackup", backup, "-o=jsonpath={.status.key}"));
     await expectRehearsalResult(/False Damaged/);
     await cluster.patch({ paused: false, resources: null });
     await cluster.waitUntilSettled(1);
   },
 };
 
-async function damage(test, Key) {
+async function overwriteBackupObject(test, Key) {
   const s3 = await s3Client(test);
   await s3.send(new PutObjectCommand({ Bucket: "backups", Key, Body: "something else" })).finally(() => s3.destroy());
 }

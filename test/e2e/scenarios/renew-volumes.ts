@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const RENEWAL_LIMIT_MS = 480_000;
 
-const volumes = (test) =>
+const describeVolumes = (test) =>
   test.kubectl(
     "get",
     "pvc",
@@ -19,8 +19,11 @@ export const renewVolumes: Scenario = {
     await cluster.waitUntilSettled(3);
     await cluster.patch({ storage: { renewal: "Automatic", storageClassName: "expandable", size: "512Mi" } });
     const time = await cluster.waitUntilSettled(3, RENEWAL_LIMIT_MS);
-    const found = await volumes(test);
-    test.check(found.trim() === "expandable/512Mi ".repeat(3).trim(), `after ${time} the volumes are ${found}`);
+    const volumeSummary = await describeVolumes(test);
+    test.check(
+      volumeSummary.trim() === "expandable/512Mi ".repeat(3).trim(),
+      `after ${time} the volumes are ${volumeSummary}`,
+    );
     test.check(cluster.observer.allMemberIds().size === 6, "each member was replaced once");
     for (const { name, client } of await cluster.servingMembers()) {
       const { dbSizeQuota } = await client.maintenance.status({});
@@ -36,7 +39,7 @@ export const revertRenewal: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
-    const before = await cluster.claims();
+    const claimsBefore = await cluster.claims();
     await cluster.patch({ storage: { renewal: "Automatic", storageClassName: "missing" } });
     const { status } = await cluster.waitFor("the new claim is pending", (object) => {
       return (
@@ -46,12 +49,12 @@ export const revertRenewal: Scenario = {
     test.check(true, `the renewal waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
     await cluster.patch({ storage: { renewal: null, storageClassName: null } });
     await cluster.waitUntilSettled(3);
-    const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => before.get(name) === uid);
-    test.check(unchangedClaims.length === 2, `two volumes are the same, and all are ${await volumes(test)}`);
+    const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => claimsBefore.get(name) === uid);
+    test.check(unchangedClaims.length === 2, `two volumes are the same, and all are ${await describeVolumes(test)}`);
 
     await cluster.patch({ storage: { renewal: "Automatic", size: "2Gi" } });
     await cluster.waitFor("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);
     await cluster.waitUntilSettled(3);
-    test.check(true, `a renewal grows volumes whose StorageClass cannot expand: ${await volumes(test)}`);
+    test.check(true, `a renewal grows volumes whose StorageClass cannot expand: ${await describeVolumes(test)}`);
   },
 };

@@ -14,45 +14,45 @@ export const restoreInPlace: Scenario = {
   title: "a cluster is restored in place from its backup",
   needsS3: true,
   run: async (test) => {
-    const before = await test.createCluster("x", { replicas: 3 });
-    await before.waitUntilSettled(3);
-    const { writer } = before.observer;
+    const originalCluster = await test.createCluster("x", { replicas: 3 });
+    await originalCluster.waitUntilSettled(3);
+    const { writer } = originalCluster.observer;
     await waitUntil(`${String(KEYS)} keys are written`, () => writer.writes.length >= KEYS || undefined);
-    const { clusterID: oldClusterId } = await before.status();
-    const claims = await before.claims();
-    await test.checkInvariants(before);
-    const after = test.observe("x", 0);
-    const snapshots = await takeSnapshots(after);
+    const { clusterID: oldClusterId } = await originalCluster.status();
+    const claims = await originalCluster.claims();
+    await test.checkInvariants(originalCluster);
+    const restoredCluster = test.observe("x", 0);
+    const snapshots = await takeSnapshots(restoredCluster);
     await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
     const { revision = 0, hashKV } = await waitForVerifiedBackup(test, "first");
-    const [member] = await after.servingMembers();
+    const [member] = await restoredCluster.servingMembers();
     for (let n = 0; n < KEYS; n++)
       await member?.client.kv.put({ key: Buffer.from(`${APPEND_PREFIX}lost-${String(n)}`) });
 
     const startMs = performance.now();
     const createdRestore = await followRunbook(test, "no-survivor.md#restore-the-newest-backup", { STORE: "s3" });
     await waitForCompletedRestore(test, createdRestore.slice(createdRestore.indexOf("/") + 1));
-    await after.waitUntilSettled(3);
+    await restoredCluster.waitUntilSettled(3);
     test.check(true, `restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-    const serving = await after.servingMembers();
-    const [first] = serving;
-    const found = first ? await readAppendedKeys(first.client) : new Map<string, never>();
+    const servingMembers = await restoredCluster.servingMembers();
+    const [firstMember] = servingMembers;
+    const restoredKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();
     const backedUpWrites = writer.writes.filter((write) => write.revision <= revision);
     const hasAllWrites = backedUpWrites.every(
-      ({ key, revision: writeRevision }) => found.get(key)?.modRevision === writeRevision,
+      ({ key, revision: writeRevision }) => restoredKeys.get(key)?.modRevision === writeRevision,
     );
     // Compare revisions, because on a busy machine some writes are applied even though the client timed out.
-    const hasNoLaterWrites = [...found.values()].every(({ modRevision }) => modRevision <= revision);
+    const hasNoLaterWrites = [...restoredKeys.values()].every(({ modRevision }) => modRevision <= revision);
     test.check(
       hasAllWrites && hasNoLaterWrites && backedUpWrites.length >= KEYS,
       `it has the ${String(backedUpWrites.length)} keys of the backup and none of the ${String(KEYS)} later ones`,
     );
-    const { clusterID } = await after.status();
+    const { clusterID } = await restoredCluster.status();
     test.check(
       clusterID !== oldClusterId,
       `the cluster has a new ID: ${String(clusterID)}, before ${String(oldClusterId)}`,
     );
-    const hashes = await Promise.all(serving.map(({ client }) => client.maintenance.hashKV({ revision: 0n })));
+    const hashes = await Promise.all(servingMembers.map(({ client }) => client.maintenance.hashKV({ revision: 0n })));
     const [{ header, hash } = { header: undefined, hash: 0 }] = hashes;
     test.check(
       hashes.length === 3 && hashes.every((response) => response.hash === hash),
@@ -62,18 +62,18 @@ export const restoreInPlace: Scenario = {
       Number(header?.revision ?? 0) > revision + writer.writes.length,
       `revisions continue above every revision that clients have seen: ${String(header?.revision)}`,
     );
-    const claimsAfter = await after.claims();
-    const isFirstKept = claims.get("data-x-0") === claimsAfter.get("data-x-0");
-    test.check(isFirstKept, "the first volume is the same one");
-    await checkNewIncarnation(test, after, snapshots);
+    const claimsAfter = await restoredCluster.claims();
+    const isFirstClaimKept = claims.get("data-x-0") === claimsAfter.get("data-x-0");
+    test.check(isFirstClaimKept, "the first volume is the same one");
+    await checkNewIncarnation(test, restoredCluster, snapshots);
 
     await test.kubectl("delete", "secret/s3-credentials", "etcdbackupstore/s3");
-    const uids = (await after.pods()).map(({ metadata }) => metadata.uid);
-    await after.deletePods(0, 1, 2);
+    const uids = (await restoredCluster.pods()).map(({ metadata }) => metadata.uid);
+    await restoredCluster.deletePods(0, 1, 2);
     test.check(
       true,
-      `without the store and its Secret all pods are back after ${await after.waitUntilRecovered(3, uids)}`,
+      `without the store and its Secret all pods are back after ${await restoredCluster.waitUntilRecovered(3, uids)}`,
     );
-    await test.checkInvariants(after, { except: ["I3", "I4"] });
+    await test.checkInvariants(restoredCluster, { except: ["I3", "I4"] });
   },
 };

@@ -24,20 +24,23 @@ export const rollOut: Scenario = {
       order.at(-1) === leader && order.length === 3,
       `all restarted in ${time}, the leader last: ${order.join(", ")}`,
     );
-    const unready = Math.max(
+    const maxUnreadyPods = Math.max(
       ...cluster.observer.observations
         .filter(({ atMs }) => atMs >= fromMs)
         .map(({ pods }) => 3 - pods.filter(({ isReady, isTerminating }) => isReady && !isTerminating).length),
     );
-    test.check(unready <= 1, `at most ${String(unready)} was not ready at a time`);
-    const terms = (await cluster.raftTerm()) - term;
-    test.check(terms <= 1, `the term grew by ${String(terms)}`);
+    test.check(maxUnreadyPods <= 1, `at most ${String(maxUnreadyPods)} was not ready at a time`);
+    const termIncrease = (await cluster.raftTerm()) - term;
+    test.check(termIncrease <= 1, `the term grew by ${String(termIncrease)}`);
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(true, `longest write gap ${gapMs.toFixed(0)} ms`);
 
-    const restarted = (await cluster.pods()).map(({ metadata }) => metadata.uid);
+    const restartedUids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     await test.kubectl("rollout", "restart", "statefulset", "x");
-    test.check(true, `kubectl rollout restart replaces all pods in ${await cluster.waitUntilRecovered(3, restarted)}`);
+    test.check(
+      true,
+      `kubectl rollout restart replaces all pods in ${await cluster.waitUntilRecovered(3, restartedUids)}`,
+    );
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

@@ -13,8 +13,8 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const WRITES_PER_SECOND = 200;
-const GAP_MAX_MS = 2000;
-const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
+const MAX_WRITE_GAP_MS = 2000;
+const WAIT_OPTIONS = { timeoutMs: 180_000, everyMs: 1000 } as const;
 
 /**
  * Rotates a cluster's CA in three phases, each while one member is down:
@@ -39,7 +39,7 @@ export const rotateCA: Scenario = {
           const tls = await test.certificate(secret, "x-client").catch(() => undefined);
           return tls && countCAs(tls) === caCount ? tls : undefined;
         },
-        WAIT,
+        WAIT_OPTIONS,
       );
     const originalTls = await waitForCertificate("x-kvorum-operator", 1);
     cluster.observer.useTls(originalTls);
@@ -52,7 +52,7 @@ export const rotateCA: Scenario = {
       cluster.observer.useTls(await waitForCertificate("x-kvorum-operator", 2));
       await test.kubectl("delete", "secret", "x-connection");
       const tls = await waitForCertificate("x-connection", 2);
-      await waitForMembers(test, cluster, "trust the new CA", (host) => isAccepted(host, tls));
+      await waitForMembers(test, cluster, "trust the new CA", (host) => canConnect(host, tls));
     });
     await cluster.waitUntilSettled(3);
 
@@ -81,17 +81,17 @@ export const rotateCA: Scenario = {
           Number((await fetchCertificate(host, tls))?.validToDate) > Date.now() + CERTIFICATE_LIFETIME_MS - DAY_MS;
         return (
           isRenewed &&
-          (await isAccepted(host, tls)) &&
-          !(await isAccepted(host, { ...originalTls, ca: tls.ca } as ClientTls))
+          (await canConnect(host, tls)) &&
+          !(await canConnect(host, { ...originalTls, ca: tls.ca } as ClientTls))
         );
       });
     });
     await cluster.waitUntilSettled(3);
     test.check(true, "aging certificates are renewed, and the old CA is removed");
-    cluster.checkRate(WRITES_PER_SECOND);
-    await checkOwnCertificates(test, cluster, await waitForCertificate("x-kvorum-operator", 1));
+    cluster.checkWriteRate(WRITES_PER_SECOND);
+    await checkPerMemberCertificates(test, cluster, await waitForCertificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-    test.check(gapMs <= GAP_MAX_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
+    test.check(gapMs <= MAX_WRITE_GAP_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
     test.check((await firstTwoPodUids(cluster)) === originalUids, "the two other pods are the same");
   },
 };
@@ -101,15 +101,18 @@ export const rotateCA: Scenario = {
  * lifetime.
  */
 async function simulateOneYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  const since = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
-  await writeSecret(test, "x-kvorum-authority", secretData({ [ACTIVE_SINCE_KEY]: since }));
+  const activeSince = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
+  await writeSecret(test, "x-kvorum-authority", secretData({ [ACTIVE_SINCE_KEY]: activeSince }));
   const caSecret = (await test.objects.secret("x-kvorum-authority"))?.data;
   const nowMs = Date.now() - 0.75 * CERTIFICATE_LIFETIME_MS;
-  const [, ...leaves] = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
+  const [, ...leaves] = clusterCertificates(await cluster.fetchResource(), [], {
+    hasShared: false,
+    ordinals: [0, 1, 2],
+  });
   // Start with the backup Jobs' certificate, because it is the last one that the old CA signed.
   for (const desired of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
-    const aged = await issueSecret(desired, { caSecret, former: undefined, nowMs });
-    await writeSecret(test, desired.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
+    const agedSecret = await issueSecret(desired, { caSecret, former: undefined, nowMs });
+    await writeSecret(test, desired.secret, { "tls.crt": agedSecret["tls.crt"], "tls.key": agedSecret["tls.key"] });
   }
 }
 
@@ -117,7 +120,7 @@ async function writeSecret(test: TestCase, name: string, data: SecretData): Prom
   await test.kubectl("patch", "secret", name, "--type=merge", `--patch=${JSON.stringify({ data })}`);
 }
 
-function isAccepted(host: string, tls: ClientTls): Promise<boolean> {
+function canConnect(host: string, tls: ClientTls): Promise<boolean> {
   return peerRequest(`https://${host}:2379/version`, { tls, timeoutMs: 5000 }).then(
     ({ status }) => status === 200,
     () => false,
@@ -125,7 +128,7 @@ function isAccepted(host: string, tls: ClientTls): Promise<boolean> {
 }
 
 /** Checks on both ports that only the member x-1 passes verification for the host name of x-1. */
-async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
+async function checkPerMemberCertificates(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
   const serverName = `x-1.x-peers.${test.namespace}.svc`;
   const pods = await cluster.pods();
   for (const port of [2379, 2380]) {
@@ -161,7 +164,7 @@ async function waitForMembers(
     await waitUntil(
       `members ${description}`,
       async () => (await predicate(status?.podIP ?? "").catch(() => false)) || undefined,
-      WAIT,
+      WAIT_OPTIONS,
     );
   }
 }

@@ -2,7 +2,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const WRITES_PER_SECOND = 200;
-const GAP_MAX_MS = 2000;
+const MAX_WRITE_GAP_MS = 2000;
 const SIZES = [3, 5, 3, 1] as const;
 
 /** Scales from one member to five and back under 200 writes per second. */
@@ -17,7 +17,10 @@ export const scaleUnderLoad: Scenario = {
       await cluster.scale(size);
       const time = await cluster.waitUntilSettled(size);
       const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-      test.checkTime(gapMs <= GAP_MAX_MS, `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`);
+      test.checkTime(
+        gapMs <= MAX_WRITE_GAP_MS,
+        `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`,
+      );
     }
     const [claims, members] = [await cluster.claims(), cluster.observer.allMemberIds()];
     test.check(claims.size === 1 && claims.has("data-x-0"), `one claim is left: ${[...claims.keys()].join(", ")}`);
@@ -27,7 +30,7 @@ export const scaleUnderLoad: Scenario = {
       return !/x-kvorum-member-[1-4]/.test(secrets) || undefined;
     });
     const gapMs = cluster.observer.writer.longestGapMs();
-    cluster.checkRate(WRITES_PER_SECOND);
-    test.checkTime(gapMs <= GAP_MAX_MS, `longest write gap overall: ${gapMs.toFixed(0)} ms`);
+    cluster.checkWriteRate(WRITES_PER_SECOND);
+    test.checkTime(gapMs <= MAX_WRITE_GAP_MS, `longest write gap overall: ${gapMs.toFixed(0)} ms`);
   },
 };

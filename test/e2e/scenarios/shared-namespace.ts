@@ -3,8 +3,8 @@ import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
-const LIMIT = { timeoutMs: 120_000, everyMs: 500 };
-const POLICY = "e2e-sidecar";
+const WAIT_OPTIONS = { timeoutMs: 120_000, everyMs: 500 };
+const POLICY_NAME = "e2e-sidecar";
 const resources = { requests: { cpu: "10m", memory: "64Mi" }, limits: { cpu: "1", memory: "512Mi" } };
 const nodeSelectorTerms = [{ matchExpressions: [{ key: "kubernetes.io/hostname", operator: "Exists" }] }] as const;
 const SPEC = {
@@ -17,7 +17,7 @@ const SPEC = {
 } as const;
 
 /** Adds a container that never exits, as a service mesh does. Its name sorts before those of the operator's containers. */
-const SIDECAR = `[JSONPatch{op: "add", path: "/spec/containers/0", value: Object.spec.containers{
+const SIDECAR_PATCH = `[JSONPatch{op: "add", path: "/spec/containers/0", value: Object.spec.containers{
   name: "a-proxy",
   image: object.spec.containers[0].image,
   imagePullPolicy: "Never",
@@ -41,7 +41,11 @@ export const sharedNamespace: Scenario = {
     try {
       await backUpAndRestore(test);
     } finally {
-      await test.kubectl("delete", `mutatingadmissionpolicybinding/${POLICY}`, `mutatingadmissionpolicy/${POLICY}`);
+      await test.kubectl(
+        "delete",
+        `mutatingadmissionpolicybinding/${POLICY_NAME}`,
+        `mutatingadmissionpolicy/${POLICY_NAME}`,
+      );
     }
   },
 };
@@ -52,7 +56,7 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
   await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
   const isRefused = async (): Promise<true | undefined> =>
     (await test.objects.backups())[0]?.status?.message?.includes("Set spec.jobs.resources") === true || undefined;
-  await waitUntil("the quota's refusal names the field", isRefused, LIMIT);
+  await waitUntil("the quota's refusal names the field", isRefused, WAIT_OPTIONS);
 
   const patch = JSON.stringify({ spec: { jobs: { resources } } });
   await test.kubectl("patch", "etcdbackupstore", "s3", "--type=merge", `--patch=${patch}`);
@@ -60,7 +64,7 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
   const { revision } = await waitForVerifiedBackup(test, "first");
   const hasNoJob = async (): Promise<true | undefined> =>
     (await test.kubectl("get", "jobs", "--output=name")) === "" || undefined;
-  await waitUntil("the Job that its sidecar keeps running is deleted", hasNoJob, LIMIT);
+  await waitUntil("the Job that its sidecar keeps running is deleted", hasNoJob, WAIT_OPTIONS);
   await test.checkInvariants(cluster);
 
   const source = { latest: { storeRef: { name: "s3" }, clusterName: "x" } };
@@ -84,16 +88,16 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
 }
 
 async function injectSidecars(test: TestCase): Promise<void> {
-  const commonFields = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY } };
+  const commonFields = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY_NAME } };
   const matchConstraints = {
     namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": test.namespace } },
     objectSelector: { matchLabels: SPEC.podMetadata.labels },
     resourceRules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"] }],
   };
-  const mutations = [{ patchType: "JSONPatch", jsonPatch: { expression: SIDECAR } }];
+  const mutations = [{ patchType: "JSONPatch", jsonPatch: { expression: SIDECAR_PATCH } }];
   const spec = { matchConstraints, mutations, reinvocationPolicy: "Never", failurePolicy: "Fail" };
   await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicy", spec });
-  await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY } });
+  await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY_NAME } });
   const pod = ["run", "probe", "--image=none", "--labels=mesh=on", "--dry-run=server"];
   // The namespace's security profile rejects this pod with an error that lists all its containers, including an
   // injected one.

@@ -4,14 +4,20 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { runCommands } from "../harness/follow-runbook.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
+import {
+  SOURCE_CREDENTIALS,
+  podAddresses,
+  rootClient,
+  startSourceEtcd,
+  uninstallSourceEtcd,
+} from "../harness/source-etcd.ts";
 import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 import { RevisionWatcher } from "../observer/revision-watcher.ts";
 
 const LEASE_SECONDS = 30n;
 const LEASED_KEY = Buffer.from("leased");
-const WAIT = { timeoutMs: 300_000, everyMs: 1000 };
+const WAIT_OPTIONS = { timeoutMs: 300_000, everyMs: 1000 };
 
 /** A simulated application that writes, watches and renews a lease through the members passed to `moveTo`. */
 class Application {
@@ -33,12 +39,12 @@ class Application {
     await this.clients[0].kv.put({ key: LEASED_KEY, lease: ID });
     this.writer.start();
     this.watcher.start();
-    void this.#renew(ID);
+    void this.#keepLeaseAlive(ID);
   }
 
-  async #renew(ID) {
-    for (let n = 0; !this.#isStopped; n++) {
-      const stream = this.clients[n % this.clients.length].lease.leaseKeepAlive({ timeoutMs: 2000 });
+  async #keepLeaseAlive(ID) {
+    for (let attempt = 0; !this.#isStopped; attempt++) {
+      const stream = this.clients[attempt % this.clients.length].lease.leaseKeepAlive({ timeoutMs: 2000 });
       void stream.send({ ID });
       await stream[Symbol.asyncIterator]()
         .next()
@@ -48,17 +54,21 @@ class Application {
     }
   }
 
-  async judge(test) {
+  async verify(test) {
     await this.writer.stop();
     const { writes, failures } = this.writer;
-    const found = await readAppendedKeys(this.clients[0]);
-    const lost = noWriteLost(writes, found);
+    const storedKeys = await readAppendedKeys(this.clients[0]);
+    const lost = noWriteLost(writes, storedKeys);
     test.check(
       writes.length > 100 && lost.length === 0,
       `none of ${writes.length} acknowledged writes is lost (${failures} failed) ${lost.slice(0, 3).join("; ")}`,
     );
-    await waitUntil("the watcher has caught up", () => this.watcher.revisions.length >= found.size || undefined, WAIT);
-    const revisions = [...found.values()].map(({ modRevision }) => modRevision).toSorted((a, b) => a - b);
+    await waitUntil(
+      "the watcher has caught up",
+      () => this.watcher.revisions.length >= storedKeys.size || undefined,
+      WAIT_OPTIONS,
+    );
+    const revisions = [...storedKeys.values()].map(({ modRevision }) => modRevision).toSorted((a, b) => a - b);
     test.check(String(this.watcher.revisions) === String(revisions), "the watcher has seen every write once, in order");
     test.check(
       (await this.clients[0].kv.range({ key: LEASED_KEY })).count === 1n,
@@ -79,9 +89,13 @@ class Application {
 
 const setGoal = (test, goal) =>
   test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=spec: {bootstrap: {takeOver: {goal: ${goal}}}}`);
-const status = async (test) => JSON.parse(await test.kubectl("get", "etcdcluster", "x", "-o=json")).status;
+const fetchStatus = async (test) => JSON.parse(await test.kubectl("get", "etcdcluster", "x", "-o=json")).status;
 const waitForPhase = (test, phase) =>
-  waitUntil(`the takeover is ${phase}`, async () => (await status(test)).takeOver?.phase === phase || undefined, WAIT);
+  waitUntil(
+    `the takeover is ${phase}`,
+    async () => (await fetchStatus(test)).takeOver?.phase === phase || undefined,
+    WAIT_OPTIONS,
+  );
 const kvorumPodAddresses = (test) => podAddresses(test, "kvorum.io/cluster=x");
 
 async function memberNames({ clients }) {
@@ -95,7 +109,7 @@ async function startTakeover(test, application, size, source) {
   const addresses = await startSourceEtcd(test, size, source);
   await application.moveTo(addresses);
   await application.start();
-  const takeOver = { endpoints: ["http://etcd:2379"], ...LOGIN };
+  const takeOver = { endpoints: ["http://etcd:2379"], ...SOURCE_CREDENTIALS };
   const spec = {
     replicas: size + 1,
     storage: { size: "1Gi" },
@@ -115,7 +129,7 @@ const finishScenario = (id, release): Scenario => ({
     await startTakeover(test, application, 3, { release });
     await waitForPhase(test, "Holding");
     test.check(
-      (await status(test)).leader.startsWith("x-"),
+      (await fetchStatus(test)).leader.startsWith("x-"),
       "the takeover is Holding, and a Kvorum member is the leader",
     );
     const refusal = await test.refusal(
@@ -133,7 +147,7 @@ const finishScenario = (id, release): Scenario => ({
     await waitForPhase(test, "Finished");
     await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
     test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only the EtcdCluster's members are left");
-    await application.judge(test);
+    await application.verify(test);
   },
 });
 
@@ -156,9 +170,9 @@ const giveBackScenario = (id, release): Scenario => ({
     await waitUntil(
       "the cluster's objects are gone",
       async () => (await remainingObjects()).trim() === "" || undefined,
-      WAIT,
+      WAIT_OPTIONS,
     );
-    await application.judge(test);
+    await application.verify(test);
   },
 });
 
@@ -181,7 +195,7 @@ const documentedTakeover: Scenario = {
     await runCommands(test, manualBlock(test, "=Finished"));
     await test.kubectl("wait", "etcdcluster/main", "--for=condition=Ready", "--timeout=110s");
     test.check((await memberNames(application)) === "main-0 main-1 main-2", "only the EtcdCluster's members are left");
-    await application.judge(test);
+    await application.verify(test);
     await checkApplications(test);
   },
 };

@@ -8,7 +8,7 @@ export const targetChangedMidway: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
-    const before = await cluster.memberIds();
+    const originalMembers = await cluster.memberIds();
     await cluster.scale(5);
     await waitUntil(
       "a fourth member has joined as a learner",
@@ -19,14 +19,14 @@ export const targetChangedMidway: Scenario = {
     await cluster.scale(3);
     const time = await cluster.waitUntilSettled(3);
     test.check(true, `three members again after ${time}`);
-    const after = await cluster.memberIds();
+    const finalMembers = await cluster.memberIds();
     test.check(
-      [...before].every(([name, id]) => after.get(name) === id) && after.size === 3,
-      `they are the original three: ${[...after].map(([name, id]) => `${name} ${id}`).join(", ")}`,
+      [...originalMembers].every(([name, id]) => finalMembers.get(name) === id) && finalMembers.size === 3,
+      `they are the original three: ${[...finalMembers].map(([name, id]) => `${name} ${id}`).join(", ")}`,
     );
     const claims = await waitUntil("two claims are deleted", async () => {
-      const found = await cluster.claims();
-      return found.size === 3 ? found : undefined;
+      const currentClaims = await cluster.claims();
+      return currentClaims.size === 3 ? currentClaims : undefined;
     });
     test.check(claims.size === 3, `claims: ${[...claims.keys()].join(", ")}`);
   },

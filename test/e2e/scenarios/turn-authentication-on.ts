@@ -32,8 +32,13 @@ export const turnAuthenticationOn: Scenario = {
           : undefined;
       });
       test.check(true, findCondition(conditions, "Degraded")?.message ?? "");
-      const others = ["Available", "QuorumHealthy"].map((type) => findCondition(conditions, type)?.status);
-      test.check(others.join() === "True,True", `it is Available, with a quorum (${others.join(", ")})`);
+      const availabilityStatuses = ["Available", "QuorumHealthy"].map(
+        (type) => findCondition(conditions, type)?.status,
+      );
+      test.check(
+        availabilityStatuses.join() === "True,True",
+        `it is Available, with a quorum (${availabilityStatuses.join(", ")})`,
+      );
       await root.auth.authDisable({});
       await waitUntil("the operator resumes", async () => {
         const { status } = (await test.objects.cluster("x")) ?? {};

@@ -9,7 +9,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const WRITES_PER_SECOND = 200;
-const GAP_MAX_MS = 2000;
+const MAX_WRITE_GAP_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
 /** Long enough to cause a write gap if the operator wrongly restarts a second member. */
 const MEMBER_DOWN_MS = 5000;
@@ -52,7 +52,7 @@ export const turnTlsOn: Scenario = {
     await changeTlsMode(test, cluster, "Optional");
     cluster.observer.useTls(undefined);
     await changeTlsMode(test, cluster, "Disabled");
-    cluster.checkRate(WRITES_PER_SECOND);
+    cluster.checkWriteRate(WRITES_PER_SECOND);
 
     await cluster.patch({ tls: null });
     await cluster.waitUntilSettled(3);
@@ -71,7 +71,10 @@ async function changeTlsMode(test: TestCase, cluster: ClusterUnderTest, mode: Tl
   const time = await cluster.waitUntilRecovered(3, uids);
   await cluster.waitFor(`TLS is ${mode}`, ({ status }) => status?.tls?.mode === mode);
   const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-  test.check(gapMs <= GAP_MAX_MS, `TLS is ${mode} after ${time}, the longest write gap was ${gapMs.toFixed(0)} ms`);
+  test.check(
+    gapMs <= MAX_WRITE_GAP_MS,
+    `TLS is ${mode} after ${time}, the longest write gap was ${gapMs.toFixed(0)} ms`,
+  );
 }
 
 async function canRead(cluster: ClusterUnderTest, scheme: "http" | "https", tls?: ClientTls): Promise<boolean> {

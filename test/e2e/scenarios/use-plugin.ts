@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { findCondition } from "../harness/cluster-under-test.ts";
-import { plugin } from "../harness/plugin.ts";
+import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
-const etcdctlAsRoot = (test, cluster, ...args) => plugin(test, ["etcdctl", cluster, "--as-root", "--", ...args]);
+const etcdctlAsRoot = (test, cluster, ...args) => runPlugin(test, ["etcdctl", cluster, "--as-root", "--", ...args]);
 
 async function checkPluginSucceeds(test, args, expected, options) {
-  const { code, stdout, text } = await plugin(test, args, options);
+  const { code, stdout, text } = await runPlugin(test, args, options);
   test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
 }
 
@@ -29,8 +29,11 @@ export const inspectWithPlugin: Scenario = {
     await checkPluginSucceeds(test, ["etcdctl", "x", "--", "put", "/hidden-key/a/b", "hidden-value"], /^OK/, {
       env: { TMPDIR: folder.path },
     });
-    const forwards = spawnSync("pgrep", ["-f", `port-forward.*${test.namespace}`]).stdout.toString();
-    test.check(readdirSync(folder.path).length === 0 && forwards === "", "it leaves no key file and no port-forward");
+    const portForwardPids = spawnSync("pgrep", ["-f", `port-forward.*${test.namespace}`]).stdout.toString();
+    test.check(
+      readdirSync(folder.path).length === 0 && portForwardPids === "",
+      "it leaves no key file and no port-forward",
+    );
     await checkPluginSucceeds(
       test,
       ["etcdctl", "x", "--as-root", "--", "endpoint", "status", "-w", "table"],
@@ -103,7 +106,7 @@ export const changeWithPlugin: Scenario = {
     await etcdctlAsRoot(test, "x", "put", "k", "backed up");
     await checkPluginSucceeds(test, ["backup", "x"], /verified revision \d+/);
     await etcdctlAsRoot(test, "x", "put", "k", "newer");
-    const manifest = parse((await plugin(test, ["restore", "x", "--dry-run"])).stdout);
+    const manifest = parse((await runPlugin(test, ["restore", "x", "--dry-run"])).stdout);
     test.check(manifest.spec.template.storage.size === "1Gi", "a dry run prints the original's settings");
     const readValue = async (name) => (await etcdctlAsRoot(test, name, "get", "k", "--print-value-only")).stdout.trim();
     await checkPluginSucceeds(test, ["restore", "x"], /x-restored is restored/);
@@ -114,14 +117,14 @@ export const changeWithPlugin: Scenario = {
     for (const ordinal of [0, 1]) await test.kubectl("delete", "pvc", `data-x-${ordinal}`, "--wait=false");
     await test.kubectl("delete", "pod", "x-0", "x-1", "--grace-period=1");
     await cluster.waitFor("the survivor is named", ({ status }) => {
-      const areEmpty = status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
-      return areEmpty && findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
+      const areLostMembersWaiting = status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
+      return areLostMembersWaiting && findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
     await checkPluginSucceeds(test, ["status", "x"], /run "kubectl kvorum recover x/);
     await checkPluginSucceeds(test, ["recover", "x", "--yes"], /x is recovered/);
     test.check((await readValue("x")) === "newer", "the recovered cluster has the newest write");
 
-    const refused = await plugin(test, ["restore", "x", "--in-place"], { input: "n\n" });
+    const refused = await runPlugin(test, ["restore", "x", "--in-place"], { input: "n\n" });
     test.check(
       refused.code === 1 && (await readValue("x")) === "newer",
       `an in-place restore asks for confirmation${refused.text}`,
@@ -143,10 +146,10 @@ async function undoFromOtherCluster(test) {
     await test.applyKvorum("EtcdUser", user, { clusterRef: { name }, permissions });
     await test.kubectl("wait", `etcduser/${user}`, "--for=condition=Ready", "--timeout=60s");
   }
-  const undo = ["undo", "x", "--prefix=/shop/", "--from=x-restored", "--secret=shop"];
-  const { code, stderr, text } = await plugin(test, undo);
-  const remedy = /cannot read x-restored: .*pass --from-as-root, or --from-secret/;
-  test.check(code === 1 && remedy.test(stderr), `undo names the cluster that refuses, and its flags${text}`);
-  await checkPluginSucceeds(test, [...undo, "--from-as-root"], /^\+ \/shop\/a /);
-  await checkPluginSucceeds(test, [...undo, "--from-secret=shop-past", "--apply"], /Wrote 1 keys/);
+  const undoArgs = ["undo", "x", "--prefix=/shop/", "--from=x-restored", "--secret=shop"];
+  const { code, stderr, text } = await runPlugin(test, undoArgs);
+  const expectedError = /cannot read x-restored: .*pass --from-as-root, or --from-secret/;
+  test.check(code === 1 && expectedError.test(stderr), `undo names the cluster that refuses, and its flags${text}`);
+  await checkPluginSucceeds(test, [...undoArgs, "--from-as-root"], /^\+ \/shop\/a /);
+  await checkPluginSucceeds(test, [...undoArgs, "--from-secret=shop-past", "--apply"], /Wrote 1 keys/);
 }

@@ -6,7 +6,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const WRITES_PER_SECOND = 200;
-const GAP_MAX_MS = 2000;
+const MAX_WRITE_GAP_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
 
 /**
@@ -26,18 +26,21 @@ export const users: Scenario = {
     const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
     await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "--timeout=60s");
-    const shop = await test.certificate("shop", "x-client");
-    test.check((await put(cluster, shop, "/other")) === "done", "before authentication is on a user may do everything");
+    const shopTls = await test.certificate("shop", "x-client");
+    test.check(
+      (await put(cluster, shopTls, "/other")) === "done",
+      "before authentication is on a user may do everything",
+    );
 
     await enableAuthentication(test, cluster);
-    const results = [await put(cluster, shop, "/shop/a"), await put(cluster, shop, "/other")];
+    const results = [await put(cluster, shopTls, "/shop/a"), await put(cluster, shopTls, "/other")];
     test.check(
       results.join() === "done,etcdserver: permission denied",
       `with authentication on, it has the permissions of its EtcdUser: ${results.join()}`,
     );
     permissions.push({ access: "Write", prefix: "/other" });
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
-    const hasNewPermission = async () => (await put(cluster, shop, "/other")) === "done" || undefined;
+    const hasNewPermission = async () => (await put(cluster, shopTls, "/other")) === "done" || undefined;
     test.check(
       await waitUntil("the new permission applies", hasNewPermission),
       "a permission added to the EtcdUser takes effect",
@@ -45,13 +48,13 @@ export const users: Scenario = {
     await checkPodRecovery(test, cluster);
 
     await test.kubectl("delete", "etcduser", "shop", "--timeout=60s");
-    const refusal = await put(cluster, shop, "/shop/a");
+    const refusal = await put(cluster, shopTls, "/shop/a");
     test.check(refusal !== "done", `a deleted user cannot write: ${refusal}`);
 
     await cluster.patch({ auth: { enabled: false } });
     await cluster.waitFor("authentication is off", ({ status }) => status?.auth?.enabled === false);
     test.check(
-      (await put(cluster, shop, "/shop/a")) === "done",
+      (await put(cluster, shopTls, "/shop/a")) === "done",
       "with authentication off, the deleted user can write again",
     );
   },
@@ -67,7 +70,7 @@ async function enableAuthentication(test: TestCase, cluster: ClusterUnderTest): 
     pods.map(({ metadata }) => metadata.uid),
   );
   const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-  test.check(gapMs <= GAP_MAX_MS, `authentication is on, the longest write gap was ${gapMs.toFixed(0)} ms`);
+  test.check(gapMs <= MAX_WRITE_GAP_MS, `authentication is on, the longest write gap was ${gapMs.toFixed(0)} ms`);
 }
 
 /** Checks that the operator still manages the members with authentication enabled. */

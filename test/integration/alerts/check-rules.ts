@@ -6,7 +6,7 @@ import type { Verdicts } from "../../support/verdicts.ts";
 import { renderedChart, type RenderedChart, type Rule } from "./rendered-chart.ts";
 import { CASES, HEALTHY, MINUTES, type RuleCase } from "./rule-cases.ts";
 
-const SOURCE = "../../../charts/kvorum/files/alerts.yaml";
+const ALERTS_FILE = "../../../charts/kvorum/files/alerts.yaml";
 
 /** Runs promtool to check the chart's rules and to evaluate them on the series of each case. */
 export function checkRules(verdicts: Verdicts, chart: RenderedChart, binaries: string, folder: string): void {
@@ -14,7 +14,7 @@ export function checkRules(verdicts: Verdicts, chart: RenderedChart, binaries: s
     const problem = promtoolError(binaries, args, folder);
     verdicts.check(problem === undefined, `${description}${problem === undefined ? "" : `: ${problem}`}`);
   };
-  promtool("the chart's file is a rule file", ["check", "rules", join(import.meta.dirname, SOURCE)]);
+  promtool("the chart's file is a rule file", ["check", "rules", join(import.meta.dirname, ALERTS_FILE)]);
   for (const ruleCase of CASES) {
     const { groups, rules } = ruleCase.values === undefined ? chart : renderedChart(ruleCase.values);
     writeFileSync(join(folder, "rules.yaml"), JSON.stringify({ groups }));

@@ -16,8 +16,8 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { SimulatedKubernetes } from "../simulated-kubernetes.ts";
 import type { Endpoint, RenderedChart } from "./rendered-chart.ts";
 
-const NAME = "x";
-const VARIABLES = { $namespace: NAMESPACE, $cluster: NAME, $__rate_interval: "30s" };
+const CLUSTER_NAME = "x";
+const VARIABLES = { $namespace: NAMESPACE, $cluster: CLUSTER_NAME, $__rate_interval: "30s" };
 const TRAFFIC_MS = 15_000;
 const WAIT_OPTIONS = { timeoutMs: 180_000, everyMs: 500 };
 
@@ -41,9 +41,14 @@ export async function checkScraped(
 
   const rules = join(folder, "rules.yaml");
   writeFileSync(rules, JSON.stringify({ groups: chart.groups }));
-  const members = cluster.endpoints.map((url, index) => pod(new URL(url).host, NAMESPACE, `${NAME}-${String(index)}`));
-  const operator = pod(`127.0.0.1:${String(metricsPort)}`, "kvorum-system", "kvorum-abc");
-  const jobs = [job("members", chart.memberEndpoint, members), job("operator", chart.operatorEndpoint, [operator])];
+  const members = cluster.endpoints.map((url, index) =>
+    scrapeTarget(new URL(url).host, NAMESPACE, `${CLUSTER_NAME}-${String(index)}`),
+  );
+  const operator = scrapeTarget(`127.0.0.1:${String(metricsPort)}`, "kvorum-system", "kvorum-abc");
+  const jobs = [
+    scrapeJob("members", chart.memberEndpoint, members),
+    scrapeJob("operator", chart.operatorEndpoint, [operator]),
+  ];
   const prometheus = await Prometheus.start({ binaries, folder, rules, jobs });
   cleanUp.defer(() => prometheus.stop());
 
@@ -52,7 +57,9 @@ export async function checkScraped(
   verdicts.check((await prometheus.count("ALERTS")) === 0, "a healthy cluster has no pending or firing alert");
 
   const countAlerts = (alert: string, state: string): Promise<number> =>
-    prometheus.count(`ALERTS{alertname="${alert}",alertstate="${state}",namespace="${NAMESPACE}",cluster="${NAME}"}`);
+    prometheus.count(
+      `ALERTS{alertname="${alert}",alertstate="${state}",namespace="${NAMESPACE}",cluster="${CLUSTER_NAME}"}`,
+    );
   const waitForAlerts = (alert: string, state: string, count: number): Promise<unknown> =>
     waitUntil(
       `${alert} is ${state}`,
@@ -71,25 +78,33 @@ export async function checkScraped(
 
 async function startOperator(simulated: SimulatedKubernetes, metricsPort: number): Promise<void> {
   const { objects } = simulated;
-  objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" } }, NAME));
+  objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" } }, CLUSTER_NAME));
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
   await waitUntil("the cluster is bootstrapped", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
   objects.create("stores", etcdBackupStore(BUCKET));
   objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {}, rehearsal: { schedule: "@daily" } }));
   await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, WAIT_OPTIONS);
-  await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, WAIT_OPTIONS);
+  await waitUntil(
+    "a backup has succeeded",
+    () => objects.get("clusters", CLUSTER_NAME)["status"].lastBackup,
+    WAIT_OPTIONS,
+  );
 }
 
 /**
  * Returns a scrape target with the labels that the Prometheus Operator gives a pod, and those that the PodMonitor
  * reads.
  */
-function pod(address: string, namespace: string, name: string): object {
-  const meta = { __meta_kubernetes_namespace: namespace, __meta_kubernetes_pod_label_kvorum_io_cluster: NAME };
+function scrapeTarget(address: string, namespace: string, name: string): object {
+  const meta = { __meta_kubernetes_namespace: namespace, __meta_kubernetes_pod_label_kvorum_io_cluster: CLUSTER_NAME };
   return { targets: [address], labels: { namespace, pod: name, ...meta } };
 }
 
-function job(name: string, { honorLabels = false, relabelings = [] }: Endpoint, targets: readonly object[]): object {
+function scrapeJob(
+  name: string,
+  { honorLabels = false, relabelings = [] }: Endpoint,
+  targets: readonly object[],
+): object {
   return {
     job_name: name,
     honor_labels: honorLabels,

@@ -23,47 +23,47 @@ const PODS = ["db-0", "db-1", "db-2"];
 const job = "etcd/shop/db";
 
 const rising = (start: number, step: number): string => `${String(start)}+${String(step)}x${String(MINUTES)}`;
-const always = (value: number): string => rising(value, 0);
+const constant = (value: number): string => rising(value, 0);
 const podSeries = (metric: string, pod: string, extraLabels = ""): string =>
   `${metric}{namespace="shop",job="${job}",pod="${pod}"${extraLabels}}`;
 const clusterSeries = (metric: string, extraLabels = ""): string =>
   `kvorum_cluster_${metric}{namespace="shop",cluster="db"${extraLabels}}`;
-const reason = (type: string, name: string): string =>
+const reasonSeries = (type: string, name: string): string =>
   clusterSeries("condition_reason", `,type="${type}",reason="${name}"`);
-const healthy = (pod: string): string => clusterSeries("member_healthy", `,member="${pod}"`);
-const syncs = (pod: string, le: string): string =>
+const healthSeries = (pod: string): string => clusterSeries("member_healthy", `,member="${pod}"`);
+const fsyncSeries = (pod: string, le: string): string =>
   podSeries("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
 const eachPod = (series: (pod: string) => Series): Series => Object.assign({}, ...PODS.map(series)) as Series;
 const without = (series: Series): Series => Object.fromEntries(Object.keys(series).map((name) => [name, undefined]));
 
-const MEMBERS = eachPod((pod) => ({
-  [podSeries("up", pod)]: always(1),
-  [podSeries("etcd_server_has_leader", pod)]: always(1),
-  [podSeries("etcd_server_leader_changes_seen_total", pod)]: always(1),
-  [syncs(pod, "0.008")]: rising(0, 600),
-  [syncs(pod, "0.512")]: rising(0, 600),
-  [syncs(pod, "+Inf")]: rising(0, 600),
-  [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", pod)]: always(790),
-  [podSeries("etcd_server_quota_backend_bytes", pod)]: always(1000),
-  [podSeries("kvorum_index_memory_bytes", pod)]: always(790),
-  [podSeries("kvorum_index_memory_limit_bytes", pod)]: always(1000),
+const MEMBER_SERIES = eachPod((pod) => ({
+  [podSeries("up", pod)]: constant(1),
+  [podSeries("etcd_server_has_leader", pod)]: constant(1),
+  [podSeries("etcd_server_leader_changes_seen_total", pod)]: constant(1),
+  [fsyncSeries(pod, "0.008")]: rising(0, 600),
+  [fsyncSeries(pod, "0.512")]: rising(0, 600),
+  [fsyncSeries(pod, "+Inf")]: rising(0, 600),
+  [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", pod)]: constant(790),
+  [podSeries("etcd_server_quota_backend_bytes", pod)]: constant(1000),
+  [podSeries("kvorum_index_memory_bytes", pod)]: constant(790),
+  [podSeries("kvorum_index_memory_limit_bytes", pod)]: constant(1000),
 }));
 
-const OPERATOR: Series = {
-  ...eachPod((pod) => ({ [healthy(pod)]: always(1) })),
-  [clusterSeries("wanted_members")]: always(3),
+const OPERATOR_SERIES: Series = {
+  ...eachPod((pod) => ({ [healthSeries(pod)]: constant(1) })),
+  [clusterSeries("wanted_members")]: constant(3),
   [clusterSeries("last_look_timestamp_seconds")]: rising(0, 60),
-  [clusterSeries("last_backup_timestamp_seconds")]: always(-DAY),
-  [clusterSeries("backup_schedule_created_timestamp_seconds")]: always(-100 * DAY),
-  [clusterSeries("archive_lag_seconds")]: always(300),
-  [clusterSeries("restorable")]: always(1),
-  [clusterSeries("last_rehearsal_timestamp_seconds")]: always(-31 * DAY),
-  [clusterSeries("certificate_expiry_timestamp_seconds")]: always(29 * DAY),
-  [reason("Degraded", "AllMembersHealthy")]: always(1),
+  [clusterSeries("last_backup_timestamp_seconds")]: constant(-DAY),
+  [clusterSeries("backup_schedule_created_timestamp_seconds")]: constant(-100 * DAY),
+  [clusterSeries("archive_lag_seconds")]: constant(300),
+  [clusterSeries("restorable")]: constant(1),
+  [clusterSeries("last_rehearsal_timestamp_seconds")]: constant(-31 * DAY),
+  [clusterSeries("certificate_expiry_timestamp_seconds")]: constant(29 * DAY),
+  [reasonSeries("Degraded", "AllMembersHealthy")]: constant(1),
 };
 
 /** The series of a healthy cluster. Each case overrides some of them. */
-export const HEALTHY: Series = { ...MEMBERS, ...OPERATOR };
+export const HEALTHY: Series = { ...MEMBER_SERIES, ...OPERATOR_SERIES };
 
 const memberDown = (pod: string) => ({
   alert: "KvorumMemberDown",
@@ -83,7 +83,7 @@ export const CASES: readonly RuleCase[] = [
   { name: "a healthy cluster", series: {}, firing: [] },
   {
     name: "Kubernetes' own etcd is down",
-    series: { 'up{job="kube-etcd"}': always(0), 'etcd_server_has_leader{job="kube-etcd"}': always(0) },
+    series: { 'up{job="kube-etcd"}': constant(0), 'etcd_server_has_leader{job="kube-etcd"}': constant(0) },
     firing: [],
   },
   {
@@ -99,40 +99,40 @@ export const CASES: readonly RuleCase[] = [
   {
     name: "a hibernated cluster with an old backup",
     series: {
-      ...without(MEMBERS),
-      ...eachPod((pod) => ({ [healthy(pod)]: always(0) })),
-      [clusterSeries("wanted_members")]: always(0),
-      [clusterSeries("last_backup_timestamp_seconds")]: always(-10 * DAY),
-      [reason("QuorumHealthy", "Hibernated")]: always(1),
+      ...without(MEMBER_SERIES),
+      ...eachPod((pod) => ({ [healthSeries(pod)]: constant(0) })),
+      [clusterSeries("wanted_members")]: constant(0),
+      [clusterSeries("last_backup_timestamp_seconds")]: constant(-10 * DAY),
+      [reasonSeries("QuorumHealthy", "Hibernated")]: constant(1),
     },
     firing: [],
   },
   {
     name: "one member is cut off from the leader",
-    series: { [podSeries("etcd_server_has_leader", "db-1")]: always(0), [healthy("db-1")]: always(0) },
+    series: { [podSeries("etcd_server_has_leader", "db-1")]: constant(0), [healthSeries("db-1")]: constant(0) },
     firing: [memberDown("db-1")],
   },
   {
     name: "a member has no pod",
-    series: { [podSeries("up", "db-2")]: undefined, [healthy("db-2")]: always(0) },
+    series: { [podSeries("up", "db-2")]: undefined, [healthSeries("db-2")]: constant(0) },
     firing: [memberDown("db-2")],
   },
   {
     name: "both the scrape and the operator find a member down",
-    series: { [podSeries("up", "db-2")]: always(0), [healthy("db-2")]: always(0) },
+    series: { [podSeries("up", "db-2")]: constant(0), [healthSeries("db-2")]: constant(0) },
     firing: [memberDown("db-2")],
   },
   {
     name: "no member has a leader",
-    series: eachPod((pod) => ({ [podSeries("etcd_server_has_leader", pod)]: always(0) })),
+    series: eachPod((pod) => ({ [podSeries("etcd_server_has_leader", pod)]: constant(0) })),
     firing: [{ alert: "KvorumNoLeader", labels: { job }, summary: "No member of etcd/shop/db has a leader." }],
   },
   {
     name: "all pods are gone",
     series: {
-      ...without(MEMBERS),
-      [reason("QuorumHealthy", "QuorumLost")]: always(1),
-      [reason("Degraded", "QuorumLost")]: always(1),
+      ...without(MEMBER_SERIES),
+      [reasonSeries("QuorumHealthy", "QuorumLost")]: constant(1),
+      [reasonSeries("Degraded", "QuorumLost")]: constant(1),
     },
     firing: [QUORUM_LOST],
   },
@@ -150,7 +150,7 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "one disk is slow",
-    series: { [syncs("db-1", "0.008")]: always(0) },
+    series: { [fsyncSeries("db-1", "0.008")]: constant(0) },
     firing: [
       {
         alert: "KvorumSlowSyncs",
@@ -162,7 +162,7 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "one database is near its quota",
-    series: { [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", "db-1")]: always(850) },
+    series: { [podSeries("etcd_mvcc_db_total_size_in_use_in_bytes", "db-1")]: constant(850) },
     firing: [
       {
         alert: "KvorumSpaceLow",
@@ -174,12 +174,12 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "the quota is disabled",
-    series: eachPod((pod) => ({ [podSeries("etcd_server_quota_backend_bytes", pod)]: always(-1) })),
+    series: eachPod((pod) => ({ [podSeries("etcd_server_quota_backend_bytes", pod)]: constant(-1) })),
     firing: [],
   },
   {
     name: "one index is near its limit",
-    series: { [podSeries("kvorum_index_memory_bytes", "db-2")]: always(900) },
+    series: { [podSeries("kvorum_index_memory_bytes", "db-2")]: constant(900) },
     firing: [
       {
         alert: "KvorumMemoryLow",
@@ -191,17 +191,20 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "the NOSPACE alarm is raised",
-    series: { [reason("Available", "NoSpace")]: always(1) },
+    series: { [reasonSeries("Available", "NoSpace")]: constant(1) },
     firing: [{ alert: "KvorumNoSpace", summary: "EtcdCluster db rejects writes." }],
   },
   {
     name: "a restarted pod does not become healthy",
-    series: { [reason("Progressing", "RolloutStalled")]: always(1), [reason("Degraded", "RolloutStalled")]: always(1) },
+    series: {
+      [reasonSeries("Progressing", "RolloutStalled")]: constant(1),
+      [reasonSeries("Degraded", "RolloutStalled")]: constant(1),
+    },
     firing: [{ alert: "KvorumRolloutStalled", summary: "The rollout of EtcdCluster db has stopped." }],
   },
   {
     name: "the cluster has a foreign member",
-    series: { [reason("Degraded", "ForeignMember")]: always(1) },
+    series: { [reasonSeries("Degraded", "ForeignMember")]: constant(1) },
     firing: [
       {
         alert: "KvorumClusterDegraded",
@@ -214,26 +217,26 @@ export const CASES: readonly RuleCase[] = [
   {
     name: "a backup keeps failing, for changing reasons",
     series: {
-      [reason("BackupReady", "StoreUnreachable")]: "1+0x20 stale",
-      [reason("BackupReady", "BackupFailed")]: "_x20 1+0x10",
+      [reasonSeries("BackupReady", "StoreUnreachable")]: "1+0x20 stale",
+      [reasonSeries("BackupReady", "BackupFailed")]: "_x20 1+0x10",
     },
     firing: [{ alert: "KvorumBackupFailed", summary: "The last backup of EtcdCluster db failed." }],
   },
   {
     name: "the last backup is two days old",
-    series: { [clusterSeries("last_backup_timestamp_seconds")]: always(-2 * DAY) },
+    series: { [clusterSeries("last_backup_timestamp_seconds")]: constant(-2 * DAY) },
     firing: [backupTooOld("2d 0h 30m 0s")],
   },
   {
     name: "the last backup is two days old, but the limit is a week",
-    series: { [clusterSeries("last_backup_timestamp_seconds")]: always(-2 * DAY) },
+    series: { [clusterSeries("last_backup_timestamp_seconds")]: constant(-2 * DAY) },
     values: "--set-json=prometheusRule.maxBackupAgeHours=170",
     firing: [],
   },
   { name: "a schedule has never had a backup", series: NO_BACKUP, firing: [backupTooOld("100d 0h 30m 0s")] },
   {
     name: "a new schedule has had no backup yet",
-    series: { ...NO_BACKUP, [clusterSeries("backup_schedule_created_timestamp_seconds")]: always(-HOUR) },
+    series: { ...NO_BACKUP, [clusterSeries("backup_schedule_created_timestamp_seconds")]: constant(-HOUR) },
     firing: [],
   },
   {
@@ -241,40 +244,40 @@ export const CASES: readonly RuleCase[] = [
     series: {
       ...NO_BACKUP,
       [clusterSeries("backup_schedule_created_timestamp_seconds")]: undefined,
-      [reason("BackupReady", "NoBackupYet")]: always(1),
+      [reasonSeries("BackupReady", "NoBackupYet")]: constant(1),
     },
     firing: [],
   },
   {
     name: "a certificate was not renewed",
-    series: { [clusterSeries("certificate_expiry_timestamp_seconds")]: always(27 * DAY) },
+    series: { [clusterSeries("certificate_expiry_timestamp_seconds")]: constant(27 * DAY) },
     firing: [
       { alert: "KvorumCertificateExpiresSoon", summary: "A certificate of EtcdCluster db expires within 28 days." },
     ],
   },
   {
     name: "the operator's reconciles have stopped",
-    series: { [clusterSeries("last_look_timestamp_seconds")]: always(0) },
+    series: { [clusterSeries("last_look_timestamp_seconds")]: constant(0) },
     firing: [NOT_OBSERVED],
   },
   {
     name: "the operator and a member are down",
-    series: { ...without(OPERATOR), [podSeries("up", "db-0")]: always(0) },
+    series: { ...without(OPERATOR_SERIES), [podSeries("up", "db-0")]: constant(0) },
     firing: [NOT_OBSERVED, memberDown("db-0")],
   },
   {
     name: "the archive is more than five minutes behind",
-    series: { [clusterSeries("archive_lag_seconds")]: always(301) },
+    series: { [clusterSeries("archive_lag_seconds")]: constant(301) },
     firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
   },
   {
     name: "a rehearsal has failed",
-    series: { [clusterSeries("restorable")]: always(0) },
+    series: { [clusterSeries("restorable")]: constant(0) },
     firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],
   },
   {
     name: "a rehearsal has no result, and none has passed for a day",
-    series: { [clusterSeries("restorable")]: always(-1) },
+    series: { [clusterSeries("restorable")]: constant(-1) },
     firing: [{ alert: "KvorumRehearsalOverdue", summary: "The backups of EtcdCluster db are not being rehearsed." }],
   },
 ];

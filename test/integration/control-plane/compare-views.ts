@@ -5,7 +5,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 import type { KubeApi } from "./kube-api.ts";
 import type { ResourceWatcher } from "./resource-watcher.ts";
 import type { WatchedResource } from "./watched-resources.ts";
-import { differences, keyOf, viewOf, type View } from "./watched-state.ts";
+import { differences, objectKey, listToView, type View } from "./watched-state.ts";
 
 const ATTEMPTS = 20;
 const PAUSE_MS = 500;
@@ -30,8 +30,8 @@ export async function compareWatcher(api: KubeApi, { resource, state }: Resource
   for (let attempt = 1; ; attempt++) {
     const list = await api.list(resource.path);
     await sleep(PAUSE_MS);
-    const quorum = viewOf(list);
-    const cached = viewOf(await api.list(resource.path, "?resourceVersion=0"));
+    const quorum = listToView(list);
+    const cached = listToView(await api.list(resource.path, "?resourceVersion=0"));
     const mismatches = [
       ...differences(quorum, state.view, ["the list", "the watcher"]),
       ...differences(quorum, cached, ["the list", "the cache"]),
@@ -52,7 +52,7 @@ export async function compareMembers(
 ): Promise<Comparison> {
   const list = await api.list(resource.path);
   const expected = new Map(
-    list.items.map((item) => [`${resource.registry}${keyOf(item)}`, item.metadata.resourceVersion]),
+    list.items.map((item) => [`${resource.registry}${objectKey(item)}`, item.metadata.resourceVersion]),
   );
   const mismatches: string[] = [];
   for (const member of members) {

@@ -43,7 +43,7 @@ export class ControlPlaneProgram {
   }
 
   /** Whether the process that was started is still running. */
-  get isOriginal(): boolean {
+  get isStillRunning(): boolean {
     return !this.#hasExited && this.#identity !== undefined && processIdentity(this.pid) === this.#identity;
   }
 

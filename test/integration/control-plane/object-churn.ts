@@ -121,7 +121,7 @@ export class ObjectChurn {
   async #send(key: string, kind: Kind, current: StateOrAbsent, desired: StateOrAbsent): Promise<StateOrAbsent> {
     const { api, namespace } = this.#options;
     const collectionPath = `/api/v1/namespaces/${namespace}/${kind}`;
-    const name = nameOf(key);
+    const name = objectName(key);
     if (desired === "absent") {
       await api.call("DELETE", `${collectionPath}/${name}`, { body: deleteOptions(current) });
       return "absent";
@@ -167,7 +167,7 @@ export class ObjectChurn {
     const { api, namespace } = this.#options;
     for (;;) {
       try {
-        return stateOf(await api.call("GET", `/api/v1/namespaces/${namespace}/${key}`));
+        return toObjectState(await api.call("GET", `/api/v1/namespaces/${namespace}/${key}`));
       } catch (error) {
         if (asFailure(error).status === NOT_FOUND) return "absent";
         await sleep(RETRY_PAUSE_MS);
@@ -185,7 +185,7 @@ function asFailure(error: unknown): KubeFailure {
   throw error;
 }
 
-function nameOf(key: string): string {
+function objectName(key: string): string {
   return key.slice(key.indexOf("/") + 1);
 }
 
@@ -205,7 +205,7 @@ function deleteOptions(current: StateOrAbsent): unknown {
   return { apiVersion: "v1", kind: "DeleteOptions", preconditions: { resourceVersion } };
 }
 
-function stateOf({ kind, metadata, data }: KubeObject & { readonly kind?: string }): ObjectState {
+function toObjectState({ kind, metadata, data }: KubeObject & { readonly kind?: string }): ObjectState {
   const value = data?.["content"] ?? "";
   const content = kind === "Secret" ? Buffer.from(value, "base64").toString() : value;
   return { content, resourceVersion: metadata.resourceVersion };

@@ -90,7 +90,7 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
     churn,
     killer,
     times,
-    cachesAtStart: await cacheFills(api),
+    cachesAtStart: await cacheInitializationCounts(api),
   };
 }
 
@@ -100,6 +100,6 @@ function createWatcher(api: KubeApi, resource: WatchedResource, random: Random, 
 }
 
 /** Returns how many times each watch cache has been filled. */
-export async function cacheFills(api: KubeApi): Promise<ReadonlyMap<string, number>> {
+export async function cacheInitializationCounts(api: KubeApi): Promise<ReadonlyMap<string, number>> {
   return metricValues(await api.text("GET", "/metrics"), "apiserver_watch_cache_initializations_total");
 }

@@ -9,7 +9,7 @@ const RETRY_PAUSE_MS = 200;
 const POLL_MS = 1000;
 const SETTLE_TIMEOUT_MS = 180_000;
 /** The number of deployments that are scaled at once. */
-const PARALLEL = 5;
+const SCALE_CONCURRENCY = 5;
 const CONFLICT = 409;
 
 /** Creates the deployments of one namespace, then scales them to random sizes in each round. */
@@ -42,7 +42,7 @@ export class ScalingRounds {
     for (let n = 0; n < count; n++) {
       const name = `scaled-${String(n).padStart(2, "0")}`;
       await this.#retryUntilAcknowledged(() =>
-        this.#api.call("POST", this.#deployments, { body: deploymentBody(name) }),
+        this.#api.call("POST", this.#deploymentsPath, { body: deploymentBody(name) }),
       );
       this.#desired.set(name, 0);
     }
@@ -54,9 +54,11 @@ export class ScalingRounds {
   async round(maxReplicas: number): Promise<number> {
     const startMs = performance.now();
     const names = [...this.#desired.keys()];
-    for (let offset = 0; offset < names.length; offset += PARALLEL) {
+    for (let offset = 0; offset < names.length; offset += SCALE_CONCURRENCY) {
       await Promise.all(
-        names.slice(offset, offset + PARALLEL).map((name) => this.#scale(name, this.#random.below(maxReplicas + 1))),
+        names
+          .slice(offset, offset + SCALE_CONCURRENCY)
+          .map((name) => this.#scale(name, this.#random.below(maxReplicas + 1))),
       );
     }
     await this.settled();
@@ -81,19 +83,19 @@ export class ScalingRounds {
   }
 
   async #pendingReasons(): Promise<readonly string[]> {
-    const { items: deployments } = await this.#api.list(this.#deployments);
+    const { items: deployments } = await this.#api.list(this.#deploymentsPath);
     const { items: pods } = await this.#api.list(`/api/v1/namespaces/${this.#namespace}/pods`);
     return unsettledReasons(this.#desired, deployments, pods);
   }
 
   async #scale(name: string, replicas: number): Promise<void> {
     await this.#retryUntilAcknowledged(() =>
-      this.#api.mergePatch(`${this.#deployments}/${name}/scale`, { spec: { replicas } }),
+      this.#api.mergePatch(`${this.#deploymentsPath}/${name}/scale`, { spec: { replicas } }),
     );
     this.#desired.set(name, replicas);
   }
 
-  get #deployments(): string {
+  get #deploymentsPath(): string {
     return `/apis/apps/v1/namespaces/${this.#namespace}/deployments`;
   }
 

@@ -6,10 +6,10 @@ const LEASE_RENEWAL_MS = 10_000;
 const LEASE_SECONDS = 40;
 const RETRY_PAUSE_MS = 200;
 /** The number of pods that are processed at once. The others wait. */
-const MAX_ACTIONS = 32;
+const MAX_CONCURRENT_PODS = 32;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
-const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
+const LEASES_PATH = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
 
 /**
  * Simulates nodes that have no machine. They renew their leases, report each pod that is bound to them as running, and
@@ -20,10 +20,10 @@ export class SimulatedNodes {
   readonly #api: KubeApi;
   readonly #names: readonly string[];
   readonly #pods = new Map<string, KubeObject>();
-  readonly #waiting = new Set<string>();
-  #active = 0;
+  readonly #queuedUids = new Set<string>();
+  #activeSyncs = 0;
   #isStopped = false;
-  #leases: Promise<void> = Promise.resolve();
+  #leaseRenewalLoop: Promise<void> = Promise.resolve();
 
   constructor(api: KubeApi, count: number) {
     this.#api = api;
@@ -34,16 +34,16 @@ export class SimulatedNodes {
     for (const name of this.#names) {
       await this.#retry(() => this.#api.call("POST", "/api/v1/nodes", { body: nodeBody(name) }), CONFLICT);
       const body = { metadata: { name }, spec: leaseSpec(name) };
-      await this.#retry(() => this.#api.call("POST", LEASES, { body }), CONFLICT);
+      await this.#retry(() => this.#api.call("POST", LEASES_PATH, { body }), CONFLICT);
     }
-    this.#leases = this.#renewLeases();
+    this.#leaseRenewalLoop = this.#renewLeases();
   }
 
   /** Stops starting new work, and resolves when the work in progress has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#leases;
-    while (this.#active > 0) await sleep(RETRY_PAUSE_MS);
+    await this.#leaseRenewalLoop;
+    while (this.#activeSyncs > 0) await sleep(RETRY_PAUSE_MS);
   }
 
   /** Records the latest state of a pod, as reported by the pod watcher. */
@@ -54,21 +54,21 @@ export class SimulatedNodes {
       return;
     }
     this.#pods.set(uid, pod);
-    if (requiredAction(pod) !== "nothing") this.#waiting.add(uid);
+    if (requiredAction(pod) !== "nothing") this.#queuedUids.add(uid);
     this.#processQueue();
   }
 
   #processQueue(): void {
-    for (const uid of this.#waiting) {
-      if (this.#active >= MAX_ACTIONS || this.#isStopped) return;
-      this.#waiting.delete(uid);
+    for (const uid of this.#queuedUids) {
+      if (this.#activeSyncs >= MAX_CONCURRENT_PODS || this.#isStopped) return;
+      this.#queuedUids.delete(uid);
       const pod = this.#pods.get(uid);
       if (pod) void this.#syncPod(pod);
     }
   }
 
   async #syncPod(pod: KubeObject): Promise<void> {
-    this.#active++;
+    this.#activeSyncs++;
     try {
       const action = requiredAction(pod);
       if (action === "start") await this.#startPod(pod);
@@ -78,17 +78,20 @@ export class SimulatedNodes {
       // A pod that was deleted or replaced needs no action. After any other failure, retry with the pod's latest state.
       if (error.status !== NOT_FOUND && error.status !== CONFLICT) {
         await sleep(RETRY_PAUSE_MS);
-        if (this.#pods.has(pod.metadata.uid)) this.#waiting.add(pod.metadata.uid);
+        if (this.#pods.has(pod.metadata.uid)) this.#queuedUids.add(pod.metadata.uid);
       }
     } finally {
-      this.#active--;
+      this.#activeSyncs--;
       this.#processQueue();
     }
   }
 
   async #startPod(pod: KubeObject): Promise<void> {
     const { uid } = pod.metadata;
-    const patched = await this.#api.mergePatch(`${pathOf(pod)}/status`, { metadata: { uid }, status: runningStatus() });
+    const patched = await this.#api.mergePatch(`${podPath(pod)}/status`, {
+      metadata: { uid },
+      status: runningStatus(),
+    });
     this.ledger.recordRunning(uid, patched.metadata.name);
   }
 
@@ -96,7 +99,7 @@ export class SimulatedNodes {
     const { uid, name } = pod.metadata;
     this.ledger.recordDeleting(uid, name);
     const body = { apiVersion: "v1", kind: "DeleteOptions", gracePeriodSeconds: 0, preconditions: { uid } };
-    await this.#api.call("DELETE", pathOf(pod), { body });
+    await this.#api.call("DELETE", podPath(pod), { body });
     this.ledger.recordDeleted(uid, name);
   }
 
@@ -105,7 +108,7 @@ export class SimulatedNodes {
       for (const name of this.#names) {
         if (this.#isStopped) return;
         // A failed renewal is retried in the next round. A node is considered lost only after several failures.
-        await this.#api.mergePatch(`${LEASES}/${name}`, { spec: leaseSpec(name) }).catch(() => undefined);
+        await this.#api.mergePatch(`${LEASES_PATH}/${name}`, { spec: leaseSpec(name) }).catch(() => undefined);
         await sleep(LEASE_RENEWAL_MS / this.#names.length);
       }
     }
@@ -131,7 +134,7 @@ function requiredAction({ metadata, spec, status }: KubeObject): "start" | "dele
   return status?.phase === "Running" ? "nothing" : "start";
 }
 
-function pathOf({ metadata }: KubeObject): string {
+function podPath({ metadata }: KubeObject): string {
   return `/api/v1/namespaces/${metadata.namespace ?? ""}/pods/${metadata.name}`;
 }
 

@@ -96,7 +96,7 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
 async function waitUntilReady(api: KubeApi, apiServer: ControlPlaneProgram): Promise<void> {
   const result = await waitUntil(
     "the API server is ready",
-    async () => (apiServer.isOriginal ? await api.text("GET", "/readyz") : "ended"),
+    async () => (apiServer.isStillRunning ? await api.text("GET", "/readyz") : "ended"),
     { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
   );
   if (result === "ended") throw new Error(`the API server exited:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);

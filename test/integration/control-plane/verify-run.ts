@@ -5,7 +5,7 @@ import type { ControlPlaneProgram } from "./control-plane-program.ts";
 import { verifyStreaming } from "./verify-streaming.ts";
 import { matchingLines, logCounts } from "./log-counts.ts";
 import { metricSum, metricValues } from "./metric-values.ts";
-import { cacheFills, type Run } from "./run.ts";
+import { cacheInitializationCounts, type Run } from "./run.ts";
 import { WATCHED_RESOURCES } from "./watched-resources.ts";
 
 const MINUTE_MS = 60_000;
@@ -26,8 +26,8 @@ export async function verifyRun(verdicts: Verdicts, run: Run): Promise<void> {
 }
 
 /** Checks that a program is still the process that was started. */
-export function verifyNoRestart(verdicts: Verdicts, { name, pid, isOriginal }: ControlPlaneProgram): void {
-  verdicts.check(isOriginal, `${name} ran without a restart, process ${String(pid)}`);
+export function verifyNoRestart(verdicts: Verdicts, { name, pid, isStillRunning }: ControlPlaneProgram): void {
+  verdicts.check(isStillRunning, `${name} ran without a restart, process ${String(pid)}`);
 }
 
 /** Checks that a member, which requires client certificates, rejects a client that has none. */
@@ -132,7 +132,7 @@ async function verifyMembersAgree(verdicts: Verdicts, { plane, cluster }: Run): 
 }
 
 async function verifyWatchCaches(verdicts: Verdicts, { plane, cachesAtStart, options }: Run): Promise<void> {
-  const fills = await cacheFills(plane.api);
+  const fills = await cacheInitializationCounts(plane.api);
   const page = await plane.api.text("GET", "/metrics");
   const refills = [...fills].filter(([labels, value]) => value > Math.max(1, cachesAtStart.get(labels) ?? 0));
   const checks = metricValues(page, "apiserver_storage_consistency_checks_total");

@@ -44,7 +44,7 @@ export class WatchedState {
       this.#recordViolation(`after ${this.resourceVersion} came a list of ${metadata.resourceVersion}`);
     this.#last = { resourceVersion, type: "BOOKMARK" };
     this.#objects.clear();
-    for (const item of items) this.#objects.set(keyOf(item), item.metadata.resourceVersion);
+    for (const item of items) this.#objects.set(objectKey(item), item.metadata.resourceVersion);
   }
 
   /** Applies one event of a watch that started at `resourceVersion`. */
@@ -53,7 +53,7 @@ export class WatchedState {
     this.#checkOrder(type, Number(object.metadata.resourceVersion));
     if (type === "BOOKMARK") return;
     this.#events++;
-    const key = keyOf(object);
+    const key = objectKey(object);
     const isKnown = this.#objects.has(key);
     if (isKnown === (type === "ADDED"))
       this.#recordViolation(
@@ -83,13 +83,13 @@ export class WatchedState {
 }
 
 /** Returns the key that identifies an object within its resource. */
-export function keyOf({ metadata: { namespace, name } }: KubeObject): string {
+export function objectKey({ metadata: { namespace, name } }: KubeObject): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
 /** Converts a list to a view. */
-export function viewOf({ items }: KubeList): View {
-  return new Map(items.map((item) => [keyOf(item), item.metadata.resourceVersion]));
+export function listToView({ items }: KubeList): View {
+  return new Map(items.map((item) => [objectKey(item), item.metadata.resourceVersion]));
 }
 
 /** Describes each difference between two views. `names` labels the views in the messages. */

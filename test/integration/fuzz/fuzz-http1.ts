@@ -4,7 +4,7 @@ import type { FuzzStats } from "./fuzz-stats.ts";
 const TIMEOUT_MS = 20_000;
 
 /** One request over plain HTTP. */
-export interface PlainRequest {
+export interface Http1Request {
   readonly method: string;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -12,7 +12,7 @@ export interface PlainRequest {
 }
 
 /** Sends requests over keep-alive connections and records their outcomes. */
-export class PlainSender {
+export class Http1Sender {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
   readonly #url: URL;
   readonly #stats: FuzzStats;
@@ -23,7 +23,7 @@ export class PlainSender {
   }
 
   /** Sends one request. A stream is closed after `streamTimeoutMs`, regardless of what it has returned. */
-  send({ method, path, headers = {}, body }: PlainRequest, streamTimeoutMs?: number): Promise<void> {
+  send({ method, path, headers = {}, body }: Http1Request, streamTimeoutMs?: number): Promise<void> {
     const stats = this.#stats;
     stats.sent++;
     return new Promise((resolve) => {

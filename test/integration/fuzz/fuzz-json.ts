@@ -1,7 +1,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { Random } from "../../../server/base/prng.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
-import { PlainSender } from "./fuzz-http1.ts";
+import { Http1Sender } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
 import { sampleJson } from "./sample-message.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";
@@ -53,7 +53,7 @@ const FRAGMENTS = [
 /** Posts mutated JSON to the gateway. */
 export async function fuzzJson(url: string, count: number, random: Random): Promise<FuzzStats> {
   const stats = new FuzzStats();
-  const sender = new PlainSender(url, stats);
+  const sender = new Http1Sender(url, stats);
   await inParallel(count, CONCURRENCY, async () => {
     const [path, method] = PATHS[random.below(PATHS.length)] ?? [];
     if (path === undefined || !method) return;

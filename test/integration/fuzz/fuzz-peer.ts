@@ -4,14 +4,14 @@ import { decodeMessage, encodeMessage } from "../../../server/proto/raft-codec.t
 import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
-import { PlainSender, type PlainRequest } from "./fuzz-http1.ts";
+import { Http1Sender, type Http1Request } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 
 const CONCURRENCY = 32;
 const STREAM_MS = 30;
 const UNKNOWN_PEER_ID: NodeId = 99n;
-const TYPES = [
+const MESSAGE_TYPES = [
   MessageType.Heartbeat,
   MessageType.App,
   MessageType.Vote,
@@ -30,7 +30,7 @@ export async function fuzzPeer(
   random: Random,
 ): Promise<FuzzStats> {
   const stats = new FuzzStats();
-  const sender = new PlainSender(url, stats);
+  const sender = new Http1Sender(url, stats);
   const headers = raftHeaders({
     selfId: UNKNOWN_PEER_ID,
     clusterId,
@@ -38,11 +38,11 @@ export async function fuzzPeer(
     localPeerUrls: ["http://127.0.0.1:9"],
   });
   await inParallel(count, CONCURRENCY, async () => {
-    const raft = mutate(encodeMessage(sampleRaftMessage(selfId, random)), random);
-    const requests: readonly (() => PlainRequest)[] = [
-      () => ({ method: "POST", path: "/raft", headers, body: raft }),
-      () => ({ method: "POST", path: "/raft", headers, body: raft }),
-      () => ({ method: "POST", path: "/raft/snapshot", headers, body: snapshotBody(raft, random) }),
+    const raftBytes = mutate(encodeMessage(sampleRaftMessage(selfId, random)), random);
+    const requests: readonly (() => Http1Request)[] = [
+      () => ({ method: "POST", path: "/raft", headers, body: raftBytes }),
+      () => ({ method: "POST", path: "/raft", headers, body: raftBytes }),
+      () => ({ method: "POST", path: "/raft/snapshot", headers, body: snapshotBody(raftBytes, random) }),
       () => ({ method: "POST", path: "/leases", body: mutate(Buffer.from("0807", "hex"), random) }),
       () => ({ method: "POST", path: "/leases/internal", body: mutate(Buffer.from("0a0408071001", "hex"), random) }),
       () => ({ method: "GET", path: "/members/hashkv", body: mutate(Buffer.from('{"revision":1}'), random) }),
@@ -53,13 +53,13 @@ export async function fuzzPeer(
         headers,
         body: new Uint8Array(),
       }),
-      () => ({ method: "POST", path: `/${mutatedText("raft", random)}`, headers, body: raft }),
-      () => ({ method: "POST", path: "/raft", headers: brokenHeaders(headers, random), body: raft }),
+      () => ({ method: "POST", path: `/${mutatedText("raft", random)}`, headers, body: raftBytes }),
+      () => ({ method: "POST", path: "/raft", headers: brokenHeaders(headers, random), body: raftBytes }),
       () => ({ method: "GET", path: "/version", body: new Uint8Array() }),
     ];
     const request = requests[random.below(requests.length)]?.();
     if (!request) return;
-    if (request.path.startsWith("/raft") && isDecodable(raft)) stats.skipped++;
+    if (request.path.startsWith("/raft") && isDecodable(raftBytes)) stats.skipped++;
     else await sender.send(request, request.path.startsWith("/raft/s") ? STREAM_MS : undefined);
   });
   sender.close();
@@ -67,7 +67,7 @@ export async function fuzzPeer(
 }
 
 function sampleRaftMessage(to: NodeId, random: Random): Message {
-  const type = TYPES[random.below(TYPES.length)] ?? MessageType.App;
+  const type = MESSAGE_TYPES[random.below(MESSAGE_TYPES.length)] ?? MessageType.App;
   const entry = { term: 2, index: random.below(100), type: EntryType.Normal, data: Buffer.from("data") };
   return makeMessage({
     type,

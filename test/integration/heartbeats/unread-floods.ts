@@ -44,7 +44,7 @@ function flood(name: string, begin: (host: GreedyHost) => void): ExpensiveReques
       const host = new GreedyHost(url);
       begin(host);
       await sleep(FLOOD_MS);
-      host.leave();
+      host.disconnect();
       return "hung up";
     },
   };

@@ -5,18 +5,18 @@ import { HeldFiles, type HeldFilesOptions } from "../../../server/host/leveldb/h
 import { openFilesIn } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-const NAMES = ["000009.ldb", "000010.log", "1000000.ldb", "CURRENT", "LOCK", "MANIFEST-000002"];
+const FILE_NAMES = ["000009.ldb", "000010.log", "1000000.ldb", "CURRENT", "LOCK", "MANIFEST-000002"];
 
-function hold(options: Partial<HeldFilesOptions> = {}) {
+function createHeldFiles(options: Partial<HeldFilesOptions> = {}) {
   const folder = tempFolder();
-  for (const name of NAMES) writeFileSync(join(folder, name), "");
+  for (const name of FILE_NAMES) writeFileSync(join(folder, name), "");
   const files = new HeldFiles(folder, { maxFiles: 10, minFreeBytes: 0, refreshIntervalMs: 60_000, ...options });
   onTestFinished(() => files.stop());
   return { folder, files, opened: () => openFilesIn(folder) };
 }
 
 test("holds only tables and logs open, and releases a deleted file at the next refresh", async () => {
-  const { folder, files, opened: listOpenFiles } = hold();
+  const { folder, files, opened: listOpenFiles } = createHeldFiles();
   await files.refresh();
   rmSync(join(folder, "000009.ldb"));
   expect(listOpenFiles()).toEqual(["000009.ldb (deleted)", "000010.log", "1000000.ldb"]);
@@ -27,17 +27,17 @@ test("holds only tables and logs open, and releases a deleted file at the next r
 });
 
 test("holds the newest files if there are too many, and refreshes periodically", async () => {
-  const { folder, opened: listOpenFiles } = hold({ maxFiles: 2, refreshIntervalMs: 5 });
+  const { folder, opened: listOpenFiles } = createHeldFiles({ maxFiles: 2, refreshIntervalMs: 5 });
   await expect.poll(listOpenFiles).toEqual(["000010.log", "1000000.ldb"]);
   writeFileSync(join(folder, "1000001.ldb"), "");
   await expect.poll(listOpenFiles).toEqual(["1000000.ldb", "1000001.ldb"]);
 });
 
 test("holds nothing if the disk is low on space or the folder was deleted", async () => {
-  const lowSpace = hold({ minFreeBytes: Infinity });
+  const lowSpace = createHeldFiles({ minFreeBytes: Infinity });
   await lowSpace.files.refresh();
   expect(lowSpace.opened()).toEqual([]);
-  const { folder, files, opened: listOpenFiles } = hold();
+  const { folder, files, opened: listOpenFiles } = createHeldFiles();
   await files.refresh();
   rmSync(folder, { recursive: true });
   await files.refresh();

@@ -26,7 +26,7 @@ async function startCluster(
   return { cluster, leaderFirst: [leader, ...cluster.members.filter((member) => member !== leader)] };
 }
 
-async function idOf({ client }: ClusterMember): Promise<bigint> {
+async function fetchMemberId({ client }: ClusterMember): Promise<bigint> {
   return (await client.status()).header?.memberId ?? 0n;
 }
 
@@ -35,7 +35,7 @@ test.each([2, 3])(
   async (size) => {
     const { cluster, leaderFirst } = await startCluster(size);
     await leaderFirst[0]!.client.put("key", "value");
-    const ids = await Promise.all(leaderFirst.map(idOf));
+    const ids = await Promise.all(leaderFirst.map(fetchMemberId));
     const leaderClient = leaderFirst[0]!.client;
     await Promise.allSettled(ids.map((ID) => leaderClient.call(memberRemove, { ID }, CALL_TIMEOUT_MS)));
     const listed = await new MembershipDriver(cluster).list();

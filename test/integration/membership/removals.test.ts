@@ -64,7 +64,7 @@ async function findSlowWrites(
   return slowWrites;
 }
 
-async function forget(member: ClusterMember): Promise<void> {
+async function expectExitAndForget(member: ClusterMember): Promise<void> {
   await member.ended();
   expect(member.exit).toBe(0);
   cluster.forget(member);
@@ -82,7 +82,7 @@ test("removing a leader and a follower concurrently finishes quickly, and no wri
   expect(performance.now() - startMs).toBeLessThan(2 * MAX_LATENCY_MS);
   expect(slowWrites).toEqual([]);
   expect(await driver.list()).toHaveLength(3);
-  await Promise.all([forget(leader), forget(follower)]);
+  await Promise.all([expectExitAndForget(leader), expectExitAndForget(follower)]);
 });
 
 test("a leader can be removed while an administrator transfers its leadership", async () => {

@@ -8,7 +8,7 @@ export const JOB = "etcd";
 /** The variables that Grafana substitutes in queries, with their values for this test. */
 const VARIABLES = { $cluster: JOB, $__rate_interval: "30s", $__interval: "30s" } as const;
 /** A stub of the dashboard library, with only the functions that etcd's queries need. */
-const QUERIES_ONLY = `{
+const DASHBOARD_LIBRARY_STUB = `{
   query: { prometheus: {
     new(datasource, expr): { expr: expr },
     withLegendFormat(format): { legendFormat: format },
@@ -52,7 +52,7 @@ export class Mixin {
   get queries(): readonly MixinExpression[] {
     const library = join(this.#folder, DASHBOARD_LIBRARY);
     mkdirSync(library, { recursive: true });
-    writeFileSync(join(library, "main.libsonnet"), QUERIES_ONLY);
+    writeFileSync(join(library, "main.libsonnet"), DASHBOARD_LIBRARY_STUB);
     const config = '(import "config.libsonnet")._config';
     const variables = '{ datasource: { name: "datasource" }, cluster: { name: "cluster" } }';
     const current = this.#render(`(import "dashboards/targets.libsonnet")(${variables}, ${config})`);

@@ -28,7 +28,7 @@ const MAX_GROWTH_MEGABYTES = 500;
  * How long a busy member is observed. This is the member's CPU time, so a loaded machine observes as much work as an
  * idle one.
  */
-const WATCHED_CPU_SECONDS = 10;
+const OBSERVED_CPU_SECONDS = 10;
 
 async function startSmallMember(greedyAddress?: string) {
   const cluster = await Cluster.create({
@@ -41,7 +41,7 @@ async function startSmallMember(greedyAddress?: string) {
   const [member] = cluster.members;
   if (!member) throw new Error("the cluster has no member");
   const host = new GreedyHost(member.clientUrl, greedyAddress);
-  onTestFinished(() => host.leave());
+  onTestFinished(() => host.disconnect());
   return { member, host };
 }
 
@@ -54,7 +54,7 @@ async function measurePeakMemory(pid: number): Promise<number> {
     await sleep(100);
     peakBytes = Math.max(peakBytes, processMemory(pid).anonymous);
     const seconds = processCpuSeconds(pid) - start;
-    if (seconds > WATCHED_CPU_SECONDS || seconds - (cpuSamples.at(-4) ?? -1) < 0.03) return peakBytes;
+    if (seconds > OBSERVED_CPU_SECONDS || seconds - (cpuSamples.at(-4) ?? -1) < 0.03) return peakBytes;
     cpuSamples.push(seconds);
   }
 }

@@ -10,11 +10,11 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const ADDRESS = { host: "127.0.0.1", localAddress: "127.0.0.2" };
-const record = (content: Buffer): Buffer => Buffer.concat([Buffer.from("1603014000", "hex"), content]);
+const tlsRecord = (content: Buffer): Buffer => Buffer.concat([Buffer.from("1603014000", "hex"), content]);
 /** The first 112 KiB of a TLS ClientHello that declares a length of 128 KiB. */
 const INCOMPLETE_HELLO = Buffer.concat([
-  record(Buffer.concat([Buffer.from("0101ff00", "hex")], 16_384)),
-  ...Array.from({ length: 6 }, () => record(Buffer.alloc(16_384))),
+  tlsRecord(Buffer.concat([Buffer.from("0101ff00", "hex")], 16_384)),
+  ...Array.from({ length: 6 }, () => tlsRecord(Buffer.alloc(16_384))),
 ]);
 
 async function startSmallMember() {

@@ -30,7 +30,7 @@ test("leases that are renewed through the other members survive a paused leader"
   const client = new Client({ endpoints: others.map(({ clientUrl }) => clientUrl) });
   const lost: bigint[] = [];
   const state = { isOver: false };
-  const owners = ids.map(async (ID) => {
+  const renewalLoops = ids.map(async (ID) => {
     while (!state.isOver) {
       const stream = client.lease.leaseKeepAlive();
       try {
@@ -52,7 +52,7 @@ test("leases that are renewed through the other members survive a paused leader"
   await waitUntil("the old leader is back", () => leader.client.put("back", "", 2000).catch(() => undefined));
   await sleep(1000);
   state.isOver = true;
-  await Promise.all(owners);
+  await Promise.all(renewalLoops);
   client.close();
   expect(lost).toEqual([]);
   const { leases } = await first.client.call(Lease.method.leaseLeases, {});

@@ -22,7 +22,7 @@ export class LeaseOwner {
   async run(): Promise<void> {
     while (!this.#isOver()) {
       const id = await this.#grant();
-      if (id !== undefined) await this.#hold(id, performance.now());
+      if (id !== undefined) await this.#keepAlive(id, performance.now());
     }
     for (const client of this.#clients) client.close();
   }
@@ -40,7 +40,7 @@ export class LeaseOwner {
    * Renews the lease until it expires or the run ends. Records the lease as lost if it expires less than its TTL after
    * the last renewal.
    */
-  async #hold(id: bigint, grantedMs: number): Promise<void> {
+  async #keepAlive(id: bigint, grantedMs: number): Promise<void> {
     let renewedMs = grantedMs;
     for (let attempt = 0; !this.#isOver(); attempt++) {
       const client = this.#clients[attempt % this.#clients.length];

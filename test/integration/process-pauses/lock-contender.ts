@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../../server/client/client.ts";
 import { bytes } from "../../support/etcd-client.ts";
 
-const NAME = bytes("the one lock");
+const LOCK_NAME = bytes("the one lock");
 /** Long enough that no lease expires while its lock is held, so the holder is always certain. */
 const LEASE_SECONDS = 600n;
 const LOCK_TIMEOUT_MS = 15_000;
@@ -41,7 +41,7 @@ export async function contendForLock(
     const granted = await client?.lease.leaseGrant({ TTL: LEASE_SECONDS }, { timeoutMs: 1000 }).catch(() => undefined);
     if (!client || !granted) continue;
     const lease = granted.ID;
-    const lock = client.lock.lock({ name: NAME, lease }, { timeoutMs: LOCK_TIMEOUT_MS });
+    const lock = client.lock.lock({ name: LOCK_NAME, lease }, { timeoutMs: LOCK_TIMEOUT_MS });
     const isAcquired = await lock.then(
       () => true,
       () => false,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 /** etcd's own help does not list these. */
-const UNLISTED = [
+const UNLISTED_COMMANDS = [
   ["etcd", "gateway"],
   ["etcd", "grpc-proxy"],
 ] as const;
@@ -12,7 +12,7 @@ const UNLISTED = [
 /** Returns the commands of a built tree, their flags, and the server's defaults, as listed in their help output. */
 export async function commandInterfaces(root: string): Promise<readonly string[]> {
   const programs = readdirSync(join(root, "dist/bin")).map((name) => [name]);
-  return (await Promise.all([...programs, ...UNLISTED].map((words) => commandLines(root, words)))).flat();
+  return (await Promise.all([...programs, ...UNLISTED_COMMANDS].map((words) => commandLines(root, words)))).flat();
 }
 
 async function commandLines(root: string, words: readonly string[]): Promise<readonly string[]> {

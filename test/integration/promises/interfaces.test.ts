@@ -3,14 +3,14 @@ import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { forAll } from "../../support/lifetime.ts";
-import { brokenPromises, interfacesOf, listFile } from "./interfaces.ts";
+import { breakingChanges, listInterfaces, interfaceListPath } from "./interfaces.ts";
 import { RELEASES } from "./releases.ts";
 
 /**
  * This quick test compares the current build with the committed lists. `test/package/releases.test.ts` builds the
  * releases.
  */
-const current = forAll(() => interfacesOf(repositoryRoot));
+const current = forAll(() => listInterfaces(repositoryRoot));
 
 function isUndefinedFlag(...args: readonly string[]): boolean {
   const loaded = loadConfig({ args, env: {}, readFile: () => "" });
@@ -18,10 +18,10 @@ function isUndefinedFlag(...args: readonly string[]): boolean {
 }
 
 describe.each(RELEASES)("interfaces of release $name", (release) => {
-  const released = readFileSync(listFile(release), "utf8").trimEnd().split("\n");
+  const released = readFileSync(interfaceListPath(release), "utf8").trimEnd().split("\n");
 
   test("every command, flag, route, metric, chart value, CRD field and client export still exists", () => {
-    expect(brokenPromises(released, current())).toEqual([]);
+    expect(breakingChanges(released, current())).toEqual([]);
   });
 
   test("the default mode accepts every server flag except the v2 discovery flags, which mode 3.6 accepts", () => {
@@ -43,5 +43,5 @@ test("a removal and a newly required field are breaking changes, but an addition
     "crd v1/A.spec requires b",
     "crd v1/A.spec.new requires c",
   ];
-  expect(brokenPromises(released, currentLines)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
+  expect(breakingChanges(released, currentLines)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
 });

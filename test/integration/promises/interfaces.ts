@@ -5,7 +5,7 @@ import type { Release } from "./releases.ts";
 import { servedInterfaces } from "./served-interfaces.ts";
 
 /** Changes that were made on purpose. Each has an upgrade step in the changelog. */
-const DELIBERATE: readonly RegExp[] = [
+const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^chart values\.watchNamespaces defaults to \[\]$/,
   /^chart values\.image\.repository defaults to /,
   // --compatibility=3.6 brings these back.
@@ -13,7 +13,7 @@ const DELIBERATE: readonly RegExp[] = [
 ];
 
 /** Lists every interface that users can rely on in a built tree, as sorted lines. */
-export async function interfacesOf(root: string): Promise<readonly string[]> {
+export async function listInterfaces(root: string): Promise<readonly string[]> {
   const lines = [
     ...(await servedInterfaces(root)),
     ...(await commandInterfaces(root)),
@@ -23,12 +23,12 @@ export async function interfacesOf(root: string): Promise<readonly string[]> {
 }
 
 /** Returns the path of the committed list of a release's interfaces. */
-export function listFile({ name }: Release): string {
+export function interfaceListPath({ name }: Release): string {
   return join(import.meta.dirname, `interfaces-${name}.txt`);
 }
 
 /** Returns the interfaces of a release that have been removed, and the inputs that have since become required. */
-export function brokenPromises(released: readonly string[], current: readonly string[]): readonly string[] {
+export function breakingChanges(released: readonly string[], current: readonly string[]): readonly string[] {
   const [before, now] = [new Set(released), new Set(current)];
   const removed = released.filter((line) => !now.has(line) && !line.includes(" requires "));
   const newlyRequired = current.filter((line) => {
@@ -37,5 +37,5 @@ export function brokenPromises(released: readonly string[], current: readonly st
       name !== undefined && !before.has(line) && before.has(`${path} is object`) && !/^crd [\w/]+\.status/.test(path)
     );
   });
-  return [...removed, ...newlyRequired].filter((line) => !DELIBERATE.some((pattern) => pattern.test(line)));
+  return [...removed, ...newlyRequired].filter((line) => !DELIBERATE_CHANGES.some((pattern) => pattern.test(line)));
 }

@@ -10,7 +10,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
 
 /** Starts the `etcd` of a built tree as a cluster of one, on `FOLDER/data`. */
-export async function runningMember(
+export async function startBuiltMember(
   root: string,
   folder = tempFolder(),
   ...flags: readonly string[]

@@ -10,7 +10,7 @@ import { freePorts } from "../../support/free-ports.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { bootstrapPod, runningMember } from "./members.ts";
+import { bootstrapPod, startBuiltMember } from "./members.ts";
 
 /** Routes that the sources do not spell out as one string. */
 const COMPOSED_PATHS = ["/health", "/livez", "/readyz", "/livez/serializable_read", "/debug/vars", "/v3beta/kv/range"];
@@ -21,7 +21,7 @@ const UNIMPLEMENTED = "12";
 export async function servedInterfaces(root: string): Promise<readonly string[]> {
   const paths = findPaths(root);
   const [methods, routes] = [paths.filter(isMethod), paths.filter((path) => !isMethod(path))];
-  const [member, pod, operator] = await Promise.all([runningMember(root), bootstrapPod(root), startOperator(root)]);
+  const [member, pod, operator] = await Promise.all([startBuiltMember(root), bootstrapPod(root), startOperator(root)]);
   const proxy = await startProxy(root, member.clientUrl);
   await member.client.put("key", "value");
   return [

@@ -35,15 +35,15 @@ function recordedPeerIndexes({ dataDir }: ClusterMember): readonly number[] {
 test("a member on an older copy of its data directory does not help elect a leader that lacks a write it acknowledged", async () => {
   const cluster = await createCluster(3);
   await cluster.start();
-  const [holder, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const [upToDate, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
   await copy(copied, backup);
-  await expect.poll(() => holder.client.put("since the copy", "")).toBeDefined();
-  const { raftIndex } = await holder.client.status();
+  await expect.poll(() => upToDate.client.put("since the copy", "")).toBeDefined();
+  const { raftIndex } = await upToDate.client.status();
   await expect.poll(() => recordedPeerIndexes(lagging).filter((index) => index >= raftIndex)).toHaveLength(2);
   await lagging.stop();
-  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
-  await Promise.all([holder.kill(), copied.kill()]);
+  await expect.poll(() => upToDate.client.put("acknowledged", "")).toBeDefined();
+  await Promise.all([upToDate.kill(), copied.kill()]);
 
   restoreCopy(backup, copied);
   lagging.start();
@@ -62,19 +62,19 @@ test("a member on an older copy of its data directory does not help elect a lead
 test("a member on an older copy does not wait for a voter that has since been removed", async () => {
   const cluster = await createCluster(3, ["--strict-reconfig-check=false"]);
   await cluster.start();
-  const [holder, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const [upToDate, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
   await copy(copied, backup);
   const { header } = await removed.client.status();
-  await holder.client.call(Members.method.memberRemove, { ID: header!.memberId });
+  await upToDate.client.call(Members.method.memberRemove, { ID: header!.memberId });
   await removed.kill();
-  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
-  const { raftIndex } = await holder.client.status();
-  await expect.poll(() => recordedPeerIndexes(holder).some((index) => index >= raftIndex)).toBe(true);
-  await Promise.all([holder.kill(), copied.kill()]);
+  await expect.poll(() => upToDate.client.put("acknowledged", "")).toBeDefined();
+  const { raftIndex } = await upToDate.client.status();
+  await expect.poll(() => recordedPeerIndexes(upToDate).some((index) => index >= raftIndex)).toBe(true);
+  await Promise.all([upToDate.kill(), copied.kill()]);
 
   restoreCopy(backup, copied);
-  for (const member of [holder, copied]) member.start();
+  for (const member of [upToDate, copied]) member.start();
   await copied.logged("votes normally again");
   await copied.ready();
   expect((await copied.client.range({ key: Buffer.from("acknowledged") })).count).toBe(1n);

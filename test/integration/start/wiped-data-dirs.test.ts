@@ -78,19 +78,19 @@ test("an initial member with an empty disk never serves alongside its cluster, a
 
 test("a member with an empty disk does not help elect a leader that lacks an acknowledged write", async () => {
   const cluster = await startCluster(3);
-  const [wiped, holder, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const [wiped, upToDate, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await lagging.kill();
-  await expect.poll(() => holder.client.put("acknowledged", "", 10_000)).toBeDefined();
-  for (const member of [wiped, holder]) await member.kill();
+  await expect.poll(() => upToDate.client.put("acknowledged", "", 10_000)).toBeDefined();
+  for (const member of [wiped, upToDate]) await member.kill();
   wipe(wiped);
   wiped.start();
   await wiped.logged("serving peer traffic");
   lagging.start();
   await lagging.logged("a peer that returned with a different disk");
-  holder.start();
+  upToDate.start();
   await expectDifferentDiskExit(wiped);
-  await Promise.all([holder.ready(), lagging.ready()]);
-  await expectKeys([holder, lagging], ["acknowledged", "old"]);
+  await Promise.all([upToDate.ready(), lagging.ready()]);
+  await expectKeys([upToDate, lagging], ["acknowledged", "old"]);
 });
 
 test("the last member with the data keeps it and stays out of the new cluster that its wiped peers bootstrap", async () => {

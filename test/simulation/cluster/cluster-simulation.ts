@@ -214,14 +214,14 @@ export class ClusterSimulation {
     await this.#advance(EXPIRY_SLACK_MS, driver);
     for (;;) {
       driver.provisionMachines();
-      const settled = getConvergenceStatus(this.#members);
-      if (settled.isSettled) {
-        const member = settled.members[this.#random.below(settled.members.length)];
+      const convergence = getConvergenceStatus(this.#members);
+      if (convergence.isSettled) {
+        const member = convergence.members[this.#random.below(convergence.members.length)];
         const pendingWrite = member?.node?.isLearner === true ? undefined : member && this.#workload.writeOnce(member);
         await this.#advance(5000, driver);
         if ((await pendingWrite) === true && getConvergenceStatus(this.#members).isSettled) break;
       }
-      if (this.#time.nowMs > deadlineMs) throw new Violation(`the cluster does not recover: ${settled.reason}`);
+      if (this.#time.nowMs > deadlineMs) throw new Violation(`the cluster does not recover: ${convergence.reason}`);
       await this.#advance(500, driver);
     }
     const comparison = checkMembersEqual(getConvergenceStatus(this.#members).members);

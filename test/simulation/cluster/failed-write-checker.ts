@@ -16,29 +16,29 @@ const MAX_IN_FLIGHT_MS = 2500;
  */
 export class FailedWriteChecker {
   /** The time at which each failed write returned to its caller, by the value written. */
-  readonly #failedMs = new Map<string, number>();
+  readonly #failureTimeByValue = new Map<string, number>();
   /** The time at which each acknowledged write was issued, by its revision. */
-  readonly #calledMs = new Map<Revision, number>();
+  readonly #callTimeByRevision = new Map<Revision, number>();
 
   recordFailure(value: string, nowMs: number): void {
-    this.#failedMs.set(value, nowMs);
+    this.#failureTimeByValue.set(value, nowMs);
   }
 
   recordSuccess(revision: Revision, calledMs: number): void {
-    this.#calledMs.set(revision, calledMs);
+    this.#callTimeByRevision.set(revision, calledMs);
   }
 
   check(history: History): void {
     let latestCallMs = 0;
     for (let revision = 1; revision <= history.lastRevision; revision++) {
       for (const { key, value = "" } of history.changes(revision) ?? []) {
-        const failedMs = this.#failedMs.get(value) ?? Infinity;
+        const failedMs = this.#failureTimeByValue.get(value) ?? Infinity;
         if (failedMs + MAX_IN_FLIGHT_MS >= latestCallMs) continue;
         throw new Violation(
           `${key}=${value.slice(0, 12)} had failed at ${failedMs.toFixed(0)} ms and was begun later: it came after a write of ${latestCallMs.toFixed(0)} ms`,
         );
       }
-      latestCallMs = Math.max(latestCallMs, this.#calledMs.get(revision) ?? 0);
+      latestCallMs = Math.max(latestCallMs, this.#callTimeByRevision.get(revision) ?? 0);
     }
   }
 }

@@ -24,7 +24,7 @@ export class LinearizabilityChecker {
   readonly #history: History;
   readonly #completedCalls: CompletedCall[] = [];
   /** The highest revision returned to any client up to each logical timestamp, in ascending order of time. */
-  readonly #highestRevisions: { readonly moment: number; readonly revision: Revision }[] = [];
+  readonly #highestRevisions: { readonly timestamp: number; readonly revision: Revision }[] = [];
 
   constructor(history: History) {
     this.#history = history;
@@ -45,7 +45,7 @@ export class LinearizabilityChecker {
     }
     this.#completedCalls.push(call);
     const highest = Math.max(this.#highestRevisions.at(-1)?.revision ?? 0, call.revision);
-    this.#highestRevisions.push({ moment: this.#history.nextTimestamp(), revision: highest });
+    this.#highestRevisions.push({ timestamp: this.#history.nextTimestamp(), revision: highest });
   }
 
   /** Checks, at the end of a run, that every acknowledged write and every read matches the history. */
@@ -89,12 +89,12 @@ export class LinearizabilityChecker {
     }
   }
 
-  #highestRevisionBefore(moment: number): Revision {
+  #highestRevisionBefore(timestamp: number): Revision {
     let low = 0;
     let high = this.#highestRevisions.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((this.#highestRevisions[middle]?.moment ?? 0) < moment) low = middle + 1;
+      if ((this.#highestRevisions[middle]?.timestamp ?? 0) < timestamp) low = middle + 1;
       else high = middle;
     }
     return this.#highestRevisions[low - 1]?.revision ?? 0;

@@ -9,7 +9,7 @@ import { Violation } from "./history.ts";
 export class MemberListChecker {
   readonly #added = new Set<NodeId>();
   readonly #promoted = new Set<NodeId>();
-  readonly #leaving = new Set<NodeId>();
+  readonly #removalRequested = new Set<NodeId>();
   readonly #removed = new Set<NodeId>();
 
   recordAdded(id: NodeId): void {
@@ -22,7 +22,7 @@ export class MemberListChecker {
 
   /** Records that a removal was requested, so the member may disappear from the list at any time. */
   recordRemovalRequest(id: NodeId): void {
-    this.#leaving.add(id);
+    this.#removalRequested.add(id);
   }
 
   recordRemoved(id: NodeId): void {
@@ -34,7 +34,7 @@ export class MemberListChecker {
     const [added, promoted, removed] = [[...this.#added], [...this.#promoted], [...this.#removed]];
     return (list) => {
       const listed = new Map(list.map((member) => [member.id, member]));
-      const missingId = added.find((id) => !listed.has(id) && !this.#leaving.has(id));
+      const missingId = added.find((id) => !listed.has(id) && !this.#removalRequested.has(id));
       const staleLearnerId = promoted.find((id) => listed.get(id)?.isLearner === true);
       const removedId = removed.find((id) => listed.has(id));
       const wrongId = missingId ?? staleLearnerId ?? removedId;

@@ -29,7 +29,7 @@ export class Nemesis {
     this.#options = options;
     this.#scheduleNextFault();
     options.time.after(0, () => {
-      this.#restartDead();
+      this.#restartDeadMembers();
     });
   }
 
@@ -68,10 +68,10 @@ export class Nemesis {
     else this.#withMember("isolated leader", (member) => this.#isolateMember(member), true);
   }
 
-  #withMember(kind: string, inject: (member: SimulatedMember) => void, mustLead = false): void {
+  #withMember(kind: string, inject: (member: SimulatedMember) => void, mustBeLeader = false): void {
     const { random, members } = this.#options;
     const running = members().filter(
-      ({ isAlive, node }) => isAlive && (!mustLead || node?.leadership.isLeader === true),
+      ({ isAlive, node }) => isAlive && (!mustBeLeader || node?.leadership.isLeader === true),
     );
     const member = running[random.below(running.length)];
     if (!member) return;
@@ -148,7 +148,7 @@ export class Nemesis {
   }
 
   /** Restarts dead members after a random delay, as a process supervisor would. */
-  #restartDead(): void {
+  #restartDeadMembers(): void {
     const { time, random, members } = this.#options;
     for (const member of members()) {
       if (member.isAlive || member.isRemoved) continue;
@@ -158,7 +158,7 @@ export class Nemesis {
       });
     }
     time.after(this.#isStopped ? 200 : MAX_DOWNTIME_MS / 2, () => {
-      this.#restartDead();
+      this.#restartDeadMembers();
     });
   }
 

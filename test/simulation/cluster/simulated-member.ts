@@ -47,7 +47,7 @@ export class SimulatedMember {
   readonly name: string;
   readonly peerUrl: string;
   readonly #world: MemberWorld;
-  readonly #cluster: () => readonly InitialMember[];
+  readonly #initialCluster: () => readonly InitialMember[];
   readonly #clusterState: "new" | "existing";
   readonly #skew: ClockSkew;
   readonly #stores = new SimulatedStores();
@@ -73,7 +73,7 @@ export class SimulatedMember {
     this.name = options.name;
     this.peerUrl = options.peerUrl;
     this.#world = options.world;
-    this.#cluster = options.cluster;
+    this.#initialCluster = options.cluster;
     this.#clusterState = options.clusterState;
     const { random } = options.world;
     this.#skew = { rate: 0.97 + random.below(60) / 1000, unixOffsetMs: random.below(120_000) - 60_000 };
@@ -154,7 +154,7 @@ export class SimulatedMember {
   #handleFailure(process: SimulatedProcess, error: unknown): void {
     if (!process.isAlive) return;
     process.kill();
-    if (isNotYetReachable(error)) return;
+    if (isRetryableBootstrapError(error)) return;
     this.#world.onFatal(this, error);
   }
 
@@ -215,7 +215,7 @@ export class SimulatedMember {
       savedIndexRecords,
       name: this.name,
       advertiseClientUrls: [`http://${this.name}:2379`],
-      cluster: { selfName: this.name, token: "simulation", members: this.#cluster() },
+      cluster: { selfName: this.name, token: "simulation", members: this.#initialCluster() },
       clusterState: this.#clusterState,
       compatibility: DEFAULT_COMPATIBILITY,
       hasFastKeepAlive: false,
@@ -246,7 +246,7 @@ export class SimulatedMember {
  * Checks whether a joining member failed because it could not get its identity from any peer. Such a member exits and
  * is restarted.
  */
-function isNotYetReachable(error: unknown): boolean {
+function isRetryableBootstrapError(error: unknown): boolean {
   return (
     error instanceof Error && error.name === "BootstrapError" && !error.message.includes("already been bootstrapped")
   );

@@ -28,7 +28,7 @@ export interface NetworkConditions {
   latestMs: number;
 }
 
-const LINK_MS = 3;
+const LINK_LATENCY_MS = 3;
 
 /** The network between all members. It delays, reorders and drops messages, and can partition members. */
 export class SimulatedNetwork {
@@ -62,9 +62,9 @@ export class SimulatedNetwork {
     Object.assign(this.conditions, { dropped: 0, late: 0, latestMs: 0 });
   }
 
-  connect(joining: Listener, knownPeers: readonly PeerAddress[]): Network {
+  connect(newListener: Listener, knownPeers: readonly PeerAddress[]): Network {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
-    const listener: ConnectedListener = { ...joining, peers };
+    const listener: ConnectedListener = { ...newListener, peers };
     this.#listeners.set(listener.handlers.selfId, listener);
     for (const id of peers) void this.#openStreams(listener, id);
     return {
@@ -168,7 +168,7 @@ export class SimulatedNetwork {
     const isLost = this.#random.below(1000) < this.conditions.dropped;
     if (!to?.process.isAlive || this.#isCut(from.peerUrls, to.peerUrls) || isLost) {
       this.lost++;
-      this.#time.after(LINK_MS, () => {
+      this.#time.after(LINK_LATENCY_MS, () => {
         if (!isLost) from.process.run(() => from.handlers.onUnreachable(message.to));
       });
       return;
@@ -245,7 +245,7 @@ export class SimulatedNetwork {
     if (!to?.process.isAlive) return undefined;
     const linkedMs = this.#links.get(linkKey(to.peerUrls, from.peerUrls)) ?? 0;
     if (linkedMs === Infinity) return undefined;
-    return from.process.toMonotonicMs(Math.max(linkedMs, from.process.startMs, to.process.startMs) + LINK_MS);
+    return from.process.toMonotonicMs(Math.max(linkedMs, from.process.startMs, to.process.startMs) + LINK_LATENCY_MS);
   }
 
   #isCut(from: readonly string[], to: readonly string[]): boolean {
@@ -255,7 +255,7 @@ export class SimulatedNetwork {
   #delayMs(): number {
     const { late, latestMs } = this.conditions;
     const extraMs = this.#random.below(1000) < late ? this.#random.below(latestMs) : 0;
-    return 1 + this.#random.below(LINK_MS) + extraMs;
+    return 1 + this.#random.below(LINK_LATENCY_MS) + extraMs;
   }
 }
 

@@ -4,8 +4,8 @@ import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /** One in this many I/O calls is delayed. The others complete in the same event-loop iteration. */
-const SLOW_ONE_IN = 6;
-const MAX_CALL_DELAY_MS = 8;
+const SLOW_IO_ONE_IN = 6;
+const MAX_IO_DELAY_MS = 8;
 
 /** How a process's clock differs from the simulation's. */
 export interface ClockSkew {
@@ -108,7 +108,7 @@ export class SimulatedProcess implements Clock {
   /** Must be awaited before each I/O effect. It occasionally adds a delay, and never resolves in a dead process. */
   async beforeIo(operation: string, path: string): Promise<void> {
     const { time, random, diesAt } = this.#options;
-    if (this.#isAlive && random.below(SLOW_ONE_IN) === 0) await time.sleep(random.below(MAX_CALL_DELAY_MS));
+    if (this.#isAlive && random.below(SLOW_IO_ONE_IN) === 0) await time.sleep(random.below(MAX_IO_DELAY_MS));
     if (this.#isAlive && diesAt(operation, path)) this.kill();
     await this.waitUntilRunning();
     if (!this.#isAlive) await new Promise<never>(() => undefined);

@@ -131,8 +131,8 @@ test.each(CASES)("a crash undoes no acknowledged call near the $limit limit (see
   const observe = () => {
     const { sizes, mvcc, indexMemory } = cluster.node().machine;
     const { currentRevision, compactRevision, keyCount } = mvcc;
-    const [alarms, isMemory] = [cluster.alarms(), indexMemory.hasCausedNoSpaceAlarm];
-    return { currentRevision, compactRevision, keyCount, alarms, isMemory, dbSize: sizes.dbSize };
+    const [alarms, isMemoryAlarm] = [cluster.alarms(), indexMemory.hasCausedNoSpaceAlarm];
+    return { currentRevision, compactRevision, keyCount, alarms, isMemory: isMemoryAlarm, dbSize: sizes.dbSize };
   };
   const recoverySteps = [
     () => cluster.write(PUT_LAST_KEY).then(() => cluster.fill(random)),

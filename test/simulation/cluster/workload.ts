@@ -250,8 +250,8 @@ export class Workload {
     try {
       await call.node.leases.renew(id, call.context);
     } catch (error) {
-      const isUnknown = error instanceof DomainError && error.fault === "lease-not-found";
-      if (isUnknown && call.canReceiveResponse()) leases.recordNotFound(id, time.nowMs);
+      const isLeaseNotFound = error instanceof DomainError && error.fault === "lease-not-found";
+      if (isLeaseNotFound && call.canReceiveResponse()) leases.recordNotFound(id, time.nowMs);
       throw error;
     }
     if (!call.canReceiveResponse()) return;

@@ -8,10 +8,10 @@ import type { World } from "./world.ts";
  */
 export function checkIncarnations(world: World): void {
   const incarnations = [world.recorded.incarnation, ...world.otherIncarnations.map(({ incarnation }) => incarnation)];
-  const voters = incarnations.flatMap((incarnation) =>
+  const aliveMembers = incarnations.flatMap((incarnation) =>
     incarnationView(world, incarnation).members.filter((member) => isAlive(world, member)),
   );
-  const disks = voters.map(({ ordinal }) => ordinal);
+  const disks = aliveMembers.map(({ ordinal }) => ordinal);
   mustHold(new Set(disks).size === disks.length, `one disk backs members of two incarnations: ${disks.join()}`);
   const serving = incarnations.filter((incarnation) => isServing(incarnationView(world, incarnation)));
   mustHold(serving.length <= 1, `incarnations ${serving.join(" and ")} serve at once`);
@@ -22,6 +22,6 @@ export function checkFormerDataKept(world: World, claimUid: string): void {
   const ordinal = world.slots.findIndex(({ claim }) => claim?.uid === claimUid);
   const disk = world.slots[ordinal]?.claim?.disk;
   if (disk?.kind !== "Owned" || disk.incarnation === world.recorded.incarnation) return;
-  const isReplaced = world.recorded.clusterId && isServing(world);
+  const isReplaced = world.recorded.hasClusterId && isServing(world);
   mustHold(isReplaced, `DeleteClaim ${ordinal}, which holds former data, before the restored ones serve`);
 }

@@ -9,8 +9,8 @@ import type { World } from "./world.ts";
  * the status in every reconcile, so these rules hold as soon as it has observed the cluster.
  */
 export function checkStatus(world: World, observation: Observation, decision: Decision): void {
-  const { isDrifted, template, applied, replicas, backedOff } = world;
-  const isDifferent = isDrifted || (replicas !== undefined && template !== applied);
+  const { isDrifted, template, appliedTemplate, replicas, backedOff } = world;
+  const isDifferent = isDrifted || (replicas !== undefined && template !== appliedTemplate);
   if (!isDifferent && backedOff.length === 0) return;
   const progressing = clusterConditions(observation, decision).find(({ type }) => type === "Progressing");
   mustHold(!isDifferent || progressing?.reason !== "AsWanted", "the status says AsWanted of a cluster that is not");

@@ -100,7 +100,7 @@ function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: S
   if (!isInUse && claim?.isTerminating)
     return { label: "claim is removed", change: (_, slot) => (slot.claim = undefined) };
   const isCondemned = ordinal >= (world.replicas ?? 0);
-  if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminate };
+  if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminatePod };
   if (!pod?.isTerminating || isDown) return undefined;
   return { label: "pod is removed", change: (_, slot) => (slot.pod = undefined) };
 }
@@ -111,7 +111,7 @@ function startupAction(world: World, ordinal: number, { pod, claim, isDown }: Sl
       ? { label: "pod is created", change: createPod }
       : undefined;
   if (isDown) return undefined;
-  if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: start };
+  if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: startProcess };
   const disk = claim?.disk;
   if (disk?.kind === "Granted" && disk.podUid === pod.uid && disk.incarnation === pod.incarnation)
     return { label: "permit is used", change: usePermit };
@@ -139,11 +139,11 @@ function createPod(world: World, slot: Slot): void {
   slot.pod = newPod(world);
 }
 
-function terminate(_: World, { pod }: Slot): void {
+function terminatePod(_: World, { pod }: Slot): void {
   if (pod) pod.isTerminating = true;
 }
 
-function start(_: World, { pod }: Slot): void {
+function startProcess(_: World, { pod }: Slot): void {
   if (pod) {
     pod.isUp = true;
     pod.isOld = false;

@@ -23,7 +23,7 @@ function beginReplacement(world: World, incarnation: number): void {
   world.recorded = {
     incarnation,
     restoring: { formerIncarnation: recorded.restoring ? undefined : recorded.incarnation },
-    clusterId: false,
+    hasClusterId: false,
     seed: undefined,
     operation: recorded.operation,
   };
@@ -49,7 +49,7 @@ function rollBack(world: World): void {
     ...world.recorded,
     incarnation: formerIncarnation,
     restoring: undefined,
-    clusterId: true,
+    hasClusterId: true,
     seed: undefined,
   };
 }

@@ -5,8 +5,8 @@ import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/c
 import { executeRestoreInPlace, replaceDisk } from "./execute-restore-in-place.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
-import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";
-import { setBackup, setVolume, cancelRecovery } from "./recovery-model.ts";
+import { type MemberStep, changeMembers, hasPreparedRestore } from "./raft-model.ts";
+import { setMemberBackup, setVolumeBackup, cancelRecovery } from "./recovery-model.ts";
 import { checkQuorumKept, checkBootstrap, checkJoin } from "./safety.ts";
 import { type Disk, type ModelPod, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
@@ -33,17 +33,17 @@ type Effect = (world: World) => boolean;
  * EtcdCluster as the operator read it.
  */
 export function executeStep(world: World, { step, operation }: Decision, cached: World = world): Execution {
-  const isRefused = cached !== world && isConflict(cached, world);
+  const hasConflict = cached !== world && isConflict(cached, world);
   const effects: Effect[] = [];
   const isOutageOver = world.recovery?.isCurrent === true && hasServingQuorum(observeWorld(world, "Tell", cached));
   if (isOutageOver || JSON.stringify(world.recorded.operation) !== JSON.stringify(operation)) {
     effects.push((next) => {
       if (isOutageOver) cancelRecovery(next);
       next.recorded.operation = operation;
-      return !isRefused;
+      return !hasConflict;
     });
   }
-  effects.push(...effectsOf(step, cached, isRefused));
+  effects.push(...effectsOf(step, cached, hasConflict));
   const key = refusalKey(step);
   if (world.refused.includes(key)) {
     return { done: withBackoff(world, operation, key), crashes: [], late: undefined, refused: undefined };
@@ -64,7 +64,7 @@ export function executeStep(world: World, { step, operation }: Decision, cached:
   };
 }
 
-const REFUSABLE: readonly Step["kind"][] = [
+const REFUSABLE_STEPS: readonly Step["kind"][] = [
   "ApplyObject",
   "ScaleStatefulSet",
   "DeletePod",
@@ -78,7 +78,7 @@ const REFUSABLE: readonly Step["kind"][] = [
 ];
 
 function startRefusing(world: World, operation: Decision["operation"], step: Step): World | undefined {
-  if (!REFUSABLE.includes(step.kind)) return undefined;
+  if (!REFUSABLE_STEPS.includes(step.kind)) return undefined;
   const next = withBackoff(world, operation, refusalKey(step));
   next.refused = next.backedOff;
   return next;
@@ -112,11 +112,11 @@ function isMemberStep(step: Step): step is MemberStep {
   return changes.includes(step.kind);
 }
 
-function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effect[] {
+function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Effect[] {
   const write = (change: (world: World) => void): Effect => {
     return (world) => {
-      if (!isRefused) change(world);
-      return !isRefused;
+      if (!hasConflict) change(world);
+      return !hasConflict;
     };
   };
   switch (step.kind) {
@@ -146,7 +146,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "GrantSeed":
       return [
         write((world) => (world.recorded.seed = { podUid: step.podUid, started: false })),
-        (world) => grant(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
+        (world) => grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
       ];
     case "BeginReplacement":
     case "AbandonReplacement":
@@ -167,12 +167,13 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
       return [
         write((world) => {
           recordSeedStarted(world);
-          world.recorded.clusterId = true;
+          world.recorded.hasClusterId = true;
         }),
       ];
     case "GrantJoin":
       return [
-        (world) => grant(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: step.memberId }),
+        (world) =>
+          grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: step.memberId }),
       ];
     case "DeletePod":
     case "DeleteClaim":
@@ -183,7 +184,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "RemoveMember":
     case "StartReplace":
     case "FinishReplace":
-      return [(world) => runChecked(world, step, () => changeMembers(world, step))];
+      return [(world) => runWithQuorumCheck(world, step, () => changeMembers(world, step))];
     case "AddFinalizer":
     case "TakeObjects":
     case "FinalBackup":
@@ -201,8 +202,8 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
 }
 
 function backUp(world: World, { ordinal, fromVolume }: BackUpSurvivor): boolean {
-  if (fromVolume && world.recovery?.volumes[ordinal] === "None") setVolume(world, ordinal, "Pending");
-  if (!fromVolume && world.recovery?.backups[ordinal] === "None") setBackup(world, ordinal, "Pending");
+  if (fromVolume && world.recovery?.volumes[ordinal] === "None") setVolumeBackup(world, ordinal, "Pending");
+  if (!fromVolume && world.recovery?.backups[ordinal] === "None") setMemberBackup(world, ordinal, "Pending");
   return true;
 }
 
@@ -213,7 +214,7 @@ function applyObject(world: World, { object }: ApplyObject, incarnation: number)
 }
 
 function applyTemplate(world: World, incarnation: number): void {
-  world.applied = world.template;
+  world.appliedTemplate = world.template;
   world.appliedIncarnation = incarnation;
 }
 
@@ -222,7 +223,7 @@ function recordSeedStarted({ recorded }: World): void {
 }
 
 /** The member that a permit is for. */
-interface Grantee {
+interface PermitTarget {
   /** The generation of the cluster's data. Each in-place restore starts a new incarnation. */
   readonly incarnation: number;
   /** Undefined for the seed, which bootstraps the cluster. */
@@ -233,11 +234,11 @@ interface Grantee {
  * Models how the server accepts a permit. The permit must be for that pod, and the volume must hold no data of its
  * incarnation.
  */
-function grant(world: World, podUid: string, { incarnation, memberId }: Grantee): boolean {
+function grantPermit(world: World, podUid: string, { incarnation, memberId }: PermitTarget): boolean {
   const ordinal = ordinalOfPod(world, podUid);
   const { pod, claim, isDown } = world.slots[ordinal] ?? {};
   if (!pod?.isUp || !claim || isDown || pod.incarnation !== incarnation) return false;
-  if (isPrepared(pod, claim)) {
+  if (hasPreparedRestore(pod, claim)) {
     if (memberId === undefined) replaceDisk(world, ordinal, podUid);
     return memberId === undefined;
   }
@@ -264,7 +265,7 @@ function adoptClaim(world: World, uid: string): boolean {
   return claim !== undefined;
 }
 
-function canAcceptPermit(disk: Disk, podUid: string, { incarnation, memberId }: Grantee): boolean {
+function canAcceptPermit(disk: Disk, podUid: string, { incarnation, memberId }: PermitTarget): boolean {
   // The seed of a later incarnation starts from restored data, which an empty disk lacks.
   if (disk.kind === "Empty") return memberId !== undefined || incarnation === 0;
   if (disk.kind === "Owned" || disk.incarnation !== incarnation) return false;
@@ -273,7 +274,7 @@ function canAcceptPermit(disk: Disk, podUid: string, { incarnation, memberId }: 
 }
 
 function deleteObject(world: World, uid: string): boolean {
-  return runChecked(world, { kind: "DeletePod", name: "", uid }, () => {
+  return runWithQuorumCheck(world, { kind: "DeletePod", name: "", uid }, () => {
     const objects = world.slots.flatMap(({ pod, claim }: Slot): (ModelPod | Slot["claim"])[] => [pod, claim]);
     const found = objects.find((object) => object?.uid === uid);
     if (!found || found.isTerminating) return false;
@@ -282,7 +283,7 @@ function deleteObject(world: World, uid: string): boolean {
   });
 }
 
-function runChecked(world: World, step: Step, action: () => boolean): boolean {
+function runWithQuorumCheck(world: World, step: Step, action: () => boolean): boolean {
   const before = copyWorld(world);
   const isDone = action();
   checkQuorumKept(before, step, world);

@@ -1,9 +1,9 @@
 import { parseArgs } from "node:util";
 import type { FaultKind } from "./faults.ts";
-import { ALL_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./runs.ts";
+import { DEFAULT_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./runs.ts";
 import { Violation } from "./violation.ts";
 
-const KINDS = [...new Set([...ALL_FAULTS, ...FORESEEABLE_FAULTS])];
+const KINDS = [...new Set([...DEFAULT_FAULTS, ...FORESEEABLE_FAULTS])];
 
 const HELP = `node test/simulation/operator/explore.ts [options]
 
@@ -27,7 +27,7 @@ cluster does not reach its desired state after the faults stop. Without options,
  * The default runs, which take minutes on one core and two gigabytes of memory. Three members with three faults would
  * take ten minutes and eight gigabytes.
  */
-const LONG_FORM: readonly (readonly [members: number, faults: number])[] = [
+const DEFAULT_RUNS: readonly (readonly [members: number, faults: number])[] = [
   [1, 5],
   [2, 3],
   [3, 2],
@@ -54,7 +54,8 @@ if (values.help) process.stdout.write(HELP);
 else process.exitCode = runAll();
 
 function runAll(): number {
-  const sizes = values.members === undefined ? LONG_FORM : [[Number(values.members), Number(values.faults)] as const];
+  const sizes =
+    values.members === undefined ? DEFAULT_RUNS : [[Number(values.members), Number(values.faults)] as const];
   const unknownKind = values.kinds?.split(",").find((kind) => !KINDS.some((knownKind) => knownKind === kind));
   if (unknownKind !== undefined) {
     console.error(`--kinds: unknown fault "${unknownKind}"; valid faults: ${KINDS.join(", ")}`);
@@ -62,7 +63,7 @@ function runAll(): number {
   }
   const behaviorsByFlag: Readonly<Record<string, readonly Run["removed"][]>> = { tell: ["Tell"], crash: ["Crash"] };
   const behaviors = behaviorsByFlag[values.removed ?? ""] ?? ["Tell", "Crash"];
-  const kinds = (values.kinds?.split(",") as FaultKind[] | undefined) ?? ALL_FAULTS;
+  const kinds = (values.kinds?.split(",") as FaultKind[] | undefined) ?? DEFAULT_FAULTS;
   const randomWalks =
     values.courses === undefined ? undefined : { count: Number(values.courses), seed: Number(values.seed) };
   for (const [members, faults] of sizes) {

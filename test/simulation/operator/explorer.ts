@@ -86,12 +86,12 @@ class Explorer {
   }
 
   run(): ExplorationStats {
-    const { starts, faults: faultsMax } = this.#options;
+    const { starts, faults: maxFaults } = this.#options;
     const first = starts.flatMap((world) => this.#visit({ label: "start", world }, -1));
     let layer = this.#expand(first);
     const perFaults = [layer.length];
-    for (let faults = 1; faults <= faultsMax; faults++) {
-      const isLast = faults === faultsMax;
+    for (let faults = 1; faults <= maxFaults; faults++) {
+      const isLast = faults === maxFaults;
       const visitedBefore = this.#visited.size;
       const next: VisitedState[] = [];
       for (const { world, node } of layer) {

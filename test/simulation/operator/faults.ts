@@ -135,7 +135,7 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
 export function endFaults(world: World): World {
   const next = copyWorld(world);
   next.arePodsRefused = false;
-  next.refused = isUnusable(world.applied) ? [] : world.refused.filter((key) => isNonessential(world, key));
+  next.refused = isUnusable(world.appliedTemplate) ? [] : world.refused.filter((key) => isNonessential(world, key));
   next.backedOff = next.refused;
   for (const slot of next.slots) if (slot.isDown || slot.isHidden) recover(slot);
   if (isUnusable(next.template)) next.template = TEMPLATES.first;

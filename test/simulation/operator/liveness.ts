@@ -17,13 +17,13 @@ const MAX_STEPS = 500;
 /** Checks that a cluster converges once all faults have stopped. */
 export class LivenessChecker {
   readonly #plan: (observation: Observation) => Decision;
-  readonly #removed: RemovedMemberBehavior;
+  readonly #removedBehavior: RemovedMemberBehavior;
   /** Keys of the states that are known to converge. */
   readonly #converging = new Set<string>();
 
   constructor(plan: (observation: Observation) => Decision, removed: RemovedMemberBehavior) {
     this.#plan = plan;
-    this.#removed = removed;
+    this.#removedBehavior = removed;
   }
 
   /** Runs the model without faults from `start` to a final state. Throws if it reaches none. */
@@ -34,7 +34,7 @@ export class LivenessChecker {
     let hasTimePassed = false;
     for (let steps = 0; steps < MAX_STEPS; steps++) {
       const key = worldKey(world) + (hasTimePassed ? " late" : "");
-      if (this.#converging.has(key)) return this.#remember(path);
+      if (this.#converging.has(key)) return this.#markConverging(path);
       if (path.has(key)) throw livenessViolation("loops forever", trace);
       path.add(key);
       const event = nextEnvironmentEvent(world);
@@ -43,14 +43,14 @@ export class LivenessChecker {
         world = event.world;
         continue;
       }
-      const decision = this.#plan(observeWorld(world, this.#removed));
+      const decision = this.#plan(observeWorld(world, this.#removedBehavior));
       checkDecision(world, decision, true);
       trace.push(`${decision.step.kind}: ${decision.message}`);
       const next = executeStep(world, decision).done;
       if (worldKey(next) !== worldKey(world)) {
         world = next;
         hasTimePassed = false;
-      } else if (isFinalState(world, decision)) return this.#remember(path);
+      } else if (isFinalState(world, decision)) return this.#markConverging(path);
       else if (hasTimePassed) throw livenessViolation("gets stuck", trace);
       else {
         world = copyWorld(next);
@@ -61,7 +61,7 @@ export class LivenessChecker {
     throw livenessViolation("does not converge", trace);
   }
 
-  #remember(path: Iterable<string>): void {
+  #markConverging(path: Iterable<string>): void {
     for (const key of path) this.#converging.add(key);
   }
 }
@@ -122,10 +122,10 @@ function isStuckOnBadTemplate(world: World): boolean {
  * Checks whether terminating claims hold disks that the quorum needs, which would be lost as soon as their pods stop.
  */
 function wouldLoseQuorumOnRestart(world: World): boolean {
-  const { slots, members, desiredSize, applied } = world;
+  const { slots, members, desiredSize, appliedTemplate } = world;
   const isClaimTerminating = ({ ordinal }: ModelMember): boolean => slots[ordinal]?.claim?.isTerminating === true;
   if (!members.some(isClaimTerminating)) return false;
-  const isOutdated = slots.some(({ pod, claim }) => claim?.isTerminating && pod && pod.template !== applied);
+  const isOutdated = slots.some(({ pod, claim }) => claim?.isTerminating && pod && pod.template !== appliedTemplate);
   const keepsQuorum = hasMajority(world, (member) => hasDisk(world, member) && !isClaimTerminating(member));
   return (desiredSize === 0 || isOutdated) && (!keepsQuorum || members.length <= 2);
 }
@@ -135,15 +135,15 @@ function isHibernated({ slots, replicas }: World): boolean {
 }
 
 function isInDesiredState(world: World): boolean {
-  const { slots, members, desiredSize, applied, template, pending, refused, isDrifted, recorded } = world;
-  if ((applied !== template || isDrifted) && refused.length === 0) return false;
+  const { slots, members, desiredSize, appliedTemplate, template, pending, refused, isDrifted, recorded } = world;
+  if ((appliedTemplate !== template || isDrifted) && refused.length === 0) return false;
   if (recorded.restoring) return false;
   if (isJoint(world) || pending || members.length !== desiredSize) return false;
   const areMembersCorrect = members.every(
     (member, index) => member.ordinal === index && !member.isLearner && isAlive(world, member),
   );
   const arePodsCorrect = slots.every(({ pod, claim }, index) =>
-    index < desiredSize ? pod?.template === applied : !pod && claim?.isOwned !== true,
+    index < desiredSize ? pod?.template === appliedTemplate : !pod && claim?.isOwned !== true,
   );
   return areMembersCorrect && arePodsCorrect;
 }

@@ -6,7 +6,7 @@ import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
  * cluster.
  */
 export function observedSeedRestore({ recorded, job }: World): SeedRestore | undefined {
-  if (!recorded.restoring || recorded.clusterId) return undefined;
+  if (!recorded.restoring || recorded.hasClusterId) return undefined;
   return { store: "s", hasStore: true, job: jobOutcome(job, recorded.incarnation) };
 }
 

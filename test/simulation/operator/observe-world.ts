@@ -1,10 +1,10 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
 import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";
-import { incarnationView, isAlive, isPrepared, isServing } from "./raft-model.ts";
+import { incarnationView, isAlive, hasPreparedRestore, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";
 import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, LOW_QUOTA_TEMPLATE, type World } from "./world.ts";
 
-const [TIGHT_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
+const [LOW_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
 
 /** How a member's process behaves after its removal: it reports the removal (`Tell`), or it crashes. */
 export type RemovedMemberBehavior = "Tell" | "Crash";
@@ -13,8 +13,8 @@ export type RemovedMemberBehavior = "Tell" | "Crash";
  * Returns the operator's observation of a state. Kubernetes objects come from its cache, which may show an earlier
  * state. Processes and members respond with their current state.
  */
-export function observeWorld(world: World, removed: RemovedMemberBehavior, cached: World = world): Observation {
-  const { clusterId, seed, operation, incarnation, restoring } = cached.recorded;
+export function observeWorld(world: World, removedBehavior: RemovedMemberBehavior, cached: World = world): Observation {
+  const { hasClusterId, seed, operation, incarnation, restoring } = cached.recorded;
   const members = listMembers(world, cached);
   const seedRestore = observedSeedRestore(cached);
   const inPlaceRestore = observedReplacement(cached);
@@ -27,12 +27,12 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
       desired: cached.desiredSize,
       paused: false,
       hasFinalizer: true,
-      restore: restoring !== undefined && !clusterId,
+      restore: restoring !== undefined && !hasClusterId,
       tls: { mode: "Disabled" },
       ...(cached.isAdopting && { adopt: FORMER_UID }),
     },
     recorded: {
-      ...(clusterId && { clusterId: clusterIdOf(incarnation) }),
+      ...(hasClusterId && { clusterId: clusterIdOf(incarnation) }),
       ...(seed && { seed }),
       ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
       ...(operation && { operation }),
@@ -43,12 +43,12 @@ export function observeWorld(world: World, removed: RemovedMemberBehavior, cache
         : {
             replicas: cached.replicas,
             templateObserved: true,
-            ...(cached.applied === LOW_QUOTA_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
+            ...(cached.appliedTemplate === LOW_QUOTA_TEMPLATE && { quotaBytes: LOW_QUOTA }),
             ...(cached.template === LOW_QUOTA_TEMPLATE &&
-              cached.applied !== LOW_QUOTA_TEMPLATE && { desiredLimits: { quotaBytes: TIGHT_QUOTA } }),
+              cached.appliedTemplate !== LOW_QUOTA_TEMPLATE && { desiredLimits: { quotaBytes: LOW_QUOTA } }),
             ...(cached.appliedIncarnation !== incarnation && { isForFormerData: true }),
           },
-    pods: cached.slots.flatMap((slot, ordinal) => observePod(world, cached, slot, ordinal, removed)),
+    pods: cached.slots.flatMap((slot, ordinal) => observePod(world, cached, slot, ordinal, removedBehavior)),
     claims: cached.slots.flatMap(({ claim }, ordinal) =>
       claim
         ? [
@@ -92,7 +92,7 @@ export function clusterIdOf(incarnation: number): string {
  * that serves.
  */
 function listMembers(world: World, { recorded }: World): World["members"] | undefined {
-  const incarnations = recorded.clusterId
+  const incarnations = recorded.hasClusterId
     ? [recorded.incarnation]
     : [world.recorded.incarnation, ...world.otherIncarnations.map(({ incarnation }) => incarnation)];
   return incarnations
@@ -103,14 +103,14 @@ function listMembers(world: World, { recorded }: World): World["members"] | unde
 function observeObjects({
   isDrifted,
   replicas,
-  applied,
+  appliedTemplate,
   template,
   appliedIncarnation,
   recorded,
 }: World): Observation["objects"] {
   const service = { kind: "Service", name: "x-client", state: isDrifted ? "Different" : "AsWanted" } as const;
   if (replicas === undefined) return [service];
-  const isUpToDate = applied === template && appliedIncarnation === recorded.incarnation;
+  const isUpToDate = appliedTemplate === template && appliedIncarnation === recorded.incarnation;
   return [service, { kind: "StatefulSet", name: "x", state: isUpToDate ? "AsWanted" : "Different" }];
 }
 
@@ -125,15 +125,15 @@ function observePod(
   cached: World,
   { pod }: Slot,
   ordinal: number,
-  removed: RemovedMemberBehavior,
+  removedBehavior: RemovedMemberBehavior,
 ): readonly Pod[] {
   if (!pod) return [];
   const slot = world.slots[ordinal];
   const isReachable = slot?.pod?.uid === pod.uid && !slot.isHidden;
-  const process = isReachable ? observeProcess(world, slot, removed) : UNREACHABLE;
+  const process = isReachable ? observeProcess(world, slot, removedBehavior) : UNREACHABLE;
   const cachedSlot = cached.slots[ordinal];
   // Readiness comes from the cache, so it is what the kubelet reported at that time.
-  const cachedProcess = cachedSlot ? observeProcess(cached, cachedSlot, removed) : UNREACHABLE;
+  const cachedProcess = cachedSlot ? observeProcess(cached, cachedSlot, removedBehavior) : UNREACHABLE;
   return [
     {
       ordinal,
@@ -141,7 +141,7 @@ function observePod(
       uid: pod.uid,
       terminating: pod.isTerminating,
       ready: cachedProcess.kind === "Running" && cachedProcess.healthy,
-      upToDate: pod.template === cached.applied && pod.incarnation === cached.appliedIncarnation,
+      upToDate: pod.template === cached.appliedTemplate && pod.incarnation === cached.appliedIncarnation,
       ...(pod.incarnation !== cached.recorded.incarnation && { isForFormerData: true }),
       ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
@@ -153,10 +153,10 @@ function observePod(
 
 const UNREACHABLE: Process = { kind: "Unreachable" };
 
-function observeProcess(world: World, { pod, claim, isDown }: Slot, removed: RemovedMemberBehavior): Process {
+function observeProcess(world: World, { pod, claim, isDown }: Slot, removedBehavior: RemovedMemberBehavior): Process {
   if (!pod?.isUp || isDown || !claim) return UNREACHABLE;
   const { disk } = claim;
-  if (isPrepared(pod, claim)) return { kind: "Waiting", volume: "Empty" };
+  if (hasPreparedRestore(pod, claim)) return { kind: "Waiting", volume: "Empty" };
   if (disk.kind !== "Empty" && disk.incarnation !== pod.incarnation) return foreignProcess(world, disk);
   switch (disk.kind) {
     case "Empty":
@@ -173,8 +173,8 @@ function observeProcess(world: World, { pod, claim, isDown }: Slot, removed: Rem
       return memberProcess(
         incarnationView(world, disk.incarnation),
         disk,
-        removed,
-        pod.template === LOW_QUOTA_TEMPLATE ? TIGHT_QUOTA : QUOTA,
+        removedBehavior,
+        pod.template === LOW_QUOTA_TEMPLATE ? LOW_QUOTA : QUOTA,
       );
   }
 }
@@ -193,11 +193,11 @@ type OwnedDisk = Extract<Disk, { kind: "Owned" }>;
 function memberProcess(
   world: World,
   { memberId, incarnation }: OwnedDisk,
-  removed: RemovedMemberBehavior,
+  removedBehavior: RemovedMemberBehavior,
   dbSizeQuota: number,
 ): Process {
   const member = world.members.find(({ id }) => id === memberId);
-  if (!member) return removed === "Tell" ? { kind: "Waiting", volume: "Owned", memberId } : UNREACHABLE;
+  if (!member) return removedBehavior === "Tell" ? { kind: "Waiting", volume: "Owned", memberId } : UNREACHABLE;
   return {
     kind: "Running",
     memberId,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { plan } from "../../../operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
-import { ALL_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
+import { DEFAULT_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 
 /** For the long form, run `node test/simulation/operator/explore.ts`. */
 const RUNS = [
@@ -35,7 +35,7 @@ test.each(RUNS)(
 );
 
 test("random walks find no violation with five members and two faults, which are too many to explore fully", () => {
-  const stats = runAndReport({ members: 5, faults: 2, removed: "Tell" }, ALL_FAULTS, { count: 300, seed: 1 });
+  const stats = runAndReport({ members: 5, faults: 2, removed: "Tell" }, DEFAULT_FAULTS, { count: 300, seed: 1 });
   expect(stats.states).toBeGreaterThan(3000);
 });
 

@@ -13,12 +13,12 @@ const MAX_STEPS = 300;
 /** Runs one deterministic sequence of events: the environment settles, then the operator takes one step, and so on. */
 export class PlanRunner {
   world: World;
-  readonly #removed: RemovedMemberBehavior;
+  readonly #removedBehavior: RemovedMemberBehavior;
   #lastDecision: Decision | undefined;
 
   constructor(world: World, removed: RemovedMemberBehavior = "Tell") {
     this.world = world;
-    this.#removed = removed;
+    this.#removedBehavior = removed;
   }
 
   /** Applies a change to a copy of the current state. */
@@ -37,7 +37,7 @@ export class PlanRunner {
   }
 
   /** Runs until nothing changes, and returns the operator's steps. The last one is its final decision. */
-  untilSettled(): readonly string[] {
+  runUntilSettled(): readonly string[] {
     return this.#run(() => false);
   }
 
@@ -56,11 +56,11 @@ export class PlanRunner {
     return this.#lastDecision?.message ?? "";
   }
 
-  #run(isEnd: (description: string) => boolean, isCrash = false): readonly string[] {
+  #run(isLastStep: (description: string) => boolean, shouldCrash = false): readonly string[] {
     const steps: string[] = [];
     while (steps.length < MAX_STEPS) {
       this.settle();
-      const decision = plan(observeWorld(this.world, this.#removed));
+      const decision = plan(observeWorld(this.world, this.#removedBehavior));
       this.#lastDecision = decision;
       checkDecision(this.world, decision, true);
       const description = describeDecision(decision);
@@ -68,11 +68,11 @@ export class PlanRunner {
       const isNewStep = steps.at(-1) !== description || !["None", "Wait"].includes(decision.step.kind);
       if (isNewStep && decision.step.kind !== "ApplyObject") steps.push(description);
       const { done, crashes } = executeStep(this.world, decision);
-      const next = isCrash && isEnd(description) ? (crashes[0] ?? this.world) : done;
+      const next = shouldCrash && isLastStep(description) ? (crashes[0] ?? this.world) : done;
       const isUnchanged = worldKey(next) === worldKey(this.world);
       this.world = next;
       checkWorld(this.world);
-      if (isEnd(description) || (isUnchanged && ["None", "Wait"].includes(decision.step.kind))) return steps;
+      if (isLastStep(description) || (isUnchanged && ["None", "Wait"].includes(decision.step.kind))) return steps;
     }
     throw new Error(`the run did not settle after ${steps.slice(-20).join(", ")}`);
   }

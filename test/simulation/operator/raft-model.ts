@@ -28,7 +28,7 @@ export function incarnationView(world: World, incarnation: number): World {
 }
 
 /** Checks whether a restore has prepared data for the pod's incarnation that has not replaced the old data yet. */
-export function isPrepared({ incarnation }: ModelPod, claim: ModelClaim): boolean {
+export function hasPreparedRestore({ incarnation }: ModelPod, claim: ModelClaim): boolean {
   return claim.prepared === incarnation && diskIncarnation(claim) !== incarnation;
 }
 
@@ -84,7 +84,7 @@ export function changeMembers(world: World, step: MemberStep): boolean {
     case "Promote":
       return promote(world, step.memberId);
     case "FinishReplace":
-      return swap(world, step.memberId, step.successorId);
+      return finishReplace(world, step.memberId, step.successorId);
     case "RemoveMember":
       return remove(world, step.memberId);
     case "MoveLeader":
@@ -128,7 +128,7 @@ function promote(world: World, learner: string): boolean {
   return true;
 }
 
-function swap(world: World, replaced: string, successor: string): boolean {
+function finishReplace(world: World, replaced: string, successor: string): boolean {
   const outgoing = world.members.find(({ id, isLearner }) => id === replaced && !isLearner);
   const incoming = world.members.find(({ id }) => id === successor);
   if (!outgoing || !incoming?.isLearner || !incoming.isCaughtUp) return false;

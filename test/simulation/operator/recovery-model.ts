@@ -12,13 +12,13 @@ export const RECOVERED_INCARNATION = 1;
  * all of the missing members are on unresponsive nodes and may return at any moment. The rest have lost their disks.
  */
 export function lostQuorumWorlds(size: number): readonly World[] {
-  const lost = Math.ceil(size / 2);
+  const lostCount = Math.ceil(size / 2);
   return [0, size - 1].flatMap((ordinal) =>
-    [0, 1, lost].map((unresponsive) => {
+    [0, 1, lostCount].map((unresponsiveCount) => {
       const world = healthyWorld(size, size, 0);
-      const slots = ordinal === 0 ? world.slots.slice(-lost) : world.slots.slice(0, lost);
+      const slots = ordinal === 0 ? world.slots.slice(-lostCount) : world.slots.slice(0, lostCount);
       for (const [index, slot] of slots.entries())
-        Object.assign(slot, index < unresponsive ? { isDown: true } : { pod: undefined, claim: undefined });
+        Object.assign(slot, index < unresponsiveCount ? { isDown: true } : { pod: undefined, claim: undefined });
       world.leader = undefined;
       world.recovery = { ordinal, isCurrent: true, backups: world.slots.map(() => "None"), volumes: [] };
       return world;
@@ -48,13 +48,13 @@ export function observedRecovery({ ordinal: survivor, isCurrent, backups, volume
 }
 
 /** Sets the state of a member's backup. */
-export function setBackup(world: World, ordinal: number, state: ModelRecovery["backups"][number]): World {
+export function setMemberBackup(world: World, ordinal: number, state: ModelRecovery["backups"][number]): World {
   world.recovery &&= { ...world.recovery, backups: world.recovery.backups.with(ordinal, state) };
   return world;
 }
 
 /** Sets the state of a volume's backup. */
-export function setVolume(world: World, ordinal: number, state: ModelRecovery["volumes"][number]): World {
+export function setVolumeBackup(world: World, ordinal: number, state: ModelRecovery["volumes"][number]): World {
   world.recovery &&= { ...world.recovery, volumes: world.recovery.volumes.with(ordinal, state) };
   return world;
 }
@@ -76,14 +76,17 @@ export function cancelRecovery(world: World): World {
 export function nextRecoveryEvent(world: World): ModelEvent | undefined {
   const pendingOrdinal = world.recovery?.volumes.indexOf("Pending") ?? -1;
   if (pendingOrdinal >= 0)
-    return { label: `volume ${pendingOrdinal} is read`, world: setVolume(copyWorld(world), pendingOrdinal, "Ended") };
+    return {
+      label: `volume ${pendingOrdinal} is read`,
+      world: setVolumeBackup(copyWorld(world), pendingOrdinal, "Ended"),
+    };
   if (!world.recovery || world.recorded.incarnation === RECOVERED_INCARNATION) return undefined;
   for (const ordinal of runningMembers(world)) {
     const state = world.recovery.backups[ordinal];
     if (state === "Pending")
-      return { label: `backup ${ordinal} is verified`, world: setBackup(copyWorld(world), ordinal, "Verified") };
+      return { label: `backup ${ordinal} is verified`, world: setMemberBackup(copyWorld(world), ordinal, "Verified") };
     if (state === "Verified" && isServing(world))
-      return { label: `${ordinal} accepts a write`, world: setBackup(copyWorld(world), ordinal, "Stale") };
+      return { label: `${ordinal} accepts a write`, world: setMemberBackup(copyWorld(world), ordinal, "Stale") };
   }
   return undefined;
 }
@@ -93,14 +96,14 @@ export function recoveryFaults(world: World): readonly ModelEvent[] {
   if (world.recovery?.isCurrent !== true) return [];
   const failures = world.recovery.backups.flatMap((state, ordinal) =>
     state === "Pending"
-      ? [{ label: `backup ${ordinal} fails`, world: setBackup(copyWorld(world), ordinal, "Failed") }]
+      ? [{ label: `backup ${ordinal} fails`, world: setMemberBackup(copyWorld(world), ordinal, "Failed") }]
       : [],
   );
   const pendingOrdinal = world.recovery.volumes.indexOf("Pending");
   if (pendingOrdinal >= 0)
     failures.push({
       label: `the backup of volume ${pendingOrdinal} fails`,
-      world: setVolume(copyWorld(world), pendingOrdinal, "Failed"),
+      world: setVolumeBackup(copyWorld(world), pendingOrdinal, "Failed"),
     });
   return [{ label: "the recovery is withdrawn", world: cancelRecovery(copyWorld(world)) }, ...failures];
 }

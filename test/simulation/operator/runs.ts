@@ -6,7 +6,7 @@ import { lostQuorumWorlds } from "./recovery-model.ts";
 import { type World, emptyWorld, healthyWorld, adoptionWorld } from "./world.ts";
 
 /** The default set of faults. */
-export const ALL_FAULTS: readonly FaultKind[] = [
+export const DEFAULT_FAULTS: readonly FaultKind[] = [
   "node down",
   "pod hidden",
   "eviction",
@@ -51,15 +51,15 @@ export interface Run {
 
 /** Returns three start states: a new cluster, a healthy cluster, and one that must scale down to a single member. */
 export function startStates(members: number): readonly World[] {
-  const smaller = healthyWorld(members, members, members - 1);
-  smaller.desiredSize = 1;
-  return [emptyWorld(members, members), healthyWorld(members, members, 0), smaller];
+  const scalingDown = healthyWorld(members, members, members - 1);
+  scalingDown.desiredSize = 1;
+  return [emptyWorld(members, members), healthyWorld(members, members, 0), scalingDown];
 }
 
 /** Returns the options for exploring a run with the real planner. */
 export function createExploration(
   { members, faults, removed, restored = false, adopted = false, recovered = false }: Run,
-  kinds = ALL_FAULTS,
+  kinds = DEFAULT_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
   if (adopted) return { starts: [adoptionWorld(members)], faults, plan, removed, sizes, kinds };
@@ -79,7 +79,7 @@ export function createExploration(
 }
 
 /** Runs a full exploration or random walks, and prints the statistics. */
-export function runAndReport(run: Run, kinds = ALL_FAULTS, randomWalks?: RandomWalks): ExplorationStats {
+export function runAndReport(run: Run, kinds = DEFAULT_FAULTS, randomWalks?: RandomWalks): ExplorationStats {
   const startMs = performance.now();
   const exploration = createExploration(run, kinds);
   const stats = randomWalks ? exploreRandomly(exploration, randomWalks) : explore(exploration);

@@ -26,13 +26,18 @@ const ADOPTION_STEPS: readonly Step["kind"][] = ["GrantAdopt", "TakeClaim"];
  */
 export function checkDecision(world: World, { step, reason, message, operation }: Decision, isFresh: boolean): void {
   mustHold(reason.length > 0 && message.length > 10, `${step.kind} has no readable reason`);
-  const isHarmless = ["None", "Wait", "ScaleStatefulSet", "ApplyObject", "BackUpSurvivor", ...ADOPTION_STEPS].includes(
-    step.kind,
-  );
-  mustHold(isHarmless || operation?.phase === step.kind, `${step.kind} was not written down as what is in flight`);
-  if (step.kind === "GrantSeed") checkSecondSeed(world);
+  const needsNoRecord = [
+    "None",
+    "Wait",
+    "ScaleStatefulSet",
+    "ApplyObject",
+    "BackUpSurvivor",
+    ...ADOPTION_STEPS,
+  ].includes(step.kind);
+  mustHold(needsNoRecord || operation?.phase === step.kind, `${step.kind} was not written down as what is in flight`);
+  if (step.kind === "GrantSeed") checkNoSecondBootstrap(world);
   if (isFresh) checkWithoutQuorum(world, step);
-  if (isFresh) checkOneChange(world, step);
+  if (isFresh) checkSingleMembershipChange(world, step);
   if (isFresh) checkNewIncarnation(world, step);
   if (isFresh) checkForeseeableFailures(world, step);
   if (isFresh && step.kind === "RemoveMember") checkRemoval(world, step.memberId);
@@ -62,7 +67,7 @@ function checkScale(world: World, size: number): void {
   const { members, replicas, desiredSize, recorded } = world;
   const isMember = (member: ModelMember): boolean => {
     const isClaimTerminating = world.slots[member.ordinal]?.claim?.isTerminating === true;
-    return recorded.clusterId || (isClaimTerminating ? isAlive(world, member) : hasDisk(world, member));
+    return recorded.hasClusterId || (isClaimTerminating ? isAlive(world, member) : hasDisk(world, member));
   };
   const dropsMember = size < (replicas ?? 0) && members.some((member) => member.ordinal >= size && isMember(member));
   mustHold(desiredSize === 0 || !dropsMember, `ScaleStatefulSet ${size} cuts off a member`);
@@ -81,26 +86,26 @@ function checkNewIncarnation(world: World, step: Step): void {
 
 /** Checks that, while all voters serve and respond, the operator starts nothing that it can predict will fail. */
 function checkForeseeableFailures(world: World, step: Step): void {
-  const { arePodsRefused, template, applied, members, slots, recorded } = world;
-  if (!arePodsRefused && template !== LOW_QUOTA_TEMPLATE && applied !== LOW_QUOTA_TEMPLATE) return;
+  const { arePodsRefused, template, appliedTemplate, members, slots, recorded } = world;
+  if (!arePodsRefused && template !== LOW_QUOTA_TEMPLATE && appliedTemplate !== LOW_QUOTA_TEMPLATE) return;
   const voters = members.filter(({ isLearner }) => !isLearner);
   const areVotersReachable = voters.every((voter) => isAlive(world, voter) && slots[voter.ordinal]?.isHidden === false);
-  if (!recorded.clusterId || !isServing(world) || !areVotersReachable) return;
+  if (!recorded.hasClusterId || !isServing(world) || !areVotersReachable) return;
   const pods = voters.map(({ ordinal }) => slots[ordinal]?.pod);
   const isRestart = step.kind === "DeletePod" && pods.some((pod) => pod?.uid === step.uid);
   const isStop = isRestart || step.kind === "BeginReplacement";
   mustHold(!isStop || !arePodsRefused, `${step.kind}, although the new pod would be refused`);
   if (pods.every((pod) => pod?.template === LOW_QUOTA_TEMPLATE)) return;
-  mustHold(!isRestart || applied !== LOW_QUOTA_TEMPLATE, "a member restarts with a quota below its data");
+  mustHold(!isRestart || appliedTemplate !== LOW_QUOTA_TEMPLATE, "a member restarts with a quota below its data");
   const isApply = step.kind === "ApplyObject" && step.object === "StatefulSet";
   mustHold(!isApply || template !== LOW_QUOTA_TEMPLATE, "the StatefulSet gets a quota below the data");
 }
 
 /** Checks that no second cluster is bootstrapped. A permit that was accepted but never used may be granted again. */
-function checkSecondSeed({ members, recorded, slots, isAdopting }: World): void {
+function checkNoSecondBootstrap({ members, recorded, slots, isAdopting }: World): void {
   mustHold(!isAdopting, "a cluster is founded that was to go on with what there is");
   const isUnused = slots[0]?.claim?.disk.kind === "Granted";
-  const isBootstrapRecorded = recorded.clusterId || (recorded.seed?.started === true && !isUnused);
+  const isBootstrapRecorded = recorded.hasClusterId || (recorded.seed?.started === true && !isUnused);
   mustHold(members.length === 0 || !isBootstrapRecorded, "a second cluster is founded after the first was seen");
 }
 
@@ -109,7 +114,7 @@ function checkSecondSeed({ members, recorded, slots, isAdopting }: World): void 
  * or takes steps toward a recovery, a restore or an adoption.
  */
 function checkWithoutQuorum(world: World, step: Step): void {
-  if (!world.recorded.clusterId || isServing(world)) return;
+  if (!world.recorded.hasClusterId || isServing(world)) return;
   const isScaleUp = step.kind === "ScaleStatefulSet" && step.replicas > (world.replicas ?? 0);
   const isRolloutRestart = step.kind === "DeletePod" && isCreatedByRollout(world, step.uid);
   mustHold(
@@ -131,13 +136,13 @@ function isCreatedByRollout({ recorded, slots }: World, uid: string): boolean {
  * Checks that only one membership change is in progress. The operator cannot observe a joint configuration, so that
  * case is left to the server, which accepts no change until it has left the configuration.
  */
-function checkOneChange(world: World, step: Step): void {
+function checkSingleMembershipChange(world: World, step: Step): void {
   const learner = world.members.find(({ isLearner }) => isLearner);
   const ordinals = world.members.map(({ ordinal }) => ordinal);
   if (!learner && ordinals.length === new Set(ordinals).size) return;
   mustHold(!["AddLearner", "StartReplace"].includes(step.kind), `${step.kind} while another change is in flight`);
-  const isOther = step.kind === "RemoveMember" && step.memberId !== learner?.id;
-  mustHold(!isOther, "RemoveMember while another change is in flight");
+  const removesOtherMember = step.kind === "RemoveMember" && step.memberId !== learner?.id;
+  mustHold(!removesOtherMember, "RemoveMember while another change is in flight");
 }
 
 /**
@@ -150,8 +155,8 @@ function checkRestart(world: World, uid: string): void {
   const member = slot?.claim && memberOnClaim(world, slot.claim.uid);
   if (!slot || !member || member.isLearner) return;
   const voters = world.members.filter(({ isLearner }) => !isLearner);
-  const isIdle = !isServing(world) && slot.isHidden && isCreatedByRollout(world, uid);
-  const downVoter = !isIdle && voters.find((voter) => voter.id !== member.id && !isAlive(world, voter));
+  const isStuckRolloutPod = !isServing(world) && slot.isHidden && isCreatedByRollout(world, uid);
+  const downVoter = !isStuckRolloutPod && voters.find((voter) => voter.id !== member.id && !isAlive(world, voter));
   mustHold(
     !isAlive(world, member) || !downVoter,
     `DeletePod ${member.ordinal} before ${downVoter && downVoter.ordinal} is well`,

@@ -8,9 +8,9 @@ import { type Disk, LONG_AGO_MS, type ModelMember, type Slot, type World } from 
  * is gone. This runs for millions of states, hence the plain loops.
  */
 export function worldKey(world: World): string {
-  const { desiredSize, template, applied, replicas, slots, members, recorded, pending, leader } = world;
-  const { clusterId, seed, operation } = recorded;
-  let key = `${desiredSize} ${template}${applied} ${replicas ?? "-"}|`;
+  const { desiredSize, template, appliedTemplate, replicas, slots, members, recorded, pending, leader } = world;
+  const { hasClusterId, seed, operation } = recorded;
+  let key = `${desiredSize} ${template}${appliedTemplate} ${replicas ?? "-"}|`;
   if (world.isDrifted) key += "d";
   if (world.arePodsRefused) key += "r";
   if (world.refused.length + world.backedOff.length > 0) key += `${world.refused.join()};${world.backedOff.join()}|`;
@@ -20,7 +20,7 @@ export function worldKey(world: World): string {
   if (recovery)
     key += `|${recovery.isCurrent ? recovery.ordinal : "x"}${recovery.backups.join()}${recovery.volumes.join()}`;
   if (world.restore || recovery || world.isAdopting) key += incarnationKey(world);
-  key += clusterId ? "|c" : "|";
+  key += hasClusterId ? "|c" : "|";
   if (seed) key += (seed.started ? "S" : "s") + podRef(world, seed.podUid);
   if (operation) key += operationKey(world, operation);
   return pending ? `${key}~${stepKey(world, pending)}` : key;
@@ -54,11 +54,11 @@ function memberKey(
   leader: string | undefined,
 ): string {
   const flags =
-    (isLearner ? 1 : 0) + (isCaughtUp ? 2 : 0) + (hasRun ? 4 : 0) + (id === leader ? 8 : 0) + JOINT[joint] * 16;
+    (isLearner ? 1 : 0) + (isCaughtUp ? 2 : 0) + (hasRun ? 4 : 0) + (id === leader ? 8 : 0) + JOINT_CODES[joint] * 16;
   return `${ordinal}${String.fromCharCode(64 + flags)}`;
 }
 
-const JOINT = { both: 0, outgoing: 1, incoming: 2 } as const;
+const JOINT_CODES = { both: 0, outgoing: 1, incoming: 2 } as const;
 
 function slotKey(world: World, { pod, claim, isDown, isHidden }: Slot): string {
   let key = (isDown ? "/!" : "/") + (isHidden ? "?" : "");

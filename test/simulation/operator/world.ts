@@ -20,7 +20,7 @@ export interface World {
   /** The template that follows from the spec. */
   template: number;
   /** The template of the StatefulSet. */
-  applied: number;
+  appliedTemplate: number;
   /** Whether a third party has changed another object of the cluster, so that it differs from its desired state. */
   isDrifted: boolean;
   /** Whether admission rejects every new pod. */
@@ -156,7 +156,7 @@ export interface ModelStatus {
   incarnation: number;
   /** The in-place restore in progress, and the incarnation that it can roll back to, if any. */
   restoring: { readonly formerIncarnation: number | undefined } | undefined;
-  clusterId: boolean;
+  hasClusterId: boolean;
   /** The pod of the seed, which is the member that bootstraps the cluster, and whether that member has started. */
   seed: { podUid: string; started: boolean } | undefined;
   operation: Operation | undefined;
@@ -167,7 +167,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
   return {
     desiredSize,
     template: TEMPLATES.first,
-    applied: TEMPLATES.first,
+    appliedTemplate: TEMPLATES.first,
     isDrifted: false,
     arePodsRefused: false,
     refused: [],
@@ -187,7 +187,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
     recovery: undefined,
     isAdopting: false,
     job: undefined,
-    recorded: { incarnation: 0, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
+    recorded: { incarnation: 0, restoring: undefined, hasClusterId: false, seed: undefined, operation: undefined },
     pending: undefined,
     nextId: 1,
   };
@@ -207,7 +207,7 @@ export function healthyWorld(capacity: number, size: number, leader: number): Wo
     if (ordinal === leader) world.leader = id;
     if (ordinal === 0) world.recorded.seed = { podUid: slot.pod.uid, started: true };
   }
-  world.recorded.clusterId = true;
+  world.recorded.hasClusterId = true;
   return world;
 }
 
@@ -224,12 +224,12 @@ export function adoptionWorld(size: number): World {
     leader: undefined,
     appliedIncarnation: 1,
     isAdopting: true,
-    recorded: { incarnation: 1, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },
+    recorded: { incarnation: 1, restoring: undefined, hasClusterId: false, seed: undefined, operation: undefined },
   };
 }
 
 export function newPod(world: World): ModelPod {
-  const { applied: template, appliedIncarnation: incarnation } = world;
+  const { appliedTemplate: template, appliedIncarnation: incarnation } = world;
   return { uid: newId(world, "p"), isTerminating: false, template, incarnation, isUp: false, isOld: false };
 }
 

@@ -27,11 +27,7 @@ const transitions = Object.values(ConfChangeTransition);
  */
 export function randomConfChange(
   configuration: Configuration,
-  {
-    ids,
-    manner,
-    random,
-  }: { readonly ids: readonly NodeId[]; readonly manner: ConfChangeMode; readonly random: Random },
+  { ids, mode, random }: { readonly ids: readonly NodeId[]; readonly mode: ConfChangeMode; readonly random: Random },
 ): AnyConfChange | undefined {
   // Stay in a joint configuration for a while, so that faults occur during it.
   if (isJoint(configuration)) return random.below(3) === 0 ? leaveJointChange : undefined;
@@ -41,7 +37,7 @@ export function randomConfChange(
   const newVoters = votersAfter(configuration, changes);
   const retainedCount = [...configuration.incoming].filter((id) => newVoters.has(id)).length;
   if (newVoters.size < MIN_VOTERS) return undefined;
-  if (manner === "gentle" && retainedCount * 2 <= configuration.incoming.size) return undefined;
+  if (mode === "gentle" && retainedCount * 2 <= configuration.incoming.size) return undefined;
   if (changes.length === 1 && random.below(2) === 0) return { id: 0n, ...changes[0]!, context: undefined };
   return { transition: transitions[random.below(transitions.length)]!, changes, context: undefined };
 }

@@ -43,11 +43,11 @@ export class SimulatedCluster {
     this.#random = seededRandom(seed);
     this.#confChangeOptions = {
       ids: IDS,
-      manner: this.#random.below(3) === 0 ? "rough" : "gentle",
+      mode: this.#random.below(3) === 0 ? "rough" : "gentle",
       random: this.#random,
     };
     const options = randomOptions(this.#random);
-    this.#mustRecover = this.#confChangeOptions.manner === "gentle" && (options.checkQuorum || options.preVote);
+    this.#mustRecover = this.#confChangeOptions.mode === "gentle" && (options.checkQuorum || options.preVote);
     const world = {
       checker: this.#checker,
       random: this.#random,

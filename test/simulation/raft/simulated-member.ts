@@ -33,11 +33,11 @@ export class SimulatedMember {
   #applyQueue: Message[] = [];
   /** Responses from the disk and the application to this member. They are delayed, but never lost or reordered. */
   #inbox: Message[] = [];
-  #state = 0;
+  #stateHash = 0;
   #applied: Index = 0;
   #confState: ConfState;
   #appliedTerm: Term = 0;
-  #seenCommit: Index = 0;
+  #checkedCommitIndex: Index = 0;
   /** The terms of the log entries, as reported by each Ready. */
   #log: { base: Index; terms: Term[] } = { base: 0, terms: [0] };
 
@@ -85,8 +85,8 @@ export class SimulatedMember {
     this.#applied = metadata.index;
     this.#appliedTerm = metadata.term;
     this.#confState = metadata.confState;
-    this.#state = data === undefined ? 0 : decodeState(data);
-    this.#seenCommit = metadata.index;
+    this.#stateHash = data === undefined ? 0 : decodeState(data);
+    this.#checkedCommitIndex = metadata.index;
     const base = this.#storage.firstIndex() - 1;
     const terms = Array.from({ length: this.#storage.lastIndex() - base + 1 }, (_, i) => this.#storage.term(base + i)!);
     this.#log = { base, terms };
@@ -184,9 +184,9 @@ export class SimulatedMember {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();
     if (role === "leader") this.#world.checker.checkLeaderCompleteness(this.id, term, log);
-    for (; this.#seenCommit < commit; this.#seenCommit++) {
-      const entryTerm = log.term(this.#seenCommit + 1);
-      if (entryTerm !== undefined) this.#world.checker.checkCommitSafety(this.#seenCommit + 1, entryTerm, term);
+    for (; this.#checkedCommitIndex < commit; this.#checkedCommitIndex++) {
+      const entryTerm = log.term(this.#checkedCommitIndex + 1);
+      if (entryTerm !== undefined) this.#world.checker.checkCommitSafety(this.#checkedCommitIndex + 1, entryTerm, term);
     }
   }
 
@@ -214,8 +214,8 @@ export class SimulatedMember {
     this.#applied = index;
     this.#appliedTerm = term;
     this.#confState = confState;
-    this.#state = decodeState(data!);
-    this.#world.checker.checkStateMachineSafety(index, this.#state);
+    this.#stateHash = decodeState(data!);
+    this.#world.checker.checkStateMachineSafety(index, this.#stateHash);
   }
 
   #apply(entries: readonly Entry[]): void {
@@ -227,15 +227,15 @@ export class SimulatedMember {
       this.#applied = entry.index;
       this.#appliedTerm = entry.term;
       for (const byte of [entry.term, entry.type, ...(entry.data ?? [])]) {
-        this.#state = Math.imul(this.#state ^ byte, 16777619) >>> 0;
+        this.#stateHash = Math.imul(this.#stateHash ^ byte, 16777619) >>> 0;
       }
-      this.#world.checker.checkStateMachineSafety(entry.index, this.#state);
+      this.#world.checker.checkStateMachineSafety(entry.index, this.#stateHash);
     }
   }
 
   #snapshot(): Snapshot {
     const metadata = { index: this.#applied, term: this.#appliedTerm, confState: this.#confState };
-    return { data: encodeState(this.#state), metadata };
+    return { data: encodeState(this.#stateHash), metadata };
   }
 }
 

@@ -7,7 +7,7 @@ type Segment = string | { readonly [key: string]: unknown };
 export type FieldPath = string;
 
 /** Metadata fields that the server sets or that identify the object. No manager owns them. */
-const NOT_OWNED = new Set([
+const UNOWNED_METADATA_FIELDS = new Set([
   "name",
   "namespace",
   "uid",
@@ -56,7 +56,7 @@ export function removeLeaf(object: JsonObject, path: FieldPath): void {
 }
 
 function collectMeta(leaves: Map<FieldPath, unknown>, field: string, value: unknown): void {
-  if (!NOT_OWNED.has(field)) collect(leaves, ["metadata", field], value);
+  if (!UNOWNED_METADATA_FIELDS.has(field)) collect(leaves, ["metadata", field], value);
 }
 
 function collect(leaves: Map<FieldPath, unknown>, segments: readonly Segment[], value: unknown): void {
@@ -93,7 +93,7 @@ function walk(
   const last = segments.at(-1)!;
   let current: unknown = object;
   for (const [index, segment] of parentPath.entries()) {
-    current = descend(current, segment, shouldCreate ? emptyFor(segments[index + 1]!) : undefined);
+    current = descend(current, segment, shouldCreate ? emptyContainerFor(segments[index + 1]!) : undefined);
     if (current === undefined) return { parent: undefined, last, parentPath };
   }
   return { parent: current as JsonObject | unknown[], last, parentPath };
@@ -112,7 +112,7 @@ function descend(parent: unknown, segment: Segment, empty: unknown): unknown {
   return fields[segment as string];
 }
 
-function emptyFor(next: Segment): unknown {
+function emptyContainerFor(next: Segment): unknown {
   return typeof next === "string" ? {} : [];
 }
 

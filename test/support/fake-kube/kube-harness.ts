@@ -49,7 +49,7 @@ export class KubeHarness {
   }
 
   /** Advances the clock until the promise settles, however long that takes. */
-  async pass<T>(promise: Promise<T>, stepMs = 50): Promise<T> {
+  async advanceUntilSettled<T>(promise: Promise<T>, stepMs = 50): Promise<T> {
     const state = { isSettled: false };
     const onSettled = (): void => {
       state.isSettled = true;
@@ -70,7 +70,7 @@ export class KubeHarness {
   }
 
   /** Advances the clock until the condition holds. */
-  async untilInTime(description: string, condition: () => boolean, stepMs = 50): Promise<void> {
+  async advanceUntil(description: string, condition: () => boolean, stepMs = 50): Promise<void> {
     await waitUntil(
       description,
       () => {
@@ -88,7 +88,7 @@ export class KubeHarness {
   }
 
   /** Waits until every request has completed, except those that the server leaves hanging. */
-  async answered(): Promise<void> {
+  async waitForResponses(): Promise<void> {
     do {
       // A response may trigger another request.
       for (let iteration = 0; iteration < 5; iteration++) await new Promise((resolve) => setImmediate(resolve));

@@ -60,7 +60,7 @@ export class ObjectStore {
   }
 
   /** Advances the resource version, as changes to unrelated objects would. */
-  passVersions(count: number): void {
+  advanceVersion(count: number): void {
     this.#version += count;
   }
 

@@ -127,9 +127,9 @@ describe("the caller", () => {
   });
 
   test("is identified by a trusted certificate, unless the call comes through the gateway or has a token", async () => {
-    const certified = callWith({}, "certificate");
-    expect(await accessWith(undefined, true).caller(certified)).toEqual(currentCaller("certificate"));
-    expect(await accessWith(undefined, false).caller(certified)).toBe(ANONYMOUS_CALLER);
+    const certificateCall = callWith({}, "certificate");
+    expect(await accessWith(undefined, true).caller(certificateCall)).toEqual(currentCaller("certificate"));
+    expect(await accessWith(undefined, false).caller(certificateCall)).toBe(ANONYMOUS_CALLER);
     expect(await accessWith(undefined, true).caller(callWith({ "grpcgateway-accept": "x" }, "certificate"))).toBe(
       ANONYMOUS_CALLER,
     );

@@ -21,7 +21,10 @@ test("a user who may not read a lease's keys before or after a large write is al
     { request: { case: "requestDeleteRange" as const, value: { key: bytes("k"), rangeEnd: bytes("l") } } },
     { request: { case: "requestPut" as const, value: { key: bytes("secret"), lease: 7n } } },
   ];
-  const finish = member.applyHalf({ header: { username: "root", authRevision: BigInt(revision) }, txn: { success } });
+  const finish = member.applyUntilLeaseChanges({
+    header: { username: "root", authRevision: BigInt(revision) },
+    txn: { success },
+  });
   expect(machine.lessor.attachedKeys(7n)).toEqual([]);
   const node = { machine, read: (work: Fetching<unknown>) => member.run(work, finish) } as unknown as Node;
   const access = { requireCaller: async () => ({ username: "alice", revision }) } as unknown as Access;

@@ -161,21 +161,29 @@ describe("users and roles", () => {
   });
 
   test("a user can read their own account and roles, but no other role", () => {
-    const own = member.answer(AuthUserGetResponseSchema, asUser("alice", { authUserGet: { name: "alice" } }));
+    const own = member.applyAndGetResponse(
+      AuthUserGetResponseSchema,
+      asUser("alice", { authUserGet: { name: "alice" } }),
+    );
     expect(own.roles).toEqual(["reader"]);
-    const role = member.answer(AuthRoleGetResponseSchema, asUser("alice", { authRoleGet: { role: "reader" } }));
+    const role = member.applyAndGetResponse(
+      AuthRoleGetResponseSchema,
+      asUser("alice", { authRoleGet: { role: "reader" } }),
+    );
     expect(role.perm.length).toBe(3);
     member.apply(asUser("root", { authRoleAdd: { name: "other" } }));
     expect(faultFor("alice", { authRoleGet: { role: "other" } })).toBe("permission-denied");
   });
 
   test("root can list users and roles and read the auth status", () => {
-    expect(member.answer(AuthUserListResponseSchema, asUser("root", { authUserList: {} })).users).toEqual([
+    expect(member.applyAndGetResponse(AuthUserListResponseSchema, asUser("root", { authUserList: {} })).users).toEqual([
       "alice",
       "root",
     ]);
-    expect(member.answer(AuthRoleListResponseSchema, asUser("root", { authRoleList: {} })).roles).toEqual(["reader"]);
-    const { enabled, authRevision, header } = member.answer(
+    expect(member.applyAndGetResponse(AuthRoleListResponseSchema, asUser("root", { authRoleList: {} })).roles).toEqual([
+      "reader",
+    ]);
+    const { enabled, authRevision, header } = member.applyAndGetResponse(
       AuthStatusResponseSchema,
       asUser("root", { authStatus: {} }),
     );
@@ -197,7 +205,7 @@ describe("logins", () => {
   test("applying a login for a signed token produces no token and no facts", () => {
     const request = { authenticate: { name: "alice" } };
     expect(member.apply(request).applyEvents).toEqual([]);
-    expect(member.answer(AuthenticateResponseSchema, request).token).toBe("");
+    expect(member.applyAndGetResponse(AuthenticateResponseSchema, request).token).toBe("");
   });
 
   test("fail for a user without a password, for an unknown user, and while auth is disabled", () => {

@@ -84,19 +84,23 @@ test("members that apply the same entries have the same state despite local flus
       let follower = new TestMachine({ valueCacheBytes: 0 });
       // Only the leader expires leases. That difference must not affect the state.
       leader.machine.lessor.promote(0, 0);
-      for (const [init, event, isWaiting] of steps) {
-        const first = leader.apply(init, isWaiting);
-        const second = follower.apply(init, !isWaiting);
-        expect([second.fault, second.revision, second.changes]).toEqual([first.fault, first.revision, first.changes]);
+      for (const [init, event, isClientWaiting] of steps) {
+        const leaderOutcome = leader.apply(init, isClientWaiting);
+        const followerOutcome = follower.apply(init, !isClientWaiting);
+        expect([followerOutcome.fault, followerOutcome.revision, followerOutcome.changes]).toEqual([
+          leaderOutcome.fault,
+          leaderOutcome.revision,
+          leaderOutcome.changes,
+        ]);
         follower = applyLocalEvent(follower, event);
       }
       leader.finishCompactions();
       follower.finishCompactions();
       expect(follower.rows()).toEqual(leader.rows());
       expect(follower.hashAll("everything")).toBe(leader.hashAll("everything"));
-      const compacted = Math.max(0, leader.machine.mvcc.compactRevision) + 1;
-      if (compacted <= leader.machine.mvcc.currentRevision)
-        expect(follower.hashKv(compacted)).toEqual(leader.hashKv(compacted));
+      const firstUncompactedRevision = Math.max(0, leader.machine.mvcc.compactRevision) + 1;
+      if (firstUncompactedRevision <= leader.machine.mvcc.currentRevision)
+        expect(follower.hashKv(firstUncompactedRevision)).toEqual(leader.hashKv(firstUncompactedRevision));
       for (const id of [1n, 2n]) expect(attachedKeys(follower, id)).toEqual(attachedKeys(leader, id));
       leader = leader.restarted();
       expect(leader.hashKv()).toEqual(follower.hashKv());

@@ -12,14 +12,14 @@ import { MemoryStore } from "../../support/memory-store.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
 
 /** A small data memory limit. The key index and the leases may use a fixed share of it. */
-const SMALL = { dataMemoryBytes: 128 * 1024 };
+const SMALL_MEMORY = { dataMemoryBytes: 128 * 1024 };
 
 function nthKey(n: number): string {
   return String(n).padStart(5, "0");
 }
 
 /** Returns a machine with `keys` keys, written without a quota check. */
-function filledMachine(keys: number, dataMemoryBytes = SMALL.dataMemoryBytes): TestMachine {
+function filledMachine(keys: number, dataMemoryBytes = SMALL_MEMORY.dataMemoryBytes): TestMachine {
   const member = new TestMachine({ dataMemoryBytes });
   const txn = member.machine.mvcc.beginWrite();
   for (let n = 0; n < keys; n++) txn.put(bytes(nthKey(n)), new Uint8Array(), 0n);
@@ -34,7 +34,7 @@ test.each([
   ["versions", 3280, (member: TestMachine) => member.put("key", "")],
   ["leases", 280, (member: TestMachine, n: number) => member.apply({ leaseGrant: { ID: BigInt(n + 1), TTL: 9n } })],
 ])("without a quota, %s fill the memory within %i writes", (_, maxWrites, write) => {
-  const member = new TestMachine(SMALL);
+  const member = new TestMachine(SMALL_MEMORY);
   let n = 0;
   while (n < maxWrites && write(member, n).fault === undefined) n++;
   expect(n).toBeGreaterThan(maxWrites / 4);
@@ -144,7 +144,7 @@ test("a store over the limit still loads, and one that cannot fit fails with adv
       .map(([key, value]) => ({ key, value })),
     { sync: false },
   );
-  const machine = new StateMachine({ ...MACHINE_OPTIONS, ...SMALL });
+  const machine = new StateMachine({ ...MACHINE_OPTIONS, ...SMALL_MEMORY });
   await loadStore(store, machine);
   expect(machine.indexMemory.isFull).toBe(true);
   const smaller = new StateMachine({ ...MACHINE_OPTIONS, dataMemoryBytes: 32 * 1024 });

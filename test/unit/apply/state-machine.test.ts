@@ -64,7 +64,7 @@ function txnOp(value: Txn) {
 }
 
 function txn(init: Txn): TxnResponse {
-  return member.answer(TxnResponseSchema, { txn: init });
+  return member.applyAndGetResponse(TxnResponseSchema, { txn: init });
 }
 
 function keys({ kvs }: RangeResponse): string[] {
@@ -208,10 +208,14 @@ describe("put", () => {
 
   test("returns the new revision and, if requested, the previous value", () => {
     member.put("a", "1");
-    const response = member.answer(PutResponseSchema, { put: { key: bytes("a"), value: bytes("2"), prevKv: true } });
+    const response = member.applyAndGetResponse(PutResponseSchema, {
+      put: { key: bytes("a"), value: bytes("2"), prevKv: true },
+    });
     expect(response.header?.revision).toBe(3n);
     expect(text(response.prevKv?.value)).toBe("1");
-    expect(member.answer(PutResponseSchema, { put: { key: bytes("b"), prevKv: true } }).prevKv).toBeUndefined();
+    expect(
+      member.applyAndGetResponse(PutResponseSchema, { put: { key: bytes("b"), prevKv: true } }).prevKv,
+    ).toBeUndefined();
   });
 
   test.each<[string, object, string]>([
@@ -252,7 +256,7 @@ describe("delete", () => {
 
   test("creates no revision if no key matches", () => {
     member.put("a", "1");
-    const response = member.answer(DeleteRangeResponseSchema, {
+    const response = member.applyAndGetResponse(DeleteRangeResponseSchema, {
       deleteRange: { key: bytes("x"), rangeEnd: bytes("\0") },
     });
     expect([response.deleted, response.header?.revision]).toEqual([0n, 2n]);
@@ -307,7 +311,9 @@ describe("compares", () => {
   ])("by %s", (_what, compare, expected) => {
     expect(txn({ compare: [compare] }).succeeded).toBe(expected);
     member.flush();
-    expect(member.restarted().answer(TxnResponseSchema, { txn: { compare: [compare] } }).succeeded).toBe(expected);
+    expect(member.restarted().applyAndGetResponse(TxnResponseSchema, { txn: { compare: [compare] } }).succeeded).toBe(
+      expected,
+    );
   });
 });
 
@@ -650,7 +656,7 @@ describe("compaction", () => {
 
 describe("leases", () => {
   test("a revoke deletes the keys in order in one revision, then the lease", () => {
-    expect(member.answer(LeaseGrantResponseSchema, { leaseGrant: { ID: 5n, TTL: 1n } })).toMatchObject({
+    expect(member.applyAndGetResponse(LeaseGrantResponseSchema, { leaseGrant: { ID: 5n, TTL: 1n } })).toMatchObject({
       ID: 5n,
       TTL: 2n,
     });
@@ -691,10 +697,16 @@ describe("alarms and quota", () => {
     expect(raised.applyEvents).toMatchObject([{ kind: "alarm-raised", alarm: nospace }]);
     expect(member.apply({ alarm: { action: AlarmAction.ACTIVATE, ...nospace } }).applyEvents).toEqual([]);
     member = member.restarted();
-    expect(member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.GET } }).alarms).toMatchObject([nospace]);
-    const cleared = member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
+    expect(
+      member.applyAndGetResponse(AlarmResponseSchema, { alarm: { action: AlarmAction.GET } }).alarms,
+    ).toMatchObject([nospace]);
+    const cleared = member.applyAndGetResponse(AlarmResponseSchema, {
+      alarm: { action: AlarmAction.DEACTIVATE, ...nospace },
+    });
     expect(cleared.alarms).toMatchObject([nospace]);
-    const clearedAgain = member.answer(AlarmResponseSchema, { alarm: { action: AlarmAction.DEACTIVATE, ...nospace } });
+    const clearedAgain = member.applyAndGetResponse(AlarmResponseSchema, {
+      alarm: { action: AlarmAction.DEACTIVATE, ...nospace },
+    });
     expect(clearedAgain.alarms).toEqual([]);
     expect(member.restarted().machine.alarms.list(AlarmType.NONE)).toEqual([]);
   });

@@ -44,7 +44,7 @@ function row(bucket: "auth" | "authRoles" | "authUsers", key: string): string | 
   return value && Buffer.from(value).toString("hex");
 }
 
-function restarted(): AuthStore {
+function reloadStore(): AuthStore {
   flush();
   const reloaded = new AuthStore(new WriteBuffer());
   for (const [storeKey, value] of rows) {
@@ -197,14 +197,14 @@ test("permissions are sorted by key, and granting the same range again replaces 
   grant("r", Type.READ, "b");
   grant("r", Type.READ, "a", "c");
   grant("r", Type.WRITE, "b");
-  const listed = () =>
+  const listPermissions = () =>
     store.permissionsOf("r").map(({ permType, key, rangeEnd }) => [permType, text(key), text(rangeEnd)]);
-  expect(listed()).toEqual([
+  expect(listPermissions()).toEqual([
     [Type.READ, "a", "c"],
     [Type.WRITE, "b", ""],
   ]);
   revoke("r", "a", "c");
-  expect(listed()).toEqual([[Type.WRITE, "b", ""]]);
+  expect(listPermissions()).toEqual([[Type.WRITE, "b", ""]]);
 });
 
 test("the root role reports access to all keys, regardless of its stored permissions", () => {
@@ -364,7 +364,7 @@ test("the state survives a restart after any sequence of operations", () => {
       store = new AuthStore(buffer);
       store.finishLoading();
       for (const run of steps) faultOf(run);
-      const reloaded = restarted();
+      const reloaded = reloadStore();
       expect([reloaded.isEnabled, reloaded.revision]).toEqual([store.isEnabled, store.revision]);
       expect(reloaded.userNames.map((user) => reloaded.user(user))).toEqual(
         store.userNames.map((user) => store.user(user)),

@@ -112,9 +112,9 @@ test.each([
   [10_000, 3],
 ])(
   "after %d records, adding %d in bulk gives the same batch as adding them one by one, and sealing yields",
-  (before, count) => {
+  (existingCount, count) => {
     const [single, bulk, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
-    for (const buffer of [single, bulk]) for (let sub = 0; sub < before; sub++) putRevision(buffer, 2, sub);
+    for (const buffer of [single, bulk]) for (let sub = 0; sub < existingCount; sub++) putRevision(buffer, 2, sub);
     for (let sub = 0; sub < count; sub++) {
       putRevision(single, 3, sub);
       rows.append({ main: 3, sub, isTombstone: false }, text(`3/${sub}`));

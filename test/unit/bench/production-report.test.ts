@@ -4,34 +4,34 @@ import { summarizeFigure, type Sample } from "../../bench/production/summary.ts"
 import { resultTable } from "../../bench/production/table.ts";
 import { findTarget } from "../../bench/production/targets.ts";
 
-const SMALL = { keys: 100_000, valueBytes: 1024, seconds: 6 };
-const GET = "random get, 100 clients";
+const SMALL_WORKLOAD = { keys: 100_000, valueBytes: 1024, seconds: 6 };
+const GET_STEP = "random get, 100 clients";
 
-function rounds(step: string, figure: string, byServer: Record<string, readonly number[]>): Sample[] {
+function samplesForRounds(step: string, figure: string, byServer: Record<string, readonly number[]>): Sample[] {
   return Object.entries(byServer).flatMap(([server, values]) =>
     values.map((value, round) => ({ round, server, step, figures: { [figure]: value } })),
   );
 }
 
 test("a ratio is the median of each round's ratio, not the ratio of the medians", () => {
-  const samples = rounds(GET, "p99Ms", { etcd: [10, 20, 40], Kvorum: [30, 10, 80] });
+  const samples = samplesForRounds(GET_STEP, "p99Ms", { etcd: [10, 20, 40], Kvorum: [30, 10, 80] });
   expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2 });
 });
 
 test("there is no ratio if the baseline is zero", () => {
-  const samples = rounds(GET, "cpuMicros", { etcd: [0], Kvorum: [5] });
+  const samples = samplesForRounds(GET_STEP, "cpuMicros", { etcd: [0], Kvorum: [5] });
   expect(summarizeFigure(samples, "cpuMicros", "Kvorum", "etcd")).toEqual({ value: 5, ratio: undefined });
 });
 
 test("the table marks a rate below its target and a time above its target", () => {
   const samples = [
-    ...rounds(GET, "warmPerSecond", { etcd: [1000], A: [1500], B: [1400] }),
-    ...rounds("snapshot", "seconds", { etcd: [2], A: [2.5], B: [1] }),
+    ...samplesForRounds(GET_STEP, "warmPerSecond", { etcd: [1000], A: [1500], B: [1400] }),
+    ...samplesForRounds("snapshot", "seconds", { etcd: [2], A: [2.5], B: [1] }),
   ];
-  expect(resultTable(samples, ["etcd", "A", "B"], SMALL).split("\n")).toEqual([
+  expect(resultTable(samples, ["etcd", "A", "B"], SMALL_WORKLOAD).split("\n")).toEqual([
     "| Step | Figure | etcd | A | B | A ÷ etcd | B ÷ etcd | Target |",
     "| --- | --- | --- | --- | --- | --- | --- | --- |",
-    `| ${GET} | per second, warm | 1,000 | 1,500 | 1,400 | 1.50 | 1.40 **missed** | at least 1.5 |`,
+    `| ${GET_STEP} | per second, warm | 1,000 | 1,500 | 1,400 | 1.50 | 1.40 **missed** | at least 1.5 |`,
     "| snapshot | time, s | 2 | 2.5 | 1 | 1.25 **missed** | 0.50 | at most 1.2 |",
   ]);
 });

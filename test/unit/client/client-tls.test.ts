@@ -6,14 +6,14 @@ import { TestCA } from "../../support/certificates.ts";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-const range = { kv: { range: () => ({ count: 1n }) } };
+const rangeHandlers = { kv: { range: () => ({ count: 1n }) } };
 
 test("reloads the CA file, so that an existing client trusts a new CA", async () => {
   const folder = tempFolder();
   const oldCA = await TestCA.make(folder, "old");
   const newCA = await TestCA.make(folder, "renewed");
   const { certFile, keyFile } = await newCA.issue("server", ["127.0.0.1"]);
-  const member = await fakeEtcd(range, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
+  const member = await fakeEtcd(rangeHandlers, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
   const caFile = join(folder, "trusted.pem");
   copyFileSync(oldCA.caFile, caFile);
   const client = new Client({ endpoints: [`https://${member.endpoint}`], tls: { caFile, refreshMs: 20 } });

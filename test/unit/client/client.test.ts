@@ -38,9 +38,9 @@ async function refusingEndpoint(): Promise<string> {
 }
 
 /** A timeout that a call with a response never reaches, even on a slow machine. */
-const LONG_MS = 30_000;
+const LONG_TIMEOUT_MS = 30_000;
 
-const range = { kv: { range: () => ({ count: 1n }) } };
+const rangeHandlers = { kv: { range: () => ({ count: 1n }) } };
 const rejectAsLearner = (): never => {
   throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
 };
@@ -52,10 +52,10 @@ test.each([
   ["refuses connections", refusingEndpoint],
   ["accepts connections and never responds", silentEndpoint],
 ])("a read fails over to the next endpoint when the first %s", async (_what, createEndpoint) => {
-  const good = await fakeEtcd(range);
-  const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
-  expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
-  expect(good.calls).toEqual(["Range"]);
+  const healthyMember = await fakeEtcd(rangeHandlers);
+  const client = createClient({ endpoints: [await createEndpoint(), healthyMember.endpoint] });
+  expect((await client.kv.range({}, { timeoutMs: LONG_TIMEOUT_MS })).count).toBe(1n);
+  expect(healthyMember.calls).toEqual(["Range"]);
 });
 
 test.each([
@@ -64,33 +64,33 @@ test.each([
 ])(
   "a write fails over to the next endpoint when the first %s, because it was never sent",
   async (_what, createEndpoint) => {
-    const good = await fakeEtcd({ kv: { put: () => ({}) } });
-    const client = createClient({ endpoints: [await createEndpoint(), good.endpoint] });
-    await client.kv.put({}, { timeoutMs: LONG_MS });
-    expect(good.calls).toEqual(["Put"]);
+    const healthyMember = await fakeEtcd({ kv: { put: () => ({}) } });
+    const client = createClient({ endpoints: [await createEndpoint(), healthyMember.endpoint] });
+    await client.kv.put({}, { timeoutMs: LONG_TIMEOUT_MS });
+    expect(healthyMember.calls).toEqual(["Put"]);
   },
 );
 
 test("a read fails over to the next endpoint when the first member returns UNAVAILABLE", async () => {
-  const bad = await fakeEtcd({ kv: { range: unavailable } });
-  const good = await fakeEtcd(range);
-  await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
-  expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
+  const failingMember = await fakeEtcd({ kv: { range: unavailable } });
+  const healthyMember = await fakeEtcd(rangeHandlers);
+  await createClient({ endpoints: [failingMember.endpoint, healthyMember.endpoint] }).kv.range({});
+  expect([failingMember.calls, healthyMember.calls]).toEqual([["Range"], ["Range"]]);
 });
 
 test("a read fails over to the next endpoint when the first member accepts the call and never responds", async () => {
-  const bad = await fakeEtcd({ kv: { range: () => new Promise(() => {}) } });
-  const good = await fakeEtcd(range);
-  await createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({}, { timeoutMs: 6000 });
-  expect([bad.calls, good.calls]).toEqual([["Range"], ["Range"]]);
+  const failingMember = await fakeEtcd({ kv: { range: () => new Promise(() => {}) } });
+  const healthyMember = await fakeEtcd(rangeHandlers);
+  await createClient({ endpoints: [failingMember.endpoint, healthyMember.endpoint] }).kv.range({}, { timeoutMs: 6000 });
+  expect([failingMember.calls, healthyMember.calls]).toEqual([["Range"], ["Range"]]);
 });
 
 test("a write that was sent is never retried, because it may have been applied", async () => {
-  const bad = await fakeEtcd({ kv: { put: unavailable } });
-  const good = await fakeEtcd({ kv: { put: () => ({}) } });
-  const put = createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.put({});
+  const failingMember = await fakeEtcd({ kv: { put: unavailable } });
+  const healthyMember = await fakeEtcd({ kv: { put: () => ({}) } });
+  const put = createClient({ endpoints: [failingMember.endpoint, healthyMember.endpoint] }).kv.put({});
   await expect(put).rejects.toMatchObject({ code: Code.UNAVAILABLE, message: "etcdserver: request timed out" });
-  expect([bad.calls, good.calls]).toEqual([["Put"], []]);
+  expect([failingMember.calls, healthyMember.calls]).toEqual([["Put"], []]);
 });
 
 test("a request that a learner rejects is tried once on each other member", async () => {
@@ -104,25 +104,25 @@ test("a request that a learner rejects is tried once on each other member", asyn
 });
 
 test("a permanent error is returned without trying another member", async () => {
-  const bad = await fakeEtcd({
+  const failingMember = await fakeEtcd({
     kv: {
       range: () => {
         throw new RpcError(Code.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
       },
     },
   });
-  const good = await fakeEtcd(range);
-  const response = createClient({ endpoints: [bad.endpoint, good.endpoint] }).kv.range({});
+  const healthyMember = await fakeEtcd(rangeHandlers);
+  const response = createClient({ endpoints: [failingMember.endpoint, healthyMember.endpoint] }).kv.range({});
   await expect(response).rejects.toMatchObject({ code: Code.OUT_OF_RANGE });
-  expect(good.calls).toEqual([]);
+  expect(healthyMember.calls).toEqual([]);
 });
 
 test("keeps using the endpoint that responded", async () => {
-  const good = await fakeEtcd(range);
-  const other = await fakeEtcd(range);
-  const client = createClient({ endpoints: [await refusingEndpoint(), good.endpoint, other.endpoint] });
+  const healthyMember = await fakeEtcd(rangeHandlers);
+  const other = await fakeEtcd(rangeHandlers);
+  const client = createClient({ endpoints: [await refusingEndpoint(), healthyMember.endpoint, other.endpoint] });
   for (let call = 0; call < 3; call++) await client.kv.range({});
-  expect([good.calls.length, other.calls.length]).toEqual([3, 0]);
+  expect([healthyMember.calls.length, other.calls.length]).toEqual([3, 0]);
 });
 
 test("a call fails with UNAVAILABLE at its deadline if no endpoint is reachable", async () => {
@@ -156,9 +156,9 @@ test("switches endpoints after a stream fails with UNAVAILABLE, but not after th
         unavailable();
       },
     },
-    kv: range.kv,
+    kv: rangeHandlers.kv,
   });
-  const second = await fakeEtcd(range);
+  const second = await fakeEtcd(rangeHandlers);
   const client = createClient({ endpoints: [first.endpoint, second.endpoint] });
   for await (const { blob } of client.maintenance.snapshot({})) {
     expect(blob.length).toBe(10);
@@ -213,13 +213,13 @@ const tlsCases: readonly TlsCase[] = [
 test.each(tlsCases)("TLS to $what succeeds: $isGood", async ({ hosts, host, serverName, isGood }) => {
   const ca = await TestCA.make(tempFolder(), "test");
   const { certFile, keyFile } = await ca.issue("server", hosts, "member");
-  const member = await fakeEtcd(range, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
+  const member = await fakeEtcd(rangeHandlers, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });
   const client = createClient({
     endpoints: [`https://${member.endpoint.replace("127.0.0.1", host)}`],
     tls: { ca: readFileSync(ca.caFile), ...(serverName !== undefined && { serverName }) },
   });
   if (isGood) {
-    expect((await client.kv.range({}, { timeoutMs: LONG_MS })).count).toBe(1n);
+    expect((await client.kv.range({}, { timeoutMs: LONG_TIMEOUT_MS })).count).toBe(1n);
     return;
   }
   // Use a stream, which is tried only once. A unary call is retried until its deadline, which may expire while it is

@@ -40,7 +40,7 @@ const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "the member is away");
 test("reports each leader once, although every new stream starts with the current leader", async () => {
   const { timing, streams, leaders } = startObserver();
   await settled();
-  streams[0]?.answer(leaderResponse("a", 5));
+  streams[0]?.respond(leaderResponse("a", 5));
   await settled();
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(50);
@@ -48,8 +48,8 @@ test("reports each leader once, although every new stream starts with the curren
     ["a", 5],
     ["b", 8],
   ] as const)
-    streams[1]?.answer(leaderResponse(value, revision));
-  streams[1]?.answer(create(LeaderResponseSchema, {}));
+    streams[1]?.respond(leaderResponse(value, revision));
+  streams[1]?.respond(create(LeaderResponseSchema, {}));
   await settled();
   expect(leaders.map(({ value, revision }) => [value, revision])).toEqual([
     ["a", 5],
@@ -59,9 +59,9 @@ test("reports each leader once, although every new stream starts with the curren
 
 test("backs off between streams that report nothing new, and resets the backoff after a new leader", async () => {
   const { timing, streams } = startObserver();
-  const breakAfter = async (response: LeaderResponse, waitMs: number): Promise<void> => {
+  const expectReconnectDelay = async (response: LeaderResponse, waitMs: number): Promise<void> => {
     const count = streams.length;
-    streams.at(-1)?.answer(response);
+    streams.at(-1)?.respond(response);
     await settled();
     streams.at(-1)?.finish();
     await timing.advance(waitMs - 1);
@@ -70,10 +70,10 @@ test("backs off between streams that report nothing new, and resets the backoff 
     expect(streams).toHaveLength(count + 1);
   };
   await settled();
-  await breakAfter(leaderResponse("a", 5), 50);
-  await breakAfter(leaderResponse("a", 5), 100);
-  await breakAfter(leaderResponse("a", 5), 200);
-  await breakAfter(leaderResponse("b", 6), 50);
+  await expectReconnectDelay(leaderResponse("a", 5), 50);
+  await expectReconnectDelay(leaderResponse("a", 5), 100);
+  await expectReconnectDelay(leaderResponse("a", 5), 200);
+  await expectReconnectDelay(leaderResponse("b", 6), 50);
 });
 
 test("fails on a permanent error, and stops and cancels the stream when the signal aborts", async () => {

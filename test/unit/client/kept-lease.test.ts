@@ -53,7 +53,7 @@ test("renews the lease three times per TTL", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   for (let renewal = 0; renewal < 10; renewal++) {
     await timing.advance(3000);
-    streams[0]?.answer(keepAliveResponse(9));
+    streams[0]?.respond(keepAliveResponse(9));
     await settled();
   }
   expect(lease.lost.aborted).toBe(false);
@@ -67,7 +67,7 @@ test("replaces a broken stream without losing the lease", async () => {
   streams[0]?.finish(new RpcError(Code.UNAVAILABLE, "away"));
   await timing.advance(100);
   expect(streams).toHaveLength(2);
-  streams[1]?.answer(keepAliveResponse(9));
+  streams[1]?.respond(keepAliveResponse(9));
   await timing.advance(7000);
   expect(lease.lost.aborted).toBe(false);
 });
@@ -85,7 +85,7 @@ test("switches to the next member if one does not respond", async () => {
 test("reports the lease as lost one TTL after sending the last acknowledged renewal", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(keepAliveResponse(9));
+  streams[0]?.respond(keepAliveResponse(9));
   await settled();
   await timing.advance(8900);
   expect(lease.lost.aborted).toBe(false);
@@ -97,7 +97,7 @@ test("reports the lease as lost one TTL after sending the last acknowledged rene
 test("reports the lease as lost immediately if the server returns a TTL of zero", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(keepAliveResponse(0));
+  streams[0]?.respond(keepAliveResponse(0));
   await settled();
   expect(String(lease.lost.reason)).toContain("expired or was revoked");
 });
@@ -124,7 +124,7 @@ test("revoke marks the lease as lost, ignores NOT_FOUND, and throws other errors
 test("sends no renewals after it is stopped", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
-  streams[0]?.answer(keepAliveResponse(9));
+  streams[0]?.respond(keepAliveResponse(9));
   lease.stop();
   await timing.advance(60_000);
   expect(streams[0]?.sent).toHaveLength(1);

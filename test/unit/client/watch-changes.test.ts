@@ -14,7 +14,7 @@ type Stream = ScriptedStream<MessageInitShape<typeof WatchRequestSchema>, WatchR
 function startWatch(options: Partial<WatchOptions> = {}) {
   const timing = new ManualTiming();
   const streams: Stream[] = [];
-  const failures: Error[] = [];
+  const connectErrors: Error[] = [];
   let logins = 0;
   const client = {
     watch: {
@@ -25,7 +25,7 @@ function startWatch(options: Partial<WatchOptions> = {}) {
       },
     },
     connect: async () => {
-      const failure = failures.shift();
+      const failure = connectErrors.shift();
       if (failure !== undefined) throw failure;
     },
     forgetLogin: () => {
@@ -47,7 +47,16 @@ function startWatch(options: Partial<WatchOptions> = {}) {
     const request = streams[index]?.sent[0]?.requestUnion;
     return request?.case === "createRequest" ? request.value?.startRevision : undefined;
   };
-  return { timing, streams, failures, batches, outcome, controller, startRevisionOf, logins: () => logins };
+  return {
+    timing,
+    streams,
+    failures: connectErrors,
+    batches,
+    outcome,
+    controller,
+    startRevisionOf,
+    logins: () => logins,
+  };
 }
 
 function watchResponse(revision: number, rest: Omit<MessageInitShape<typeof WatchResponseSchema>, "$typeName"> = {}) {
@@ -63,7 +72,7 @@ const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "the member is away");
 test("a watch without a start revision resumes after its creation revision, even if it saw no events", async () => {
   const { streams, timing, startRevisionOf } = startWatch();
   await settled();
-  streams[0]?.answer(watchResponse(7, { created: true }));
+  streams[0]?.respond(watchResponse(7, { created: true }));
   await settled();
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(10_000);
@@ -74,13 +83,13 @@ test("a watch without a start revision resumes after its creation revision, even
 test("resumes after the last revision it saw, and yields no event twice", async () => {
   const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 3 });
   await settled();
-  streams[0]?.answer(watchResponse(9, { created: true }));
-  streams[0]?.answer(watchResponse(9, { events: [put(3), put(5)] }));
+  streams[0]?.respond(watchResponse(9, { created: true }));
+  streams[0]?.respond(watchResponse(9, { events: [put(3), put(5)] }));
   await settled();
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(10_000);
-  streams[1]?.answer(watchResponse(9, { created: true }));
-  streams[1]?.answer(watchResponse(9, { events: [put(6)] }));
+  streams[1]?.respond(watchResponse(9, { created: true }));
+  streams[1]?.respond(watchResponse(9, { events: [put(6)] }));
   await settled();
   expect([startRevisionOf(0), startRevisionOf(1)]).toEqual([3n, 6n]);
   expect(batches.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision))).toEqual([3n, 5n, 6n]);
@@ -90,8 +99,8 @@ test("progress notifications advance the resume revision, and are yielded only i
   for (const progressNotify of [true, false]) {
     const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 3, progressNotify });
     await settled();
-    streams[0]?.answer(watchResponse(2, { created: true }));
-    streams[0]?.answer(watchResponse(50));
+    streams[0]?.respond(watchResponse(2, { created: true }));
+    streams[0]?.respond(watchResponse(50));
     await settled();
     streams[0]?.finish();
     await timing.advance(10_000);
@@ -103,15 +112,15 @@ test("progress notifications advance the resume revision, and are yielded only i
 test("yields a fragmented revision as one batch, and requests it again if a fragment is missing", async () => {
   const { streams, timing, startRevisionOf, batches } = startWatch({ startRevision: 4 });
   await settled();
-  streams[0]?.answer(watchResponse(4, { created: true }));
-  streams[0]?.answer(watchResponse(4, { events: [put(4)], fragment: true }));
+  streams[0]?.respond(watchResponse(4, { created: true }));
+  streams[0]?.respond(watchResponse(4, { events: [put(4)], fragment: true }));
   await settled();
   expect(batches).toEqual([]);
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(10_000);
   expect(startRevisionOf(1)).toBe(4n);
-  streams[1]?.answer(watchResponse(4, { events: [put(4)], fragment: true }));
-  streams[1]?.answer(watchResponse(4, { events: [put(4)] }));
+  streams[1]?.respond(watchResponse(4, { events: [put(4)], fragment: true }));
+  streams[1]?.respond(watchResponse(4, { events: [put(4)] }));
   await settled();
   expect(batches.map(({ revision, events }) => [revision, events.length])).toEqual([[4, 2]]);
 });
@@ -119,7 +128,7 @@ test("yields a fragmented revision as one batch, and requests it again if a frag
 test("fails with a CompactedError that carries the compact revision", async () => {
   const { streams, outcome } = startWatch({ startRevision: 3 });
   await settled();
-  streams[0]?.answer(watchResponse(90, { canceled: true, compactRevision: 40n }));
+  streams[0]?.respond(watchResponse(90, { canceled: true, compactRevision: 40n }));
   const error = await outcome;
   expect(error).toBeInstanceOf(CompactedError);
   expect(error).toMatchObject({ compactRevision: 40 });
@@ -128,36 +137,38 @@ test("fails with a CompactedError that carries the compact revision", async () =
 test("fails with the server's reason if the watch is denied, but logs in again if the token is invalid", async () => {
   const denied = startWatch();
   await settled();
-  denied.streams[0]?.answer(watchResponse(1, { canceled: true, cancelReason: "etcdserver: permission denied" }));
+  denied.streams[0]?.respond(watchResponse(1, { canceled: true, cancelReason: "etcdserver: permission denied" }));
   expect(await denied.outcome).toEqual(new WatchRefusedError("etcdserver: permission denied"));
 
   const expired = startWatch();
   await settled();
-  expired.streams[0]?.answer(watchResponse(1, { canceled: true, cancelReason: "etcdserver: invalid auth token" }));
+  expired.streams[0]?.respond(watchResponse(1, { canceled: true, cancelReason: "etcdserver: invalid auth token" }));
   await expired.timing.advance(10_000);
   expect(expired.streams).toHaveLength(2);
   expect(expired.logins()).toBe(1);
 });
 
 test("fails if the login is rejected", async () => {
-  const { timing, failures, streams, outcome } = startWatch();
+  const { timing, failures: connectErrors, streams, outcome } = startWatch();
   await settled();
-  failures.push(new RpcError(Code.INVALID_ARGUMENT, "etcdserver: authentication failed, invalid user ID or password"));
+  connectErrors.push(
+    new RpcError(Code.INVALID_ARGUMENT, "etcdserver: authentication failed, invalid user ID or password"),
+  );
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(10_000);
   expect(await outcome).toMatchObject({ code: Code.INVALID_ARGUMENT });
 });
 
 test("keeps retrying with backoff while no endpoint is reachable", async () => {
-  const { timing, failures, streams } = startWatch();
+  const { timing, failures: connectErrors, streams } = startWatch();
   await settled();
-  failures.push(...Array.from({ length: 20 }, () => UNAVAILABLE));
+  connectErrors.push(...Array.from({ length: 20 }, () => UNAVAILABLE));
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(1000);
   // Pauses of 50, 100, 200 and 400 ms.
-  expect(failures).toHaveLength(16);
+  expect(connectErrors).toHaveLength(16);
   await timing.advance(60_000);
-  expect(failures).toHaveLength(0);
+  expect(connectErrors).toHaveLength(0);
   expect(streams).toHaveLength(2);
 });
 
@@ -172,7 +183,7 @@ test("aborting the signal stops the watch without an error and cancels the strea
 test("leaving the loop cancels the stream", async () => {
   const stream: Stream = new ScriptedStream();
   const client = { watch: { watch: () => stream }, connect: async () => {}, forgetLogin: () => {} };
-  stream.answer(watchResponse(4, { events: [put(4)] }));
+  stream.respond(watchResponse(4, { events: [put(4)] }));
   for await (const { revision } of watchChanges(client, { key: Buffer.from("k") }, new ManualTiming())) {
     expect(revision).toBe(4);
     break;

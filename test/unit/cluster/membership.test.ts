@@ -179,8 +179,8 @@ describe("joint changes", () => {
 
   test("a successor with shared URLs cannot be promoted without removing its predecessor", () => {
     membership.apply(v2([{ type: AddLearnerNode, nodeId: 4n }], memberJson(successor)));
-    const alone = v2([{ type: AddNode, nodeId: 4n }]);
-    expect(membership.apply(alone)).toEqual({
+    const promotionOnly = v2([{ type: AddNode, nodeId: 4n }]);
+    expect(membership.apply(promotionOnly)).toEqual({
       effective: v2([{ type: AddNode, nodeId: 0n }]),
       fault: "peer-url-exist",
       applyEvents: [],

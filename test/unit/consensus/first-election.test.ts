@@ -8,7 +8,11 @@ const ELECTION_TICKS = 10;
 const PEER_DIAL_WINDOW_TICKS = 12;
 
 /** Returns the number of ticks that member 1 needs to become leader after a restart. */
-function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
+function ticksUntilLeader(
+  peerDialWindowTicks: number,
+  voters: readonly NodeId[],
+  learners: readonly NodeId[] = [],
+): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
   const start = { selfId: 1n, peers: [], isFirstStart: false, log: { hardState: { term: 3, vote: 0n } } };
   const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks, preVote: true };
@@ -23,18 +27,22 @@ function ticksToLead(peerDialWindowTicks: number, voters: readonly NodeId[], lea
 }
 
 test.each([1, 3, 12, 120])("a sole voter elects itself after its peers have had %d ticks to dial it", (ticks) => {
-  expect(ticksToLead(ticks, [1n])).toBe(ticks);
-  expect(ticksToLead(ticks, [1n], [2n])).toBe(ticks);
+  expect(ticksUntilLeader(ticks, [1n])).toBe(ticks);
+  expect(ticksUntilLeader(ticks, [1n], [2n])).toBe(ticks);
 });
 
 test("one of several voters waits only for its random election timeout, and a learner never becomes leader", () => {
-  expect(ticksToLead(1, [1n, 2n, 3n])).toBeGreaterThan(1);
-  expect(ticksToLead(120, [1n, 2n, 3n])).toBeLessThanOrEqual(ELECTION_TICKS + 2);
-  expect(ticksToLead(3, [2n], [1n])).toBe(Infinity);
+  expect(ticksUntilLeader(1, [1n, 2n, 3n])).toBeGreaterThan(1);
+  expect(ticksUntilLeader(120, [1n, 2n, 3n])).toBeLessThanOrEqual(ELECTION_TICKS + 2);
+  expect(ticksUntilLeader(3, [2n], [1n])).toBe(Infinity);
 });
 
 /** Restarts a member, and ticks all members until the restarted one has a leader. */
-function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
+function restartAndWaitForLeader(
+  group: RawNodeGroup,
+  id: NodeId,
+  { preVote = true, allMetAtTick: allVotersConnectedAtTick = 1 } = {},
+) {
   const node = group.restart(id);
   const start = { selfId: id, peers: [], isFirstStart: false, log: group.storages.get(id)!.initialState() };
   const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote };
@@ -42,7 +50,7 @@ function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, a
   const election = new FirstElection(start, node, timing, guard);
   election.fastForwardTicks();
   for (let ticks = 1; ticks < 200; ticks++) {
-    guard.hasAllLogEnds = ticks >= allMetAtTick;
+    guard.hasAllLogEnds = ticks >= allVotersConnectedAtTick;
     for (const other of group.nodes.keys()) {
       if (other === id) election.tick();
       else group.tick(other, 1);
@@ -61,18 +69,22 @@ function groupLedByMember1(preVote = true): RawNodeGroup {
 }
 
 test("a leader that restarts immediately is re-elected on its first tick", () => {
-  expect(leaderAfterRestart(groupLedByMember1(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
+  expect(restartAndWaitForLeader(groupLedByMember1(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
 });
 
 test("a restarted leader waits for every voter, because one of them may know that it runs on an older copy", () => {
-  expect(leaderAfterRestart(groupLedByMember1(), 1n, { allMetAtTick: 5 })).toEqual({ leader: 1n, term: 3, ticks: 5 });
+  expect(restartAndWaitForLeader(groupLedByMember1(), 1n, { allMetAtTick: 5 })).toEqual({
+    leader: 1n,
+    term: 3,
+    ticks: 5,
+  });
 });
 
 test("a restarted leader waits for an unreachable voter until the dial window ends, and then campaigns normally", () => {
   const group = groupLedByMember1();
   group.cutOff.add(3n);
   group.isDropped = ({ from, type }) => from === 2n && type === MessageType.PreVote;
-  const { leader, ticks } = leaderAfterRestart(group, 1n, { allMetAtTick: Infinity });
+  const { leader, ticks } = restartAndWaitForLeader(group, 1n, { allMetAtTick: Infinity });
   expect(leader).toBe(1n);
   expect(ticks).toBeGreaterThan(PEER_DIAL_WINDOW_TICKS);
 });
@@ -84,7 +96,7 @@ test("if a restarted leader had sent entries that it had not written, another me
   leader.propose([bytes("sent, not written")]);
   for (const message of leader.ready().messages) group.node(message.to).step(message);
   expect(storage.lastIndex()).toBe(2);
-  const { leader: next, ticks } = leaderAfterRestart(group, 1n);
+  const { leader: next, ticks } = restartAndWaitForLeader(group, 1n);
   expect(next).not.toBe(1n);
   expect(ticks).toBeLessThan(ELECTION_TICKS);
 });
@@ -96,7 +108,7 @@ test.each([true, false])("a restarted leader does not disrupt its successor (pre
   group.elect(2n);
   group.cutOff.clear();
   const sentBeforeRestart = group.sent.length;
-  expect(leaderAfterRestart(group, 1n, { preVote })).toEqual({ leader: 2n, term: 3, ticks: 1 });
+  expect(restartAndWaitForLeader(group, 1n, { preVote })).toEqual({ leader: 2n, term: 3, ticks: 1 });
   expect(group.sent.slice(sentBeforeRestart).some(({ type }) => type === MessageType.Vote)).toBe(false);
 });
 

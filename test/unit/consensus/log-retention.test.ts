@@ -17,7 +17,7 @@ function entry(index: number): Entry {
 }
 
 /** Creates a leader that began to send a snapshot at index 10, and has since compacted its log at 20 and 30. */
-async function sendingLeader(catchUpBytes = 0) {
+async function createLeaderSendingSnapshot(catchUpBytes = 0) {
   const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");
   const state: { match: number | undefined; hasFreeSpace: boolean } = { match: 0, hasFreeSpace: true };
@@ -32,7 +32,7 @@ async function sendingLeader(catchUpBytes = 0) {
   const retention = new LogRetention({ ...shared, backlog, matchIndex: () => state.match });
   const wal = { append: async () => {}, releaseBelow: async () => {} };
   const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes });
-  const writeTen = (): Promise<void> => {
+  const appendTenAndCompact = (): Promise<void> => {
     log.append(Array.from({ length: 10 }, (_, i) => entry(log.lastIndex() + 1 + i)));
     return compactor.compact({ index: log.lastIndex(), confState });
   };
@@ -42,24 +42,24 @@ async function sendingLeader(catchUpBytes = 0) {
     await nextIteration();
     return disk.list("/snap");
   };
-  await writeTen();
+  await appendTenAndCompact();
   const transfer = retention.hold(2n);
-  await writeTen();
-  await writeTen();
+  await appendTenAndCompact();
+  await appendTenAndCompact();
   return {
     ...shared,
     disk,
     state,
     backlog,
     transfer,
-    writeTen,
+    writeTen: appendTenAndCompact,
     filesAfter,
     storage: raftStorage(log, backlog, confState),
   };
 }
 
 test("entries that are written during a transfer leave memory, and Raft can still read them", async () => {
-  const { log, storage } = await sendingLeader();
+  const { log, storage } = await createLeaderSendingSnapshot();
   expect([log.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
   expect(storage.entries(11, 31, 0)).toEqual([]);
   for (let index = 11; index <= 30; index++) {
@@ -74,7 +74,7 @@ test("entries that are written during a transfer leave memory, and Raft can stil
 });
 
 test("the backlog is kept however long the follower takes to load the snapshot, and shrinks as it catches up", async () => {
-  const { state, transfer, filesAfter } = await sendingLeader();
+  const { state, transfer, filesAfter } = await createLeaderSendingSnapshot();
   expect(await filesAfter(HOUR_MS)).toHaveLength(2);
   transfer.isSending = false;
   expect(await filesAfter(HOUR_MS)).toHaveLength(2);
@@ -85,7 +85,7 @@ test("the backlog is kept however long the follower takes to load the snapshot, 
 });
 
 test("the backlog is deleted 30 seconds after the follower is lost", async () => {
-  const { state, transfer, filesAfter } = await sendingLeader();
+  const { state, transfer, filesAfter } = await createLeaderSendingSnapshot();
   transfer.isSending = false;
   state.match = undefined;
   expect(await filesAfter(29_999)).toHaveLength(2);
@@ -93,20 +93,28 @@ test("the backlog is deleted 30 seconds after the follower is lost", async () =>
 });
 
 test.each(["the disk is almost full", "it outgrows the snapshot"])("the backlog is dropped if %s", async (cause) => {
-  const { state, backlog, transfer, storage, logger, writeTen, filesAfter } = await sendingLeader();
+  const {
+    state,
+    backlog,
+    transfer,
+    storage,
+    logger,
+    writeTen: appendTenAndCompact,
+    filesAfter,
+  } = await createLeaderSendingSnapshot();
   transfer.sizeBytes = 10e9;
   const bytes = vi.spyOn(backlog, "bytes", "get").mockReturnValue(9e9);
-  await writeTen();
+  await appendTenAndCompact();
   expect(storage.firstIndex()).toBe(11);
   if (cause === "the disk is almost full") state.hasFreeSpace = false;
   else bytes.mockReturnValue(10e9);
-  await writeTen();
+  await appendTenAndCompact();
   expect([storage.firstIndex(), await filesAfter(0)]).toEqual([51, []]);
   expect(logger.warn).toHaveBeenCalledOnce();
 });
 
 test("corrupt entries in the backlog count as compacted", async () => {
-  const { disk, storage, filesAfter } = await sendingLeader();
+  const { disk, storage, filesAfter } = await createLeaderSendingSnapshot();
   const [name = ""] = await filesAfter(0);
   await (await disk.open(`/snap/${name}`, "existing")).write([Uint8Array.of(0)], 1000);
   storage.entries(11, 31, 0);
@@ -115,7 +123,7 @@ test("corrupt entries in the backlog count as compacted", async () => {
 });
 
 test("a snapshot from a newer leader hides the backlog", async () => {
-  const { log, storage } = await sendingLeader();
+  const { log, storage } = await createLeaderSendingSnapshot();
   log.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
   expect([storage.firstIndex(), storage.term(20), storage.entries(20, 21, 0)]).toEqual([51, undefined, undefined]);
 });
@@ -123,12 +131,12 @@ test("a snapshot from a newer leader hides the backlog", async () => {
 test.each([
   ["move to disk once it has free space", true, 11],
   ["are dropped at the memory limit", false, 51],
-])("entries that a full disk leaves in memory %s", async (_, hasFreeSpace, first) => {
-  const { state, log, storage, writeTen } = await sendingLeader(1_000_000);
+])("entries that a full disk leaves in memory %s", async (_, hasFreeSpace, expectedFirstIndex) => {
+  const { state, log, storage, writeTen: appendTenAndCompact } = await createLeaderSendingSnapshot(1_000_000);
   state.hasFreeSpace = false;
-  await writeTen();
+  await appendTenAndCompact();
   expect([log.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
   state.hasFreeSpace = hasFreeSpace;
-  await writeTen();
-  expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, first]);
+  await appendTenAndCompact();
+  expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, expectedFirstIndex]);
 });

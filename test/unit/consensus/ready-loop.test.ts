@@ -75,7 +75,7 @@ describe("ReadyLoop", () => {
   let isDropping: boolean;
   let canSend: boolean;
   let isCurrent: boolean;
-  let installing: PromiseWithResolvers<void>;
+  let snapshotInstall: PromiseWithResolvers<void>;
   let log: MemoryStorage;
   let loop: ReadyLoop;
 
@@ -86,7 +86,7 @@ describe("ReadyLoop", () => {
     isDropping = false;
     canSend = true;
     isCurrent = true;
-    installing = Promise.withResolvers();
+    snapshotInstall = Promise.withResolvers();
     log = new MemoryStorage();
     loop = new ReadyLoop({
       selfId: SELF,
@@ -128,7 +128,7 @@ describe("ReadyLoop", () => {
         onCommitted: (batch) => void batches.push(batch),
         installSnapshot: ({ metadata }) => {
           events.push(`install ${String(metadata.index)}`);
-          return installing.promise;
+          return snapshotInstall.promise;
         },
       },
       onApplied: () => undefined,
@@ -296,7 +296,7 @@ describe("ReadyLoop", () => {
     await settle();
     expect(events).toEqual(["install 10"]);
     expect(writes).toHaveLength(1);
-    installing.resolve();
+    snapshotInstall.resolve();
     await settle();
     expect(writes[1]?.append).toMatchObject({ snapshot: { index: 10 }, sync: true });
     writes[1]?.done.resolve();
@@ -312,7 +312,7 @@ describe("ReadyLoop", () => {
       messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })],
     });
     runIteration({ messages: [append({ entries: [entry(11)] })] });
-    installing.resolve();
+    snapshotInstall.resolve();
     await settle();
     writes[0]?.done.resolve();
     await settle();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { KubeEvent, KubeObject } from "../../integration/control-plane/kube-api.ts";
-import { differences, viewOf, WatchedState } from "../../integration/control-plane/watched-state.ts";
+import { differences, listToView, WatchedState } from "../../integration/control-plane/watched-state.ts";
 
 function object(name: string, resourceVersion: number): KubeObject {
   return { metadata: { namespace: "n", name, uid: name, resourceVersion: String(resourceVersion) } };
@@ -32,7 +32,9 @@ describe("a watcher's state", () => {
   test("equals a list taken after the same events", () => {
     const state = stateAfter(...history);
     expect(state.violations).toEqual([]);
-    expect(differences(viewOf(list(12, object("a", 8), object("c", 12))), state.view, ["list", "watcher"])).toEqual([]);
+    expect(differences(listToView(list(12, object("a", 8), object("c", 12))), state.view, ["list", "watcher"])).toEqual(
+      [],
+    );
     expect([state.events, state.resourceVersion]).toEqual([4, "12"]);
   });
 
@@ -40,7 +42,7 @@ describe("a watcher's state", () => {
     "reveals a dropped event: %j",
     (_event, position) => {
       const state = stateAfter(...history.filter((_, index) => index !== position));
-      const quorum = viewOf(list(12, object("a", 8), object("c", 12)));
+      const quorum = listToView(list(12, object("a", 8), object("c", 12)));
       const problems = [...state.violations, ...differences(quorum, state.view, ["the list", "the watcher"])];
       expect(problems).not.toEqual([]);
     },

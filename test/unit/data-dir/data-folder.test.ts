@@ -7,9 +7,9 @@ describe("the data directory", () => {
   test("survives a power cut, along with its parent directories", async () => {
     const disk = new SimulatedDisk();
     await prepareDataFolder(disk, dataFolder("/var/lib/kvorum/data", "/fast/logs/wal"));
-    const after = disk.cutPower();
-    expect(await after.exists("/var/lib/kvorum/data/member/format")).toBe(true);
-    expect(await after.exists("/fast/logs")).toBe(true);
+    const diskAfterPowerCut = disk.cutPower();
+    expect(await diskAfterPowerCut.exists("/var/lib/kvorum/data/member/format")).toBe(true);
+    expect(await diskAfterPowerCut.exists("/fast/logs")).toBe(true);
   });
 
   test("is made durable by a second start if the first one crashed before syncing it", async () => {

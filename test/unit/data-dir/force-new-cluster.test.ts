@@ -29,7 +29,7 @@ function logWith(confState: Partial<ConfState>, changes: ReadonlyMap<number, Ent
   return { snapshot: undefined, entries, hardState, appliedIndex: 5, confState: { ...EMPTY, ...confState } };
 }
 
-async function force(log: RecoveredLog) {
+async function runForceNewCluster(log: RecoveredLog) {
   const appended: WalAppend[] = [];
   const wal = { append: async (append: WalAppend) => void appended.push(append) };
   const forced = await forceNewCluster({
@@ -49,7 +49,7 @@ async function force(log: RecoveredLog) {
   return { forced, appended, changes };
 }
 
-const add = (nodeId: bigint, type = ConfChangeType.AddNode): Entry =>
+const addNodeEntry = (nodeId: bigint, type = ConfChangeType.AddNode): Entry =>
   entryOfConfChange({ id: 0n, type, nodeId, context: undefined });
 const enterJoint = entryOfConfChange({
   transition: ConfChangeTransition.JointImplicit,
@@ -58,7 +58,7 @@ const enterJoint = entryOfConfChange({
 });
 
 test("appends the removals after every write that may have been acknowledged, in the current term, committed and synced", async () => {
-  const { forced, appended, changes } = await force(logWith({ voters: [1n, 2n, 3n] }));
+  const { forced, appended, changes } = await runForceNewCluster(logWith({ voters: [1n, 2n, 3n] }));
   expect(changes).toEqual(["remove 2", "remove 3"]);
   expect(forced.entries.map(({ index, term }) => [index, term]).slice(7)).toEqual([
     [8, 3],
@@ -73,7 +73,7 @@ test("appends the removals after every write that may have been acknowledged, in
 
 test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly string[]]>([
   ["learners as well as voters", { voters: [1n], learners: [2n] }, new Map(), ["remove 2"]],
-  ["a member that was added after the applied index", { voters: [1n] }, new Map([[7, add(5n)]]), ["remove 5"]],
+  ["a member that was added after the applied index", { voters: [1n] }, new Map([[7, addNodeEntry(5n)]]), ["remove 5"]],
   [
     "both halves of a joint configuration, after leaving it",
     { voters: [1n, 2n], votersOutgoing: [1n, 3n], learnersNext: [4n] },
@@ -96,16 +96,18 @@ test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly stri
     ["remove 4"],
   ],
 ])("removes %s", async (_what, confState, pending, expected) => {
-  expect((await force(logWith(confState, pending))).changes).toEqual(expected);
+  expect((await runForceNewCluster(logWith(confState, pending))).changes).toEqual(expected);
 });
 
 test("an uncommitted addition is dropped with its entry", async () => {
-  expect((await force(logWith({ voters: [1n, 2n] }, new Map([[9, add(5n)]])))).changes).toEqual(["remove 2"]);
+  expect((await runForceNewCluster(logWith({ voters: [1n, 2n] }, new Map([[9, addNodeEntry(5n)]])))).changes).toEqual([
+    "remove 2",
+  ]);
 });
 
 test("a member that is already alone keeps its log unchanged", async () => {
   const log = logWith({ voters: [1n] });
-  const { forced, appended } = await force(log);
+  const { forced, appended } = await runForceNewCluster(log);
   expect(forced).toBe(log);
   expect(appended).toEqual([]);
 });
@@ -114,16 +116,18 @@ test.each([
   ["a learner", { voters: [2n], learners: [1n] }],
   ["removed", { voters: [2n] }],
 ])("a member that is %s cannot force a new cluster", async (_what, confState) => {
-  await expect(force(logWith(confState))).rejects.toThrow("is not a voter");
+  await expect(runForceNewCluster(logWith(confState))).rejects.toThrow("is not a voter");
 });
 
 test("a learner that was promoted after the applied index counts as a voter", async () => {
-  const { changes } = await force(logWith({ voters: [2n], learners: [1n] }, new Map([[8, add(SELF)]])));
+  const { changes } = await runForceNewCluster(
+    logWith({ voters: [2n], learners: [1n] }, new Map([[8, addNodeEntry(SELF)]])),
+  );
   expect(changes).toEqual(["remove 2"]);
 });
 
 test("a removal of the last voter, which cannot be applied, does not prevent forcing a new cluster", async () => {
   const removal = entryOfConfChange({ id: 0n, type: ConfChangeType.RemoveNode, nodeId: SELF, context: undefined });
-  const { changes } = await force(logWith({ voters: [1n], learners: [2n] }, new Map([[7, removal]])));
+  const { changes } = await runForceNewCluster(logWith({ voters: [1n], learners: [2n] }, new Map([[7, removal]])));
   expect(changes).toEqual(["remove 2"]);
 });

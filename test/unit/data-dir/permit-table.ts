@@ -6,27 +6,33 @@ import type { VolumeContents, VolumeFile } from "../../../server/data-dir/permit
 /** The pod that every permit and volume in these tests is checked against. */
 export const TARGET_POD = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
 export const PREVIOUS_MEMBER = { selfId: 0xan, clusterId: 0xcn };
-const OTHER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
-const OWN = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
+const OTHER_MEMBER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
+const OWN_MEMBER = { name: "x-0", peerUrls: [TARGET_POD.peerUrl] };
 
 /** The time at which the permits are offered, which is also their time of issue. */
 export const NOW_MS = Date.UTC(2026, 0, 1);
 
-const COMMON = { clusterUid: "u", podName: "x-0", podUid: "p1", token: "u", issuedAt: "2026-01-01T00:00:00Z" };
-export const NEW: Permit = { ...COMMON, mode: "New", initialCluster: [OWN] };
-const RESTORE: Permit = { ...COMMON, mode: "Restore", initialCluster: [OWN] };
-export const JOIN: JoinPermit = {
-  ...COMMON,
+const COMMON_PERMIT_FIELDS = {
+  clusterUid: "u",
+  podName: "x-0",
+  podUid: "p1",
+  token: "u",
+  issuedAt: "2026-01-01T00:00:00Z",
+};
+export const NEW_PERMIT: Permit = { ...COMMON_PERMIT_FIELDS, mode: "New", initialCluster: [OWN_MEMBER] };
+const RESTORE_PERMIT: Permit = { ...COMMON_PERMIT_FIELDS, mode: "Restore", initialCluster: [OWN_MEMBER] };
+export const JOIN_PERMIT: JoinPermit = {
+  ...COMMON_PERMIT_FIELDS,
   mode: "Join",
-  initialCluster: [OTHER, OWN],
+  initialCluster: [OTHER_MEMBER, OWN_MEMBER],
   memberId: 0xbn,
   etcdClusterId: 0xcn,
 };
 
-export const ADOPT: AdoptPermit = {
-  ...COMMON,
+export const ADOPT_PERMIT: AdoptPermit = {
+  ...COMMON_PERMIT_FIELDS,
   mode: "Adopt",
-  initialCluster: [OWN],
+  initialCluster: [OWN_MEMBER],
   memberId: PREVIOUS_MEMBER.selfId,
   etcdClusterId: PREVIOUS_MEMBER.clusterId,
   formerClusterUid: "v",
@@ -34,16 +40,20 @@ export const ADOPT: AdoptPermit = {
 
 /** Permits, keyed by their column in `TABLE`. */
 export const PERMITS: Readonly<Record<string, Permit>> = {
-  New: NEW,
-  Join: JOIN,
-  JoinOldId: { ...JOIN, memberId: PREVIOUS_MEMBER.selfId },
-  JoinElsewhere: { ...JOIN, etcdClusterId: 0xdn },
-  Restore: RESTORE,
-  Adopt: ADOPT,
+  New: NEW_PERMIT,
+  Join: JOIN_PERMIT,
+  JoinOldId: { ...JOIN_PERMIT, memberId: PREVIOUS_MEMBER.selfId },
+  JoinElsewhere: { ...JOIN_PERMIT, etcdClusterId: 0xdn },
+  Restore: RESTORE_PERMIT,
+  Adopt: ADOPT_PERMIT,
 };
 
 /** The permit that started the member that previously ran on this volume. */
-export const USED: Permit = { ...JOIN, memberId: PREVIOUS_MEMBER.selfId, issuedAt: "2025-01-01T00:00:00Z" };
+export const USED_PERMIT: Permit = {
+  ...JOIN_PERMIT,
+  memberId: PREVIOUS_MEMBER.selfId,
+  issuedAt: "2025-01-01T00:00:00Z",
+};
 
 const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present", content });
 
@@ -51,20 +61,23 @@ const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present",
 export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
   none: { kind: "absent" },
   damaged: { kind: "unreadable", reason: "it is no JSON object" },
-  "granted-new": owner({ state: "granted", permit: NEW }),
-  "granted-join": owner({ state: "granted", permit: JOIN }),
-  "granted-restore": owner({ state: "granted", permit: RESTORE }),
-  "granted-before": owner({ state: "granted", permit: { ...NEW, podUid: "p0" } }),
-  "granted-after-loss": owner({ state: "granted", permit: JOIN, before: PREVIOUS_MEMBER }),
-  started: owner({ state: "started", permit: USED, member: PREVIOUS_MEMBER }),
-  "started-before": owner({ state: "started", permit: { ...USED, podUid: "p0" }, member: PREVIOUS_MEMBER }),
-  "other-cluster": owner({ state: "granted", permit: { ...NEW, clusterUid: "v" } }),
-  "left-behind": owner({ state: "started", permit: { ...USED, clusterUid: "v" }, member: PREVIOUS_MEMBER }),
-  "left-learner": owner({ state: "granted", permit: { ...JOIN, clusterUid: "v", memberId: PREVIOUS_MEMBER.selfId } }),
-  "other-pod": owner({ state: "started", permit: { ...USED, podName: "x-1" }, member: PREVIOUS_MEMBER }),
+  "granted-new": owner({ state: "granted", permit: NEW_PERMIT }),
+  "granted-join": owner({ state: "granted", permit: JOIN_PERMIT }),
+  "granted-restore": owner({ state: "granted", permit: RESTORE_PERMIT }),
+  "granted-before": owner({ state: "granted", permit: { ...NEW_PERMIT, podUid: "p0" } }),
+  "granted-after-loss": owner({ state: "granted", permit: JOIN_PERMIT, before: PREVIOUS_MEMBER }),
+  started: owner({ state: "started", permit: USED_PERMIT, member: PREVIOUS_MEMBER }),
+  "started-before": owner({ state: "started", permit: { ...USED_PERMIT, podUid: "p0" }, member: PREVIOUS_MEMBER }),
+  "other-cluster": owner({ state: "granted", permit: { ...NEW_PERMIT, clusterUid: "v" } }),
+  "left-behind": owner({ state: "started", permit: { ...USED_PERMIT, clusterUid: "v" }, member: PREVIOUS_MEMBER }),
+  "left-learner": owner({
+    state: "granted",
+    permit: { ...JOIN_PERMIT, clusterUid: "v", memberId: PREVIOUS_MEMBER.selfId },
+  }),
+  "other-pod": owner({ state: "started", permit: { ...USED_PERMIT, podName: "x-1" }, member: PREVIOUS_MEMBER }),
 };
 
-export const DATA: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
+export const DATA_STATES: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
 
 /** The markers that a restore can leave beside the data. */
 export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {

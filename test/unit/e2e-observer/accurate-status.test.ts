@@ -2,34 +2,34 @@ import { describe, expect, test } from "vitest";
 import { accurateStatus } from "../../e2e/observer/accurate-status.ts";
 import { observation } from "./observations.ts";
 
-const times = (fromMs: number, toMs: number): readonly number[] =>
+const timestampsBetween = (fromMs: number, toMs: number): readonly number[] =>
   Array.from({ length: (toMs - fromMs) / 500 + 1 }, (_, n) => fromMs + n * 500);
 
 describe("I7: the status is accurate", () => {
   test("accepts an outage that the status reports, or that ends within ten seconds", () => {
-    const reportedOutage = times(0, 20_000).map((atMs) =>
+    const reportedOutage = timestampsBetween(0, 20_000).map((atMs) =>
       observation(atMs, { isReadable: false, isAvailable: atMs < 8000 }),
     );
-    const shortOutage = times(20_500, 30_000).map((atMs) => observation(atMs, { isReadable: false }));
+    const shortOutage = timestampsBetween(20_500, 30_000).map((atMs) => observation(atMs, { isReadable: false }));
     expect(accurateStatus([...reportedOutage, observation(20_200), ...shortOutage, observation(30_400)])).toEqual([]);
   });
 
   test("reports Available=True after more than ten seconds of failed reads, once per outage", () => {
-    const outage = times(0, 15_000).map((atMs) => observation(atMs, { isReadable: false }));
+    const outage = timestampsBetween(0, 15_000).map((atMs) => observation(atMs, { isReadable: false }));
     expect(accurateStatus(outage)).toEqual(["10.5 s: Available is True although no read has succeeded for 10.5 s"]);
-    const secondOutage = times(16_000, 30_000).map((atMs) => observation(atMs, { isReadable: false }));
+    const secondOutage = timestampsBetween(16_000, 30_000).map((atMs) => observation(atMs, { isReadable: false }));
     expect(accurateStatus([...outage, observation(15_500), ...secondOutage])).toHaveLength(2);
   });
 
   test("does not count the time before bootstrap as an outage", () => {
-    const before = times(0, 13_000).map((atMs) => {
+    const bootstrapObservations = timestampsBetween(0, 13_000).map((atMs) => {
       const { recordedClusterId: _, ...beforeBootstrap } = observation(atMs, { isReadable: false, isAvailable: false });
       return beforeBootstrap;
     });
     const failedReadsUntil = (toMs: number) =>
-      times(13_500, toMs).map((atMs) => observation(atMs, { isReadable: false }));
-    expect(accurateStatus([...before, ...failedReadsUntil(14_000), observation(14_500)])).toEqual([]);
-    expect(accurateStatus([...before, ...failedReadsUntil(24_000)])).toHaveLength(1);
+      timestampsBetween(13_500, toMs).map((atMs) => observation(atMs, { isReadable: false }));
+    expect(accurateStatus([...bootstrapObservations, ...failedReadsUntil(14_000), observation(14_500)])).toEqual([]);
+    expect(accurateStatus([...bootstrapObservations, ...failedReadsUntil(24_000)])).toHaveLength(1);
   });
 
   test("reports an observedGeneration that is ahead of the generation", () => {

@@ -4,16 +4,16 @@ import { observation, pod } from "./observations.ts";
 
 describe("I4: there is only one cluster ID", () => {
   test("accepts the same ID everywhere, and a status that has no ID yet", () => {
-    const { recordedClusterId, ...early } = observation(0, { pods: [] });
+    const { recordedClusterId, ...beforeBootstrap } = observation(0, { pods: [] });
     expect(recordedClusterId).toBe("c1");
-    expect(oneClusterId([early, observation(300)])).toEqual([]);
+    expect(oneClusterId([beforeBootstrap, observation(300)])).toEqual([]);
   });
 
-  const other = { memberId: "b", clusterId: "c2", isLeader: true, hasLeader: true, raftTerm: 2 };
+  const otherClusterProcess = { memberId: "b", clusterId: "c2", isLeader: true, hasLeader: true, raftTerm: 2 };
   test.each([
     [
       "a member that bootstrapped a different cluster",
-      observation(300, { pods: [pod("a", 0), pod("b", 1, { process: other })] }),
+      observation(300, { pods: [pod("a", 0), pod("b", 1, { process: otherClusterProcess })] }),
     ],
     ["a member list from a different cluster", observation(300, { listedClusterId: "c2" })],
     ["a different ID in the status", observation(300, { recordedClusterId: "c2" })],

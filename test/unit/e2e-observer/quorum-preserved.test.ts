@@ -61,10 +61,10 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
   });
 
   test("reports a removal that leaves too few healthy voters", () => {
-    const two = [member("a", 0), member("b", 1)];
+    const twoVoters = [member("a", 0), member("b", 1)];
     const observations = [
       observation(0, { pods: [a, unresponsive(b), c] }),
-      observation(300, { pods: [a, unresponsive(b), c], members: two }),
+      observation(300, { pods: [a, unresponsive(b), c], members: twoVoters }),
     ];
     expect(quorumPreserved(observations)).toEqual([
       "0.3 s: the operator changed the voters (-c), and 1 of 2 voters are healthy, 2 are needed",
@@ -72,11 +72,11 @@ describe("I3: a quorum is healthy after every step of the operator", () => {
   });
 
   test("accepts a replacement and a removal that leave a healthy quorum", () => {
-    const swapped = [member("a", 0), member("d", 1), member("c", 2)];
+    const votersAfterReplacement = [member("a", 0), member("d", 1), member("c", 2)];
     const observations = [
       observation(0, { pods: [a, pod("d", 1), c] }),
-      observation(300, { pods: [a, pod("d", 1), c], members: swapped }),
-      observation(600, { pods: [a, pod("d", 1), c], members: swapped.slice(0, 2) }),
+      observation(300, { pods: [a, pod("d", 1), c], members: votersAfterReplacement }),
+      observation(600, { pods: [a, pod("d", 1), c], members: votersAfterReplacement.slice(0, 2) }),
     ];
     expect(quorumPreserved(observations)).toEqual([]);
   });

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { describe, expect, test } from "vitest";
 import { accessControl, type AccessControlOptions } from "../../../server/gateway/access-control.ts";
 
-const OPEN: AccessControlOptions = {
+const ALLOW_ALL: AccessControlOptions = {
   cors: ["*"],
   hostWhitelist: ["*"],
   refusesNamedCertificates: () => false,
@@ -27,7 +27,7 @@ function sendRequest(options: Partial<AccessControlOptions>, request: Partial<In
   } as unknown as ServerResponse;
   const incoming = { method: "POST", url: "/v3/kv/range", headers: {}, socket: {}, ...request } as IncomingMessage;
   const next = async ({ url }: IncomingMessage): Promise<void> => void (forwardedPath = url);
-  void accessControl({ ...OPEN, ...options }, next)(incoming, response);
+  void accessControl({ ...ALLOW_ALL, ...options }, next)(incoming, response);
   return { status, headers, forwardedPath };
 }
 

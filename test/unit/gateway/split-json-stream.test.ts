@@ -10,12 +10,12 @@ import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
 async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
   let [chargedBytes, iterations] = [0, 0];
   const memory = { charge: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;
-  let counting = setImmediate(function count() {
+  let iterationCounter = setImmediate(function count() {
     iterations++;
-    counting = setImmediate(count);
+    iterationCounter = setImmediate(count);
   });
   const values = await Readable.from(splitJsonStream(Readable.from(pieces), 1_000_000, memory)).toArray();
-  clearImmediate(counting);
+  clearImmediate(iterationCounter);
   return { values: values.length, chargedBytes, iterations };
 }
 

@@ -4,7 +4,7 @@ import { onTestFinished, expect, test } from "vitest";
 import { serveHealth } from "../../support/health-server.ts";
 
 /** A gRPC frame with an empty message. */
-const EMPTY = Buffer.alloc(5);
+const EMPTY_MESSAGE = Buffer.alloc(5);
 
 async function openSession(): Promise<ClientHttp2Session> {
   const session = connect(`http://127.0.0.1:${String(await serveHealth({}))}`);
@@ -14,12 +14,12 @@ async function openSession(): Promise<ClientHttp2Session> {
   return session;
 }
 
-function check(session: ClientHttp2Session, headers = {}): ClientHttp2Stream {
+function startHealthCheck(session: ClientHttp2Session, headers = {}): ClientHttp2Stream {
   const path = "/grpc.health.v1.Health/Check";
-  const fixed = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
-  const stream = session.request({ ...fixed, ...headers });
+  const defaultHeaders = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
+  const stream = session.request({ ...defaultHeaders, ...headers });
   stream.on("error", () => undefined);
-  stream.end(EMPTY);
+  stream.end(EMPTY_MESSAGE);
   return stream;
 }
 
@@ -33,14 +33,14 @@ test("a connection stays open after its client cancels thousands of calls", asyn
   let isClosed = false;
   session.on("goaway", () => (isClosed = true)).on("close", () => (isClosed = true));
   for (let round = 0; round < 300; round++) {
-    const calls = Array.from({ length: 10 }, () => check(session));
+    const calls = Array.from({ length: 10 }, () => startHealthCheck(session));
     for (const call of calls) call.close(constants.NGHTTP2_CANCEL);
     await Promise.all(calls.map((call) => once(call, "close")));
   }
-  expect(await readStatus(check(session))).toBe("0");
+  expect(await readStatus(startHealthCheck(session))).toBe("0");
   expect(isClosed).toBe(false);
 });
 
 test("a deadline of one month does not overflow the timer and expire immediately", async () => {
-  expect(await readStatus(check(await openSession(), { "grpc-timeout": "720H" }))).toBe("0");
+  expect(await readStatus(startHealthCheck(await openSession(), { "grpc-timeout": "720H" }))).toBe("0");
 });

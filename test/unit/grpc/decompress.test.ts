@@ -5,9 +5,15 @@ import { decompress } from "../../../server/grpc/decompress.ts";
 test("messages are decompressed two at a time, unless their call is cancelled or they grow too large", async () => {
   const compressed = gzipSync(Buffer.alloc(1000));
   const controller = new AbortController();
-  const begin = (signal = new AbortController().signal, maxBytes = 1000): Promise<number | undefined> =>
+  const startDecompression = (signal = new AbortController().signal, maxBytes = 1000): Promise<number | undefined> =>
     decompress(compressed, maxBytes, signal).then((bytes) => bytes?.length);
-  const results = [begin(), begin(controller.signal), begin(controller.signal), begin(undefined, 999), begin()];
+  const results = [
+    startDecompression(),
+    startDecompression(controller.signal),
+    startDecompression(controller.signal),
+    startDecompression(undefined, 999),
+    startDecompression(),
+  ];
   controller.abort();
   // The cancelled message leaves the queue at once.
   expect(await Promise.race(results)).toBeUndefined();

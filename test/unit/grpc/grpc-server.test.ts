@@ -148,15 +148,15 @@ test("reassembles a large or fragmented request and returns the complete respons
 test("rejects invalid requests with grpc-go's status codes and messages", async () => {
   const { session } = await start({});
   const compressed = gzipSync(toBinary(PutRequestSchema, create(PutRequestSchema, { value: Uint8Array.of(5) })));
-  const flagged = framed(compressed);
-  flagged[0] = 1;
-  const decompressed = await sendPut(session, flagged, { "grpc-encoding": "gzip" });
+  const compressedFrame = framed(compressed);
+  compressedFrame[0] = 1;
+  const decompressed = await sendPut(session, compressedFrame, { "grpc-encoding": "gzip" });
   expect(echoedValue(decompressed)).toEqual(Uint8Array.of(5));
   const bomb = framed(gzipSync(Buffer.alloc(10_000_000)));
   bomb[0] = 1;
   const refused = [
-    [await sendPut(session, flagged), "13", "compressed flag set with identity or empty encoding"],
-    [await sendPut(session, flagged, { "grpc-encoding": "snappy" }), "12", "Decompressor is not installed"],
+    [await sendPut(session, compressedFrame), "13", "compressed flag set with identity or empty encoding"],
+    [await sendPut(session, compressedFrame, { "grpc-encoding": "snappy" }), "12", "Decompressor is not installed"],
     [await sendPut(session, bomb, { "grpc-encoding": "gzip" }), "8", "failed to decompress"],
     [await sendPut(session, put({ value: new Uint8Array(300_001) })), "8", "received message larger than max (300"],
     [await sendPut(session, framed(Uint8Array.of(0xff))), "13", "error unmarshalling request"],
@@ -224,13 +224,13 @@ test("fails a call at its deadline, and marks a waiting call as canceled only wh
   const expired = await sendPut(session, put(), { "grpc-timeout": "20m" });
   expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
   // On a busy machine, the first call may have expired before it reached its handler.
-  const before = calls.length;
+  const callsBefore = calls.length;
   const cancelled = call(session, "/etcdserverpb.KV/Put", { "grpc-timeout": "1000H" });
   cancelled.end(put());
-  await expect.poll(() => calls.length).toBe(before + 1);
-  expect(calls[before]?.isCancelled).toBe(false);
+  await expect.poll(() => calls.length).toBe(callsBefore + 1);
+  expect(calls[callsBefore]?.isCancelled).toBe(false);
   cancelled.close(constants.NGHTTP2_CANCEL);
-  await expect.poll(() => calls[before]?.isCancelled).toBe(true);
+  await expect.poll(() => calls[callsBefore]?.isCancelled).toBe(true);
 });
 
 test("applies backpressure to an unread stream without blocking other calls on the connection", async () => {

@@ -132,9 +132,9 @@ test("a cheap connection does not wait behind those that have used up their time
   const names = Array.from({ length: 20 }, (_, index) => `expensive ${String(index)}`);
   for (const name of names) connect(name, 20, 10);
   while (handled.length < 100) vi.advanceTimersToNextTimer();
-  const before = handled.length;
+  const handledBefore = handled.length;
   connect("cheap", 1, 0);
   vi.runAllTimers();
-  expect(handled.indexOf("cheap") - before).toBeLessThan(4);
+  expect(handled.indexOf("cheap") - handledBefore).toBeLessThan(4);
   expect(new Set(handled.slice(50, 100))).toEqual(new Set(names));
 });

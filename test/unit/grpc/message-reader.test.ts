@@ -7,11 +7,11 @@ test("reassembles a message that arrives byte by byte with bounded memory overhe
   const frame = framed(message);
   const reader = new MessageReader(1_000_000);
   const received: Uint8Array[] = [];
-  const before = process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed;
+  const baselineBytes = process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed;
   let peakBytes = 0;
   for (let index = 0; index < frame.length; index++) {
     if (index === frame.length - 1)
-      peakBytes = process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed - before;
+      peakBytes = process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed - baselineBytes;
     reader.read(frame.subarray(index, index + 1), (bytes) => received.push(bytes));
   }
   expect(received.map((bytes) => Buffer.compare(bytes, message))).toEqual([0]);

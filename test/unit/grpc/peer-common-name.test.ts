@@ -36,7 +36,7 @@ test("exposes the client's common name only with mutual TLS", async () => {
   await checkHealth(serverOnly.port, channelCredentials(ca.caFile));
   expect(serverOnly.names).toEqual([undefined]);
 
-  const plain = await serve(undefined);
-  await checkHealth(plain.port, credentials.createInsecure());
-  expect(plain.names).toEqual([undefined]);
+  const plaintext = await serve(undefined);
+  await checkHealth(plaintext.port, credentials.createInsecure());
+  expect(plaintext.names).toEqual([undefined]);
 });

@@ -50,7 +50,7 @@ async function start(buffers: Set<ArrayBufferLike>): Promise<number> {
   return listener.port() ?? 0;
 }
 
-async function client(port: number): Promise<ClientHttp2Session> {
+async function connectClient(port: number): Promise<ClientHttp2Session> {
   const settings = { initialWindowSize: WINDOW_BYTES };
   const session = connect(`http://127.0.0.1:${String(port)}`, { settings, maxSessionMemory: 1000 });
   session.on("error", () => undefined);
@@ -87,7 +87,7 @@ async function getsCorrectResponse(session: ClientHttp2Session, fillByte: number
 
 test("reuses the buffer of a sent response for the next one", async () => {
   const buffers = new Set<ArrayBufferLike>();
-  const session = await client(await start(buffers));
+  const session = await connectClient(await start(buffers));
   for (let fillByte = 0; fillByte < 20; fillByte++) expect(await getsCorrectResponse(session, fillByte)).toBe(true);
   expect(buffers.size).toBeLessThanOrEqual(2);
 });
@@ -95,7 +95,7 @@ test("reuses the buffer of a sent response for the next one", async () => {
 test("does not overwrite a response that is still waiting on a full socket", async () => {
   const port = await start(new Set());
   const proxy = await startBlockingProxy(port);
-  const [slow, quick] = [await client(proxy.port), await client(port)];
+  const [slow, quick] = [await connectClient(proxy.port), await connectClient(port)];
   const delayed: Promise<boolean>[] = [];
   // Send one request at a time, so that each response is passed to the socket in one piece until the socket is full.
   for (let i = 0; i < 200; i++) {

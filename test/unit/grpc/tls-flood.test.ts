@@ -27,8 +27,13 @@ test("starts simultaneous handshakes in separate iterations, even if some client
   const tls = new ServerTls(files, silentLogger);
   let iteration = 0;
   const startIterations: number[] = [];
-  const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };
-  const listener = new SharedListener(ignored, {
+  const noOpHandlers = {
+    guard: strictGuard,
+    http1: () => undefined,
+    http2: () => undefined,
+    onRejected: () => undefined,
+  };
+  const listener = new SharedListener(noOpHandlers, {
     verifyPeer: (socket) => tls.verifyPeer(socket),
     accept: (plain, protocols, next) => {
       startIterations.push(iteration);
@@ -37,11 +42,11 @@ test("starts simultaneous handshakes in separate iterations, even if some client
   });
   await listener.listen({ host: "127.0.0.1", port: 0 });
   let isFinished = false;
-  const count = (): void => {
+  const countIteration = (): void => {
     iteration++;
-    if (!isFinished) setImmediate(count);
+    if (!isFinished) setImmediate(countIteration);
   };
-  count();
+  countIteration();
   onTestFinished(() => {
     isFinished = true;
     listener.stopAccepting();

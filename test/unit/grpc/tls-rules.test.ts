@@ -42,8 +42,8 @@ test.each([
 test("a connecting member enforces the allowed names on the server, which receives a TLS alert", async () => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls(server);
-  const strict = await createClient("strict", [], { allowedCommonNames: ["somebody"] });
-  await expect(requestOverTls(port, strict)).rejects.toThrow("client certificate authentication failed");
+  const strictClient = await createClient("strict", [], { allowedCommonNames: ["somebody"] });
+  await expect(requestOverTls(port, strictClient)).rejects.toThrow("client certificate authentication failed");
   await waitUntil("a rejection", () => rejections[0]);
   expect(rejections[0]).toContain("remote error: tls: bad certificate");
 });
@@ -62,16 +62,16 @@ test("rejects a certificate as soon as the CRL lists it, and rejects all clients
   const crlFile = join(folder, "revoked.crl");
   await ca.revoke(crlFile, []);
   const { port, rejections } = await listenTls({ ...server, crlFile });
-  const good = await createClient("fine", []);
-  const bad = await createClient("bad", []);
-  expect(await requestOverTls(port, bad)).toBe("server");
-  const list = join(folder, "new.crl");
-  await ca.revoke(list, [{ certFile: join(folder, "bad.pem"), keyFile: "" }]);
-  copyFileSync(list, crlFile);
-  await expect(requestOverTls(port, bad)).rejects.toThrow();
-  expect(await requestOverTls(port, good)).toBe("server");
+  const validClient = await createClient("fine", []);
+  const revokedClient = await createClient("bad", []);
+  expect(await requestOverTls(port, revokedClient)).toBe("server");
+  const newCrlFile = join(folder, "new.crl");
+  await ca.revoke(newCrlFile, [{ certFile: join(folder, "bad.pem"), keyFile: "" }]);
+  copyFileSync(newCrlFile, crlFile);
+  await expect(requestOverTls(port, revokedClient)).rejects.toThrow();
+  expect(await requestOverTls(port, validClient)).toBe("server");
   rmSync(crlFile);
-  await expect(requestOverTls(port, good)).rejects.toThrow();
+  await expect(requestOverTls(port, validClient)).rejects.toThrow();
   expect(rejections[0]).toMatch(/^transport: certificate serial [0-9a-f]+ revoked$/);
   expect(rejections[1]).toMatch(/cannot read the certificate revocation list .*revoked\.crl/);
 });

@@ -180,7 +180,7 @@ test("produces the same events and responses wherever the input is split", () =>
     frame(FRAME.reset, 0, 5, uint32(8)),
     frame(FRAME.data, 0, 9, EMPTY),
   ]);
-  const run = (cuts: readonly number[]): unknown => {
+  const run = (splitOffsets: readonly number[]): unknown => {
     const client = new ConnectionWithoutSocket();
     client.onEvent = (stream, line) => {
       if (!line.endsWith("end")) return;
@@ -188,7 +188,7 @@ test("produces the same events and responses wherever the input is split", () =>
       client.connection.streams.send(stream, text("answer"));
       client.connection.streams.end(stream, STATUS);
     };
-    const offsets = [...new Set(cuts)].toSorted((a, b) => a - b);
+    const offsets = [...new Set(splitOffsets)].toSorted((a, b) => a - b);
     for (const [i, end] of [...offsets, input.length].entries())
       client.receive(input.subarray(offsets[i - 1] ?? 0, end));
     return { events: client.events, sent: client.sent() };
@@ -196,8 +196,8 @@ test("produces the same events and responses wherever the input is split", () =>
   const expected = run([]);
   expect(expected).toMatchObject({ events: expect.arrayContaining(["request 5 /a", "reset 5"]) as unknown });
   fc.assert(
-    fc.property(fc.array(fc.integer({ min: 0, max: input.length }), { maxLength: 60 }), (cuts) => {
-      expect(run(cuts)).toEqual(expected);
+    fc.property(fc.array(fc.integer({ min: 0, max: input.length }), { maxLength: 60 }), (splitOffsets) => {
+      expect(run(splitOffsets)).toEqual(expected);
     }),
   );
   expect(run(Array.from(input, (_, i) => i))).toEqual(expected);

@@ -6,7 +6,7 @@ import { frequentField, frequentFields, HeaderEncoder } from "../../../server/ht
 import { headerField, type HeaderField } from "../../../server/http2/header-field.ts";
 import { maxDecodedBytes, decodeHuffman } from "../../../server/http2/huffman.ts";
 
-const LIST_BYTES = 64 * 1024;
+const MAX_HEADER_LIST_BYTES = 64 * 1024;
 
 function decode(decoder: HeaderDecoder, hex: string): string[] {
   const bytes = Buffer.from(hex.replaceAll(" ", ""), "hex");
@@ -14,7 +14,7 @@ function decode(decoder: HeaderDecoder, hex: string): string[] {
 }
 
 test("decodes the examples in RFC 7541, appendix C: literals, indexes, Huffman coding and table eviction", () => {
-  const plain = new HeaderDecoder(LIST_BYTES);
+  const plain = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
   const first = [":method: GET", ":scheme: http", ":path: /", ":authority: www.example.com"];
   expect(decode(plain, "8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d")).toEqual(first);
   expect(decode(plain, "8286 84be 5808 6e6f 2d63 6163 6865")).toEqual([...first, "cache-control: no-cache"]);
@@ -23,11 +23,11 @@ test("decodes the examples in RFC 7541, appendix C: literals, indexes, Huffman c
     ...third,
     "custom-key: custom-value",
   ]);
-  const huffman = new HeaderDecoder(LIST_BYTES);
+  const huffman = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
   expect(decode(huffman, "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff")).toEqual(first);
   expect(decode(huffman, "8286 84be 5886 a8eb 1064 9cbf")).toEqual([...first, "cache-control: no-cache"]);
   // Example C.6, after a table size update to 256.
-  const small = new HeaderDecoder(LIST_BYTES);
+  const small = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
   decode(
     small,
     "3fe101 4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718 63c7 8f0b 97c8 e9ae 82ae 43d3",
@@ -55,13 +55,14 @@ test("Huffman decoding handles every byte, and rejects invalid padding and the E
   const target = new Uint8Array(maxDecodedBytes(all.length));
   expect(decodeHuffman(all, 0, all.length, target)).toBe(256);
   expect(Array.from(target.subarray(0, 256))).toEqual(Array.from({ length: 256 }, (_, i) => i));
-  const refused = ["ffffffff", "fffffffc", "1f00", "ff", "18", "1fff"];
-  for (const hex of refused) expect(decodeHuffman(Buffer.from(hex, "hex"), 0, hex.length / 2, target), hex).toBe(-1);
+  const invalidEncodings = ["ffffffff", "fffffffc", "1f00", "ff", "18", "1fff"];
+  for (const hex of invalidEncodings)
+    expect(decodeHuffman(Buffer.from(hex, "hex"), 0, hex.length / 2, target), hex).toBe(-1);
   expect(decodeHuffman(Buffer.from("1f", "hex"), 0, 1, target)).toBe(1);
 });
 
 test("decodes the headers of Go's client, with a varying deadline and an :authority that only Go accepts", () => {
-  const decoder = new HeaderDecoder(LIST_BYTES);
+  const decoder = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
   const first =
     "8386458f60a924882d9dcb6571af9b8b1aed4f4196ffa35464987451ea0ffd844eae05c0b86e09975fffe75f8b1d75d0620d263d4c4d65647a8a9acac8b4c7602bba15c340027465864d833505b11f40899acac8b24d494f6a7f8669f7df7df7ed408d25062d495875996ee5b1063d5f846577170740017807636166c3a90921";
   const common = [
@@ -86,7 +87,7 @@ test("decodes the headers of Go's client, with a varying deadline and an :author
 });
 
 test("decodes a cached block again after the dynamic table changes", () => {
-  const decoder = new HeaderDecoder(LIST_BYTES);
+  const decoder = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
   expect(decode(decoder, "40 01 61 01 31")).toEqual(["a: 1"]);
   expect(decode(decoder, "be")).toEqual(["a: 1"]);
   expect(decode(decoder, "40 01 62 01 32")).toEqual(["b: 2"]);
@@ -103,7 +104,7 @@ test.each([
   ["a table size above the limit", "3fe21f"],
   ["a table size update after a field", "400161 0131 20"],
 ])("%s is a connection error", (_label, hex) => {
-  expect(() => decode(new HeaderDecoder(LIST_BYTES), hex)).toThrow("malformed header block");
+  expect(() => decode(new HeaderDecoder(MAX_HEADER_LIST_BYTES), hex)).toThrow("malformed header block");
 });
 
 test.each([
@@ -128,7 +129,9 @@ test.each([
   ["a response pseudo header", [[":status", "200"]], "invalid pseudo header"],
 ])("%s makes the request invalid", (_label, fields, expectedError) => {
   const block = new HeaderEncoder().encode(fields.map(([name = "", value = ""]) => headerField(name, value)));
-  expect(new HeaderDecoder(LIST_BYTES).decode(block, 0, block.length).validationError).toContain(expectedError);
+  expect(new HeaderDecoder(MAX_HEADER_LIST_BYTES).decode(block, 0, block.length).validationError).toContain(
+    expectedError,
+  );
 });
 
 test("headers survive a round trip while the peer changes its table size limit", () => {
@@ -150,7 +153,7 @@ test("headers survive a round trip while the peer changes its table size limit",
   fc.assert(
     fc.property(fc.array(step), (steps) => {
       const encoder = new HeaderEncoder();
-      const decoder = new HeaderDecoder(LIST_BYTES);
+      const decoder = new HeaderDecoder(MAX_HEADER_LIST_BYTES);
       for (const { fields, tableBytes } of steps) {
         if (tableBytes !== undefined) encoder.limitTable(tableBytes);
         const block = encoder.encode(fields);
@@ -162,7 +165,7 @@ test("headers survive a round trip while the peer changes its table size limit",
 });
 
 test("encodes a cached block again after the dynamic table changes", () => {
-  const [encoder, decoder] = [new HeaderEncoder(), new HeaderDecoder(LIST_BYTES)];
+  const [encoder, decoder] = [new HeaderEncoder(), new HeaderDecoder(MAX_HEADER_LIST_BYTES)];
   const [headers, trailers] = [frequentFields(frequentField("a", "1")), frequentFields(frequentField("b", "2"))];
   const names = [headers, headers, headers, trailers, headers, trailers, headers].map((fields) => {
     const block = encoder.encode(fields);

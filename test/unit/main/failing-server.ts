@@ -16,7 +16,7 @@ import { bindService } from "../../../server/rpc/service.ts";
  */
 const { guard } = handleFailures(jsonLogger(process.stderr, "error"));
 
-const NO_LIMITS = {
+const GRPC_LIMITS = {
   maxReceiveBytes: 1000,
   maxConcurrentStreams: 10,
   keepaliveTimeMs: Infinity,
@@ -27,17 +27,17 @@ const fail = (): never => {
   throw new Error("planted");
 };
 
-const rejected = async (): Promise<never> => fail();
+const failAsync = async (): Promise<never> => fail();
 
 /** Request handlers by path. The failing ones never complete a response themselves. */
-const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: ServerResponse) => void | Promise<void>>> =
+const HANDLERS: Readonly<Record<string, (request: IncomingMessage, response: ServerResponse) => void | Promise<void>>> =
   {
     "/at-once": fail,
     "/rejected": async () => fail(),
     "/timer": () => void nodeClock.after(1, fail),
     "/period": () => void nodeClock.every(1, fail),
     "/next-turn": () => nodeClock.nextIteration(fail),
-    "/nobody-awaits": () => nodeClock.nextIteration(() => void rejected()),
+    "/nobody-awaits": () => nodeClock.nextIteration(() => void failAsync()),
     "/body": (request) => void request.on("data", fail),
     "/microtask": () => queueMicrotask(fail),
     "/after-the-head": (_request, response) => {
@@ -51,7 +51,7 @@ const FAILURES: Readonly<Record<string, (request: IncomingMessage, response: Ser
   };
 
 const http = createServer(
-  guardRequests(guard, (request, response) => (FAILURES[request.url ?? ""] ?? fail)(request, response)),
+  guardRequests(guard, (request, response) => (HANDLERS[request.url ?? ""] ?? fail)(request, response)),
 );
 /** `check` fails after its handler has returned, while `watch` keeps running beside it. */
 const grpc = new GrpcServer(
@@ -65,7 +65,7 @@ const grpc = new GrpcServer(
       await once(process, "exit");
     },
   }),
-  { ...NO_LIMITS, guard },
+  { ...GRPC_LIMITS, guard },
 );
 const listener = new SharedListener(
   {

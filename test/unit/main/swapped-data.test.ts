@@ -9,17 +9,17 @@ const member = (id: bigint, peerUrls: readonly string[], isLearner = false): Rem
   name: "",
   clientUrls: [],
 });
-const ONE = member(1n, ["http://one:2380"]);
-const TWO = member(2n, ["http://two:2380"]);
+const MEMBER_1 = member(1n, ["http://one:2380"]);
+const MEMBER_2 = member(2n, ["http://two:2380"]);
 
 test.each<[string, readonly RemoteMember[], readonly string[], boolean]>([
-  ["at its own URL", [ONE, TWO], ["http://one:2380"], false],
-  ["at a new URL", [ONE, TWO], ["http://three:2380"], false],
-  ["at another voter's URL", [ONE, TWO], ["http://two:2380"], true],
-  ["at both its own and another voter's URL", [ONE, TWO], ["http://one:2380", "http://two:2380"], false],
+  ["at its own URL", [MEMBER_1, MEMBER_2], ["http://one:2380"], false],
+  ["at a new URL", [MEMBER_1, MEMBER_2], ["http://three:2380"], false],
+  ["at another voter's URL", [MEMBER_1, MEMBER_2], ["http://two:2380"], true],
+  ["at both its own and another voter's URL", [MEMBER_1, MEMBER_2], ["http://one:2380", "http://two:2380"], false],
   [
     "at the URL of a learner that is to replace a voter",
-    [ONE, member(2n, ["http://two:2380"], true)],
+    [MEMBER_1, member(2n, ["http://two:2380"], true)],
     ["http://two:2380"],
     false,
   ],

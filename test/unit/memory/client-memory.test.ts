@@ -62,9 +62,9 @@ test.each([
   [30, false],
 ])(
   "with a full budget, a stalled client is evicted after %i s, but a slow or small one is not",
-  (timeoutSeconds, isAwaited) => {
+  (timeoutSeconds, hasWaitingCall) => {
     const [stalled, slow, small] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
-    if (isAwaited) void slow.call().waitForBudget(MB);
+    if (hasWaitingCall) void slow.call().waitForBudget(MB);
     advanceSeconds(timeoutSeconds - 1);
     expect(stalled.isEvicted).toBe(false);
     advanceSeconds(1);

@@ -34,7 +34,7 @@ class Client implements ResponseConsumer {
 }
 
 /** A size in bytes that is larger than a small response. */
-const UNIT = 100_000;
+const UNIT_BYTES = 100_000;
 
 const clock = new ManualClock();
 
@@ -43,7 +43,7 @@ const clock = new ManualClock();
  * it. The overdraft allows one response at a time to exceed its host's share.
  */
 function createBudget(units: number): ResponseBudget {
-  return new ResponseBudget({ responseBudgetBytes: units * UNIT, maxResponseBytes: 1000 * UNIT }, clock);
+  return new ResponseBudget({ responseBudgetBytes: units * UNIT_BYTES, maxResponseBytes: 1000 * UNIT_BYTES }, clock);
 }
 
 /** Checks whether a reservation has been granted. */
@@ -61,11 +61,11 @@ async function isGranted(reservation: Promise<void> | undefined): Promise<boolea
 test("a response that exceeds its host's share waits unless it gets the overdraft, and other hosts do not wait", async () => {
   const budget = createBudget(100);
   const [first, large, small, other] = [new Client("a"), new Client("a"), new Client("a"), new Client("b")];
-  expect(budget.reserve(first, 80 * UNIT)).toBeUndefined();
-  expect(budget.reserve(large, 80 * UNIT)).toBeUndefined();
-  const waiting = budget.reserve(small, 30 * UNIT);
+  expect(budget.reserve(first, 80 * UNIT_BYTES)).toBeUndefined();
+  expect(budget.reserve(large, 80 * UNIT_BYTES)).toBeUndefined();
+  const waiting = budget.reserve(small, 30 * UNIT_BYTES);
   expect(await isGranted(waiting)).toBe(false);
-  expect(budget.reserve(other, 40 * UNIT)).toBeUndefined();
+  expect(budget.reserve(other, 40 * UNIT_BYTES)).toBeUndefined();
   first.finish();
   expect(await isGranted(waiting)).toBe(false);
   large.finish();
@@ -75,10 +75,10 @@ test("a response that exceeds its host's share waits unless it gets the overdraf
 test("an unread response is canceled only when other responses wait for it", async () => {
   const budget = createBudget(100);
   const [stale, fresh, waiting] = [new Client("a"), new Client("a"), new Client("a")];
-  expect(budget.reserve(stale, 150 * UNIT)).toBeUndefined();
+  expect(budget.reserve(stale, 150 * UNIT_BYTES)).toBeUndefined();
   clock.advance(60_000);
   expect(stale.isFinished).toBe(false);
-  const reservations = [budget.reserve(fresh, 60 * UNIT), budget.reserve(waiting, 60 * UNIT)];
+  const reservations = [budget.reserve(fresh, 60 * UNIT_BYTES), budget.reserve(waiting, 60 * UNIT_BYTES)];
   clock.advance(8000);
   expect([stale.isFinished, await isGranted(reservations[0]), await isGranted(reservations[1])]).toEqual([
     true,
@@ -90,8 +90,8 @@ test("an unread response is canceled only when other responses wait for it", asy
 test("an unread overdraft is also canceled when another host waits", async () => {
   const budget = createBudget(100);
   const [stale, other] = [new Client("a"), new Client("b")];
-  expect(budget.reserve(stale, 150 * UNIT)).toBeUndefined();
-  const reservation = budget.reserve(other, 150 * UNIT);
+  expect(budget.reserve(stale, 150 * UNIT_BYTES)).toBeUndefined();
+  const reservation = budget.reserve(other, 150 * UNIT_BYTES);
   clock.advance(8000);
   expect([stale.isFinished, await isGranted(reservation)]).toEqual([true, true]);
 });
@@ -99,44 +99,44 @@ test("an unread overdraft is also canceled when another host waits", async () =>
 test("the response to an applied write is counted and does not wait", () => {
   const budget = createBudget(100);
   const [busy, writer] = [new Client("a"), new Client("a")];
-  expect(budget.reserve(busy, 150 * UNIT)).toBeUndefined();
-  budget.reserveUnconditionally(writer, 500 * UNIT);
+  expect(budget.reserve(busy, 150 * UNIT_BYTES)).toBeUndefined();
+  budget.reserveUnconditionally(writer, 500 * UNIT_BYTES);
   writer.finish();
   busy.finish();
-  expect(budget.reserve(new Client("a"), 100 * UNIT)).toBeUndefined();
+  expect(budget.reserve(new Client("a"), 100 * UNIT_BYTES)).toBeUndefined();
 });
 
 test("a response waits for at most twenty seconds", async () => {
   const budget = createBudget(100);
   const busy = new Client("a");
-  expect(budget.reserve(busy, 150 * UNIT)).toBeUndefined();
-  const reservation = budget.reserve(new Client("a"), 50 * UNIT);
+  expect(budget.reserve(busy, 150 * UNIT_BYTES)).toBeUndefined();
+  const reservation = budget.reserve(new Client("a"), 50 * UNIT_BYTES);
   for (let second = 0; second < 21; second++) {
     clock.advance(1000);
     expect(budget.reserve(busy, 0)).toBeUndefined();
   }
   await expect(reservation).rejects.toMatchObject({ fault: "too-many-requests" });
-  await expect(budget.reserve(busy, 900 * UNIT)).rejects.toMatchObject({ fault: "response-too-large" });
+  await expect(budget.reserve(busy, 900 * UNIT_BYTES)).rejects.toMatchObject({ fault: "response-too-large" });
 });
 
 test("a call that finishes while it waits is rejected and leaves the queue", async () => {
   const budget = createBudget(100);
   const [holder, large, small] = [new Client("a"), new Client("a"), new Client("a")];
-  expect(budget.reserve(holder, 200 * UNIT)).toBeUndefined();
-  const reservations = [budget.reserve(large, 100 * UNIT), budget.reserve(small, UNIT)];
+  expect(budget.reserve(holder, 200 * UNIT_BYTES)).toBeUndefined();
+  const reservations = [budget.reserve(large, 100 * UNIT_BYTES), budget.reserve(small, UNIT_BYTES)];
   large.finish();
   await expect(reservations[0]).rejects.toMatchObject({ fault: "canceled" });
   expect(await isGranted(reservations[1])).toBe(false);
   holder.finish();
   expect(await isGranted(reservations[1])).toBe(true);
-  await expect(budget.reserve(large, UNIT)).rejects.toMatchObject({ fault: "canceled" });
+  await expect(budget.reserve(large, UNIT_BYTES)).rejects.toMatchObject({ fault: "canceled" });
 });
 
 test("every copy of a response is counted", async () => {
   const budget = createBudget(100);
-  expect(budget.reserve(new Client("a", 4), 20 * UNIT)).toBeUndefined();
-  expect(budget.reserve(new Client("a"), 30 * UNIT)).toBeUndefined();
-  expect(await isGranted(budget.reserve(new Client("a"), UNIT))).toBe(false);
+  expect(budget.reserve(new Client("a", 4), 20 * UNIT_BYTES)).toBeUndefined();
+  expect(budget.reserve(new Client("a"), 30 * UNIT_BYTES)).toBeUndefined();
+  expect(await isGranted(budget.reserve(new Client("a"), UNIT_BYTES))).toBe(false);
 });
 
 test("responses that reserve in steps all finish, and no host holds more than its share plus one response", async () => {
@@ -145,28 +145,28 @@ test("responses that reserve in steps all finish, and no host holds more than it
     fc.asyncProperty(
       fc.array(response, { maxLength: 12 }),
       fc.integer({ min: 1, max: 100 }),
-      async (responses, bytes) => {
-        const budget = createBudget(bytes);
-        const held = new Map<Client, number>();
+      async (responses, budgetUnits) => {
+        const budget = createBudget(budgetUnits);
+        const reservedUnits = new Map<Client, number>();
         const check = (host: string): void => {
-          const hostAmounts = [...held].filter(([client]) => client.host === host).map(([, amount]) => amount);
+          const hostAmounts = [...reservedUnits].filter(([client]) => client.host === host).map(([, amount]) => amount);
           const total = hostAmounts.reduce((sum, amount) => sum + amount, 0);
-          expect(total - Math.max(0, ...hostAmounts)).toBeLessThanOrEqual(bytes);
+          expect(total - Math.max(0, ...hostAmounts)).toBeLessThanOrEqual(budgetUnits);
         };
         await Promise.all(
           responses.map(async ({ host, parts }) => {
             const client = new Client(host);
             for (const part of parts) {
-              await budget.reserve(client, part * UNIT);
-              held.set(client, (held.get(client) ?? 0) + part);
+              await budget.reserve(client, part * UNIT_BYTES);
+              reservedUnits.set(client, (reservedUnits.get(client) ?? 0) + part);
               check(host);
             }
             await new Promise(setImmediate);
-            held.delete(client);
+            reservedUnits.delete(client);
             client.finish();
           }),
         );
-        expect(held.size).toBe(0);
+        expect(reservedUnits.size).toBe(0);
       },
     ),
   );

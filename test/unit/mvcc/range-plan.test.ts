@@ -11,10 +11,10 @@ import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 /** Enough keys to span several slices of the index. */
-const KEYS = 16_000;
+const KEY_COUNT = 16_000;
 
 const member = new TestMachine();
-for (let i = 0; i < KEYS * 1.25; i++) member.put(String((i * 7919) % KEYS).padStart(5, "0"), "v");
+for (let i = 0; i < KEY_COUNT * 1.25; i++) member.put(String((i * 7919) % KEY_COUNT).padStart(5, "0"), "v");
 
 test("a sorted range with a limit is a prefix of the same range without one", () => {
   const request = fc.record({
@@ -23,7 +23,7 @@ test("a sorted range with a limit is a prefix of the same range without one", ()
     minModRevision: fc.constantFrom(0n, 9000n, 19_999n),
   });
   fc.assert(
-    fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEYS), (init, limit) => {
+    fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEY_COUNT), (init, limit) => {
       const plan = (maxKeys: number) =>
         member.run(
           planRange(member.machine.mvcc, create(RangeRequestSchema, { ...ALL, ...init, limit: BigInt(maxKeys) })),
@@ -36,7 +36,7 @@ test("a sorted range with a limit is a prefix of the same range without one", ()
           .map(({ main }) => main)
           .join(),
       );
-      expect([frame.count, frame.more]).toEqual([KEYS, all.length > limit]);
+      expect([frame.count, frame.more]).toEqual([KEY_COUNT, all.length > limit]);
     }),
     { numRuns: 60 },
   );

@@ -186,8 +186,8 @@ test("a few long keys with a few watchers are dispatched in many slices", () => 
 test("thousands of overlapping ranges read from history instead of each getting an event list", () => {
   const hub = new WatchHub();
   const watchers = Array.from({ length: 2000 }, (_, index) => watcher(`a${String(index)}`, "z"));
-  const late = watcher("k999", "");
-  for (const recorder of [...watchers, late]) hub.add(recorder);
+  const singleKeyWatcher = watcher("k999", "");
+  for (const recorder of [...watchers, singleKeyWatcher]) hub.add(recorder);
   runToCompletion(
     hub.notifyInSlices(
       Array.from({ length: 1000 }, (_, index) => deletion(`k${String(index)}`)),
@@ -195,5 +195,5 @@ test("thousands of overlapping ranges read from history instead of each getting 
     ),
   );
   expect(new Set(watchers.map(({ received }) => received.join()))).toEqual(new Set(["3:later"]));
-  expect(late.received).toEqual(["3:-k999"]);
+  expect(singleKeyWatcher.received).toEqual(["3:-k999"]);
 });

@@ -151,13 +151,13 @@ test("the fast codec for transactions matches the generated codec byte for byte"
       expect(runToCompletion(decodeTxnInSlices(toBinary(TxnRequestSchema, message)))).toEqual(message);
       const request = create(InternalRaftRequestSchema, { txn: message, header: { ID: id, ...user } });
       const entry = toBinary(InternalRaftRequestSchema, request);
-      const written = encodeTxnEntry(message, { id, ...user });
-      if (written) expect(written).toEqual(entry);
-      const read = tryFastDecodeEntry(entry);
-      if (read) expect(read).toEqual(fromBinary(InternalRaftRequestSchema, entry));
+      const encodedEntry = encodeTxnEntry(message, { id, ...user });
+      if (encodedEntry) expect(encodedEntry).toEqual(entry);
+      const decodedEntry = tryFastDecodeEntry(entry);
+      if (decodedEntry) expect(decodedEntry).toEqual(fromBinary(InternalRaftRequestSchema, entry));
       const levels = nestingDepth(message);
-      expect(written === undefined).toBe(levels > MAX_FAST_PATH_LEVELS);
-      if (!written) counts.tooDeep++;
+      expect(encodedEntry === undefined).toBe(levels > MAX_FAST_PATH_LEVELS);
+      if (!encodedEntry) counts.tooDeep++;
       else if (levels > 1) counts.nested++;
       else counts.flat++;
     }),
@@ -190,9 +190,9 @@ test("a large transaction is copied into its entry, and the first decode of that
   expect(cached?.txn).toBe(txn);
   expect(cached).toEqual(request);
   // After the entry is applied, the log holds only the bytes, as it does on other members.
-  const read = tryFastDecodeEntry(entry);
-  expect(read?.txn).not.toBe(txn);
-  expect(read).toEqual(request);
+  const decodedEntry = tryFastDecodeEntry(entry);
+  expect(decodedEntry?.txn).not.toBe(txn);
+  expect(decodedEntry).toEqual(request);
 });
 
 const keyValue = fc.record({
@@ -271,8 +271,8 @@ test("the fast decoders agree with the generic decoder on arbitrary bytes, inclu
       expect(outcome(() => decodePut(input))).toEqual(outcome(() => decodeRequest(PutRequestSchema, input)));
       expect(outcome(() => decodeRange(input))).toEqual(outcome(() => decodeRequest(RangeRequestSchema, input)));
       const entry = Uint8Array.from([0x22, input.length, ...input, 0xa2, 0x06, 2, 8, 5]);
-      const read = tryFastDecodeEntry(entry);
-      if (read) expect(read).toEqual(fromBinary(InternalRaftRequestSchema, entry));
+      const decodedEntry = tryFastDecodeEntry(entry);
+      if (decodedEntry) expect(decodedEntry).toEqual(fromBinary(InternalRaftRequestSchema, entry));
     }),
     { numRuns: 2000 },
   );

@@ -24,15 +24,15 @@ import { anyConfState, anyEntry, anyHardState, anyMessage, anySnapshot } from ".
 
 const n1 = 0x9ee4bcfe6709567fn;
 const n2 = 0xc1dda8f7168399ban;
-const pipelined = readdirSync(goldenPath("peer")).filter((name) => name.startsWith("pipeline-"));
-const framed = readdirSync(goldenPath("peer")).filter((name) => /^(message|snapshot-envelope)-/.test(name));
+const pipelineFiles = readdirSync(goldenPath("peer")).filter((name) => name.startsWith("pipeline-"));
+const framedFiles = readdirSync(goldenPath("peer")).filter((name) => /^(message|snapshot-envelope)-/.test(name));
 
-test.each(pipelined)("etcd's message in %s is read and written back byte for byte", (name) => {
+test.each(pipelineFiles)("etcd's message in %s is read and written back byte for byte", (name) => {
   const bytes = goldenHex(`peer/${name}`);
   expect(encodeMessage(decodeMessage(bytes))).toEqual(bytes);
 });
 
-test.each(framed)("etcd's framed message in %s is read and written back byte for byte", (name) => {
+test.each(framedFiles)("etcd's framed message in %s is read and written back byte for byte", (name) => {
   const bytes = goldenHex(`peer/${name}`).slice(8);
   expect(encodeMessage(decodeMessage(bytes))).toEqual(bytes);
 });

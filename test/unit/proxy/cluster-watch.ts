@@ -33,12 +33,12 @@ export class ClusterWatch {
   readonly #sink: WatchSink;
   readonly #transmit: Transmit;
   #isClosed = false;
-  #isBusy = false;
+  #isRunning = false;
   #isEstablished = false;
   #hasSentCreated = false;
-  #start = FROM_NOW_ON;
+  #startRevision = FROM_NOW_ON;
   #historyIndex = 0;
-  #progress = 0n;
+  #progressRevision = 0n;
 
   constructor(cluster: WatchedHistory, span: KeySpan, sink: WatchSink, transmit: Transmit) {
     this.#cluster = cluster;
@@ -53,15 +53,15 @@ export class ClusterWatch {
 
   /** Delivers all pending responses. */
   async run(): Promise<void> {
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    for (let next = this.#next(); next && !this.#isClosed; next = this.#next()) {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    for (let next = this.#nextResponse(); next && !this.#isClosed; next = this.#nextResponse()) {
       const isLost = !(await this.#transmit());
       if (this.#isClosed) return;
       if (isLost) this.#isEstablished = false;
       else this.#deliver(next);
     }
-    this.#isBusy = false;
+    this.#isRunning = false;
   }
 
   #deliver(response: WatchResponse): void {
@@ -70,35 +70,35 @@ export class ClusterWatch {
     this.#sink.deliver(response);
   }
 
-  #next(): WatchResponse | undefined {
+  #nextResponse(): WatchResponse | undefined {
     const header = { revision: this.#cluster.revision };
     if (!this.#isEstablished) {
       this.#establish();
       const { compactedTo } = this.#cluster;
-      const isCompacted = this.#start < compactedTo;
+      const isCompacted = this.#startRevision < compactedTo;
       if (isCompacted) return create(WatchResponseSchema, { header, canceled: true, compactRevision: compactedTo });
       // A resumed watch sends no second creation notice, because its clients have already received one.
       if (!this.#hasSentCreated) return create(WatchResponseSchema, { header, created: true });
     }
     const events = this.#nextEvents();
     if (events) return create(WatchResponseSchema, { header, events: [...events] });
-    if (this.#progress >= header.revision) return undefined;
-    this.#progress = header.revision;
+    if (this.#progressRevision >= header.revision) return undefined;
+    this.#progressRevision = header.revision;
     return create(WatchResponseSchema, { header });
   }
 
   #establish(): void {
     const { nextRevision } = this.#sink;
     this.#isEstablished = true;
-    this.#start = nextRevision === FROM_NOW_ON ? this.#cluster.revision + 1n : nextRevision;
+    this.#startRevision = nextRevision === FROM_NOW_ON ? this.#cluster.revision + 1n : nextRevision;
     this.#historyIndex = 0;
-    this.#progress = 0n;
+    this.#progressRevision = 0n;
   }
 
   #nextEvents(): readonly Event[] | undefined {
     const { history } = this.#cluster;
     for (let entry = history[this.#historyIndex++]; entry; entry = history[this.#historyIndex++]) {
-      if (entry.revision < this.#start) continue;
+      if (entry.revision < this.#startRevision) continue;
       const events = entry.events.filter(({ kv }) => spanContains(this.#span, byteString(kv!.key)));
       if (events.length > 0) return events;
     }

@@ -157,7 +157,7 @@ export class LeasedCluster {
   watchesOver(link: NetworkLink): OpenWatch {
     return (keys, _token, sink) => {
       const watch = new ClusterWatch(this, spanOf(keys), sink, async () => {
-        await traverse({ ...link, pause: link.watchPause ?? link.pause });
+        await transmit({ ...link, pause: link.watchPause ?? link.pause });
         return link.breaks?.() !== true;
       });
       const listener = (): void => void watch.run();
@@ -206,15 +206,15 @@ export class LeasedCluster {
 /** Simulates a request and its response. During a partition the call waits, as it would for a connection. */
 async function roundTrip<T>(link: NetworkLink, apply: () => T): Promise<T> {
   const failedDirection = link.fails?.();
-  await traverse(link);
+  await transmit(link);
   if (failedDirection === "there") throw UNAVAILABLE_ERROR;
   const response = apply();
-  await traverse(link);
+  await transmit(link);
   if (failedDirection === "back") throw UNAVAILABLE_ERROR;
   return response;
 }
 
-async function traverse(link: NetworkLink): Promise<void> {
+async function transmit(link: NetworkLink): Promise<void> {
   do await link.pause();
   while (link.isCut?.() === true);
 }

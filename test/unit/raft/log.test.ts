@@ -74,14 +74,14 @@ class Harness {
   }
 
   /** Appends entries, which may replace part of the uncommitted tail, as a new leader with a higher term does. */
-  #append(back: number, count: number): void {
-    const keep = Math.max(this.model.committed, this.lastIndex - back);
-    if (keep < this.lastIndex) this.term++;
+  #append(maxReplacedEntries: number, count: number): void {
+    const lastKeptIndex = Math.max(this.model.committed, this.lastIndex - maxReplacedEntries);
+    if (lastKeptIndex < this.lastIndex) this.term++;
     const entries = Array.from({ length: count }, (_, i): Entry => {
-      return { type: 0, term: this.term, index: keep + 1 + i, data: new Uint8Array((this.term * 7 + i) % 5) };
+      return { type: 0, term: this.term, index: lastKeptIndex + 1 + i, data: new Uint8Array((this.term * 7 + i) % 5) };
     });
     this.log.append(entries);
-    this.model.entries = [...this.model.entries.slice(0, keep - this.model.base.index), ...entries];
+    this.model.entries = [...this.model.entries.slice(0, lastKeptIndex - this.model.base.index), ...entries];
   }
 
   #startWrite(): void {

@@ -49,20 +49,20 @@ function put(index: number, value: string, id = 0n): Entry {
 
 /** Returns a restarted machine with one key, whose value is only in the store. */
 function restartedWithAPut(): TestMachine {
-  const before = new TestMachine();
-  before.put("k", "stored");
-  return before.restarted({ valueCacheBytes: 0 });
+  const beforeRestart = new TestMachine();
+  beforeRestart.put("k", "stored");
+  return beforeRestart.restarted({ valueCacheBytes: 0 });
 }
 
 describe("the apply queue", () => {
   let clock: SlowClock;
-  let source: TestMachine;
+  let testMachine: TestMachine;
   let applied: AppliedIndex;
   let settled: [bigint, Outcome][];
   let events: string[];
   let failures: unknown[];
   let flusher: { isOverfull: boolean; flush: () => Promise<void>; onApplied: () => void };
-  let fetching: PromiseWithResolvers<undefined> | undefined;
+  let pendingFetch: PromiseWithResolvers<undefined> | undefined;
   let failureCheck: PromiseWithResolvers<undefined> | undefined;
   let queue: ApplyQueue;
 
@@ -73,11 +73,11 @@ describe("the apply queue", () => {
   });
 
   function start(machine: TestMachine): void {
-    source = machine;
+    testMachine = machine;
     applied = new AppliedIndex(machine.machine.consistentIndex);
     settled = [];
     events = [];
-    fetching = undefined;
+    pendingFetch = undefined;
     failureCheck = undefined;
     flusher = {
       isOverfull: false,
@@ -98,7 +98,7 @@ describe("the apply queue", () => {
       reader: {
         fetch: async (revisions: Parameters<StoreReader["fetch"]>[0]) => {
           events.push(`fetch ${String(revisions.length)}`);
-          await fetching?.promise;
+          await pendingFetch?.promise;
           return revisions.map((revision) => machine.fetch(revision));
         },
       } as unknown as StoreReader,
@@ -117,7 +117,7 @@ describe("the apply queue", () => {
     });
   }
 
-  const revision = (): number => source.machine.mvcc.currentRevision;
+  const revision = (): number => testMachine.machine.mvcc.currentRevision;
 
   test("applies entries that need no store read immediately, and notifies waiting proposals and the batch's sender", () => {
     queue.push({ entries: [entry(1), put(2, "a"), put(3, "b", 7n)], done: () => events.push("done") });
@@ -129,7 +129,7 @@ describe("the apply queue", () => {
 
   test("fetches a value that a compare needs before anything later is applied", async () => {
     start(restartedWithAPut());
-    fetching = Promise.withResolvers();
+    pendingFetch = Promise.withResolvers();
     const compare = {
       key: bytes("k"),
       target: CompareTarget.VALUE,
@@ -141,18 +141,18 @@ describe("the apply queue", () => {
     await settle();
     expect(events).toEqual(["fetch 1"]);
     expect([revision(), applied.value]).toEqual([2, 1]);
-    fetching.resolve(undefined);
+    pendingFetch.resolve(undefined);
     await settle();
     expect([revision(), applied.value]).toEqual([4, 3]);
-    expect(source.range({ key: bytes("won") }).count).toBe(1n);
+    expect(testMachine.range({ key: bytes("won") }).count).toBe(1n);
   });
 
   test("fetches the compared values of later entries at the same time, and each compare sees the latest write", async () => {
-    const before = new TestMachine();
+    const beforeRestart = new TestMachine();
     const keys = ["a", "b", "c", "d"];
-    for (const key of keys) before.put(key, "old");
-    start(before.restarted());
-    fetching = Promise.withResolvers();
+    for (const key of keys) beforeRestart.put(key, "old");
+    start(beforeRestart.restarted());
+    pendingFetch = Promise.withResolvers();
     const swaps = [...keys, "b"].map(bytes).map((key, at) => {
       const compare = [
         { key, target: CompareTarget.VALUE, targetUnion: { case: "value" as const, value: bytes("old") } },
@@ -162,7 +162,7 @@ describe("the apply queue", () => {
     });
     queue.push({ entries: swaps, done: () => {} });
     expect(events).toEqual(["fetch 1", "fetch 4"]);
-    fetching.resolve(undefined);
+    pendingFetch.resolve(undefined);
     await settle();
     expect(events).toEqual(["fetch 1", "fetch 4", "batch"]);
     expect(settled.map(([, { changes }]) => changes.length)).toEqual([1, 1, 1, 1, 0]);
@@ -175,12 +175,12 @@ describe("the apply queue", () => {
     await settle();
     expect(events).toHaveLength(1);
     expect(events[0]).toContain("failed at 2: ");
-    expect([revision(), applied.value, source.machine.consistentIndex]).toEqual([2, 1, 1]);
+    expect([revision(), applied.value, testMachine.machine.consistentIndex]).toEqual([2, 1, 1]);
     failureCheck.resolve(undefined);
     await settle();
     expect([revision(), applied.value]).toEqual([3, 3]);
-    expect(source.machine.failedEntries.list).toEqual([2]);
-    expect(source.restarted().machine.failedEntries.list).toEqual([2]);
+    expect(testMachine.machine.failedEntries.list).toEqual([2]);
+    expect(testMachine.restarted().machine.failedEntries.list).toEqual([2]);
     expect(failures).toEqual([]);
   });
 
@@ -190,7 +190,7 @@ describe("the apply queue", () => {
     const idle = queue.pauseWhenIdle();
     failureCheck.reject(new DomainError("stopped"));
     await idle;
-    expect([source.machine.consistentIndex, failures]).toEqual([0, []]);
+    expect([testMachine.machine.consistentIndex, failures]).toEqual([0, []]);
   });
 
   test("skips entries that were already applied", () => {
@@ -203,7 +203,7 @@ describe("the apply queue", () => {
   test("skips entries that the store already includes, even if Raft delivers them for the first time", () => {
     start(restartedWithAPut());
     applied = new AppliedIndex(0);
-    const { machine } = source;
+    const { machine } = testMachine;
     const secondQueue = new ApplyQueue({
       clock,
       applied,
@@ -268,7 +268,7 @@ describe("the apply queue", () => {
 
   test("finishes queued entries before it pauses, and applies nothing more until it resumes", async () => {
     start(restartedWithAPut());
-    fetching = Promise.withResolvers();
+    pendingFetch = Promise.withResolvers();
     const txn = {
       compare: [
         { key: bytes("k"), target: CompareTarget.VALUE, targetUnion: { case: "value" as const, value: bytes("") } },
@@ -281,7 +281,7 @@ describe("the apply queue", () => {
     });
     await settle();
     expect(isPaused).toBe(false);
-    fetching.resolve(undefined);
+    pendingFetch.resolve(undefined);
     await paused;
     expect(events).toEqual(["fetch 1", "first", "batch"]);
     queue.push({ entries: [put(3, "later")], done: () => {} });
@@ -298,7 +298,7 @@ describe("the apply queue", () => {
     queue.push({ entries: [broken, put(2, "after")], done: () => events.push("done") });
     await settle();
     expect(failures).toMatchObject([{ message: "the others have applied it" }]);
-    expect([revision(), applied.value, source.machine.consistentIndex]).toEqual([1, 0, 0]);
+    expect([revision(), applied.value, testMachine.machine.consistentIndex]).toEqual([1, 0, 0]);
     expect(events).not.toContain("done");
   });
 });

@@ -103,7 +103,7 @@ test("a lease's keys are not listed while a large deletion is only partly applie
   machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   for (let i = 0; i < 3000; i++) machine.put(`k${String(i)}`, "", 7n);
   setLeader(setup);
-  const finish = machine.applyHalf({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
+  const finish = machine.applyUntilLeaseChanges({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
   const timeToLive = expiry.timeToLiveAsLeader(7n, true);
   for (let iteration = 0; iteration < 20; iteration++) {
     await settle();

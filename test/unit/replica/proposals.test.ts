@@ -16,7 +16,7 @@ import { bytes } from "../../support/test-machine.ts";
 
 const OUTCOME: Outcome = { index: 1, response: undefined, fault: undefined, changes: [], revision: 1, applyEvents: [] };
 
-const idsOf = (batch: readonly Uint8Array[]) =>
+const proposalIds = (batch: readonly Uint8Array[]) =>
   batch.map((data) => must(fromBinary(InternalRaftRequestSchema, data).header).ID);
 
 describe("proposals", () => {
@@ -52,7 +52,7 @@ describe("proposals", () => {
   const offerBatch = (result: "accepted" | "dropped" = "accepted"): readonly bigint[] => {
     const batch = proposals.nextBatch();
     batch?.settle(result);
-    return idsOf(batch?.data ?? []);
+    return proposalIds(batch?.data ?? []);
   };
 
   test("from one iteration are batched in order, and wake the loop once", () => {

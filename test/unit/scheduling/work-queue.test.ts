@@ -14,7 +14,7 @@ function queueWith(limits: QueueLimits) {
   const loop = new SteppedLoop();
   const queue = new WorkQueue(loop, limits);
   const resumed: string[] = [];
-  const enter = (
+  const enqueue = (
     name: string,
     { owner, key, costMs = 0 }: { owner?: Cancellable; key?: string; costMs?: number } = {},
   ) =>
@@ -22,7 +22,7 @@ function queueWith(limits: QueueLimits) {
       loop.nowMs += costMs;
       return resumed.push(name);
     });
-  return { queue, resumed, enter, drain: () => loop.drain(resumed) };
+  return { queue, resumed, enter: enqueue, drain: () => loop.drain(resumed) };
 }
 
 test("sliced work runs one slice per iteration, in order of arrival, and returns its result", async () => {
@@ -40,9 +40,9 @@ test("sliced work runs one slice per iteration, in order of arrival, and returns
 });
 
 test("cheap steps share an iteration up to the count limit, and keep their order", async () => {
-  const { enter, drain } = queueWith(SHORT_WORK);
+  const { enter: enqueue, drain } = queueWith(SHORT_WORK);
   const names = Array.from({ length: 40 }, (_, index) => String(index));
-  for (const name of names) enter(name);
+  for (const name of names) enqueue(name);
   const iterations = await drain();
   // The first waiter schedules its step before the others arrive.
   expect(iterations.map(({ length }) => length)).toEqual([1, 16, 16, 7]);
@@ -53,14 +53,14 @@ test.each([
   [2, [1, 1, 1, 1, 1]],
   [0.5, [1, 2, 2]],
 ])("steps of %d ms stop at the time limit", async (costMs, counts) => {
-  const { enter, drain } = queueWith(SHORT_WORK);
-  for (let index = 0; index < 5; index++) enter("step", { costMs });
+  const { enter: enqueue, drain } = queueWith(SHORT_WORK);
+  for (let index = 0; index < 5; index++) enqueue("step", { costMs });
   expect((await drain()).map(({ length }) => length)).toEqual(counts);
 });
 
 test("a fair queue serves its keys round-robin", async () => {
-  const { enter, drain } = queueWith(HANDSHAKES);
-  for (const name of ["a1", "a2", "a3", "a4", "b1", "b2"]) enter(name, { key: name.slice(0, 1) });
+  const { enter: enqueue, drain } = queueWith(HANDSHAKES);
+  for (const name of ["a1", "a2", "a3", "a4", "b1", "b2"]) enqueue(name, { key: name.slice(0, 1) });
   expect(await drain()).toEqual([["a1"], ["b1"], ["a2"], ["b2"], ["a3"], ["a4"]]);
 });
 
@@ -68,18 +68,19 @@ test.each([
   ["resumes", SLICED_WORK, [["cancelled", "a"], ["b"]]],
   ["is dropped", HANDSHAKES, [["a"], ["b"]]],
 ])("a waiter that is canceled in the queue %s, and does not count toward the limit", async (_, limits, iterations) => {
-  const { enter, drain } = queueWith(limits);
+  const { enter: enqueue, drain } = queueWith(limits);
   const owner = { isCancelled: false };
-  enter("cancelled", { owner });
-  enter("a", { owner: { isCancelled: false } });
-  enter("b");
+  enqueue("cancelled", { owner });
+  enqueue("a", { owner: { isCancelled: false } });
+  enqueue("b");
   owner.isCancelled = true;
   expect(await drain()).toEqual(iterations);
 });
 
 test("one iteration removes a limited number of canceled waiters", async () => {
-  const { enter, drain } = queueWith(SLICED_WORK);
-  for (let index = 0; index < MAX_CANCELLED_WAITERS + 5; index++) enter("cancelled", { owner: { isCancelled: true } });
+  const { enter: enqueue, drain } = queueWith(SLICED_WORK);
+  for (let index = 0; index < MAX_CANCELLED_WAITERS + 5; index++)
+    enqueue("cancelled", { owner: { isCancelled: true } });
   expect((await drain()).map(({ length }) => length)).toEqual([MAX_CANCELLED_WAITERS, 5]);
 });
 

@@ -28,9 +28,9 @@ function expectCloseFit(lengths: readonly number[], otherLengths: readonly numbe
   const root = countPages([], otherLengths, 0);
   const bytes = lengths.reduce((sum, length) => sum + KEY.length + length, 0);
   const layout = reservedLayout({ root, pages: root + 1 }, { rows: lengths.length, bytes });
-  const needed = countPages(lengths, otherLengths, layout.minRecordLeafBytes);
-  expect(layout.root).toBeGreaterThanOrEqual(needed);
-  expect(layout.root).toBeLessThan(needed * 1.033 + 20);
+  const neededPages = countPages(lengths, otherLengths, layout.minRecordLeafBytes);
+  expect(layout.root).toBeGreaterThanOrEqual(neededPages);
+  expect(layout.root).toBeLessThan(neededPages * 1.033 + 20);
 }
 
 test("the reserved pages fit records of any length, with few pages left over", () => {

@@ -6,28 +6,28 @@ function startClock() {
   const clock = new AwakeClock(() => time.ms);
   clock.start();
   onTestFinished(() => clock.stop());
-  const after = (ms: number): number => {
+  const advanceBy = (ms: number): number => {
     time.ms += ms;
     return clock.nowMs();
   };
-  return { clock, after };
+  return { clock, after: advanceBy };
 }
 
 test("advances like a normal clock while the process runs", () => {
-  const { clock, after } = startClock();
+  const { clock, after: advanceBy } = startClock();
   const fromMs = clock.nowMs();
-  for (let poll = 0; poll < 100; poll++) after(50);
+  for (let poll = 0; poll < 100; poll++) advanceBy(50);
   expect(clock.nowMs() - fromMs).toBe(5000);
 });
 
 test("excludes a pause, but counts the time before and after it", () => {
-  const { clock, after } = startClock();
+  const { clock, after: advanceBy } = startClock();
   const fromMs = clock.nowMs();
-  after(10);
-  after(2010);
-  after(10);
-  after(700);
-  after(10);
+  advanceBy(10);
+  advanceBy(2010);
+  advanceBy(10);
+  advanceBy(700);
+  advanceBy(10);
   expect(clock.nowMs() - fromMs).toBe(50);
 });
 

@@ -12,15 +12,15 @@ const FOLDER = join(repositoryRoot, "server/proto/gen");
  * Returns a comparable copy of the descriptors, without the protos that they are built from. An object that was already
  * visited is replaced by its number.
  */
-function outline(value: unknown, visited = new Map<unknown, number>()): unknown {
+function comparableCopy(value: unknown, visited = new Map<unknown, number>()): unknown {
   if (typeof value === "function")
-    return value.length === 0 ? outline(Reflect.apply(value, {}, []), visited) : "function";
+    return value.length === 0 ? comparableCopy(Reflect.apply(value, {}, []), visited) : "function";
   if (typeof value !== "object" || value === null) return value;
   if (visited.has(value)) return visited.get(value);
   visited.set(value, visited.size);
   const entries = Object.entries(value).filter(([key]) => key !== "proto" && key !== "toString");
   return Object.fromEntries(
-    entries.toSorted(([a], [b]) => a.localeCompare(b)).map(([key, inner]) => [key, outline(inner, visited)]),
+    entries.toSorted(([a], [b]) => a.localeCompare(b)).map(([key, inner]) => [key, comparableCopy(inner, visited)]),
   );
 }
 
@@ -34,6 +34,6 @@ test.each(readdirSync(FOLDER).filter((name) => name.endsWith(".js")))(
     (compileFunction(code, ["exports"]) as (exports: object) => void)(bundled);
 
     expect(code).not.toContain("function fromBinary");
-    expect(outline(bundled)).toEqual(outline(await import(input)));
+    expect(comparableCopy(bundled)).toEqual(comparableCopy(await import(input)));
   },
 );

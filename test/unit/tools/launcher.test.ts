@@ -5,7 +5,7 @@ import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS }
 import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
 
 /** Linux before 5.1 reads only this many bytes of a script's first line. */
-const LONGEST_FIRST_LINE = 127;
+const MAX_SHEBANG_BYTES = 127;
 const DOCKERFILES = ["Dockerfile", "tools/demo/Dockerfile"];
 const read = (path: string) => readFileSync(path, "utf8");
 
@@ -28,7 +28,7 @@ test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])(
   "the shebang line fits an old kernel's limit, and Node still gets all of %j",
   (flags) => {
     const [firstLine = ""] = directLauncher("lib/etcd.js", flags).split("\n");
-    expect(firstLine.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
+    expect(firstLine.length).toBeLessThanOrEqual(MAX_SHEBANG_BYTES);
     const passedFlags = [...firstLine.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
     // NODE_NO_WARNINGS replaces this flag.
     expect(flags.filter((flag) => !passedFlags.includes(flag))).toEqual(["--no-warnings"]);

@@ -22,8 +22,8 @@ test("rejects a call that waits too long, and any call beyond the queue limit", 
   const limiter = new CallLimiter(clock);
   const blocked = Promise.withResolvers<void>();
   const running = Array.from({ length: MAX_CALLS }, () => limiter.run(clock.nowMs + 9000, () => blocked.promise));
-  const late = Array.from({ length: MAX_WAITING_CALLS }, () => limiter.run(clock.nowMs + 1000, settle));
-  const outcomes = Promise.allSettled(late);
+  const expiringCalls = Array.from({ length: MAX_WAITING_CALLS }, () => limiter.run(clock.nowMs + 1000, settle));
+  const outcomes = Promise.allSettled(expiringCalls);
   await expect(limiter.run(clock.nowMs + 1000, settle)).rejects.toThrow("too-many-requests");
   clock.nowMs += 1000;
   clock.advance(0);

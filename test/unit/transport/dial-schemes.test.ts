@@ -52,14 +52,14 @@ test.each([
     } as const;
     const results: string[] = [];
     for (const mode of ["plain", "both", "secured", "both"] as const) {
-      const served = await startPeerPort(mode, address, new ServerTls(files, silentLogger));
+      const peerPort = await startPeerPort(mode, address, new ServerTls(files, silentLogger));
       results.push(
         await client.call(call).then(
           ({ body }) => body.toString(),
           () => "fails",
         ),
       );
-      served.stop();
+      peerPort.stop();
       // While the peer is down, calls fail with either scheme.
       await expect(client.call(call)).rejects.toThrow();
     }
@@ -70,14 +70,17 @@ test.each([
 test("a rejected certificate fails the call if TLS is required, and falls back to plaintext if it is optional", async () => {
   const [trustedCA, otherCA] = [await TestCA.make(tempFolder(), "a"), await TestCA.make(tempFolder(), "b")];
   const files = { ...(await trustedCA.issue("member", ["127.0.0.1"])), trustedCaFile: trustedCA.caFile };
-  const foreign = { ...(await otherCA.issue("member", ["127.0.0.1"])), trustedCaFile: otherCA.caFile };
-  const untrusted = { ...(await otherCA.issue("other", ["127.0.0.1"])), trustedCaFile: trustedCA.caFile };
+  const filesOfOtherCA = { ...(await otherCA.issue("member", ["127.0.0.1"])), trustedCaFile: otherCA.caFile };
+  const filesWithUntrustedCertificate = {
+    ...(await otherCA.issue("other", ["127.0.0.1"])),
+    trustedCaFile: trustedCA.caFile,
+  };
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${String(port)}`;
   await startPeerPort("both", address, new ServerTls(files, silentLogger));
-  for (const caller of [foreign, untrusted]) {
+  for (const callerFiles of [filesOfOtherCA, filesWithUntrustedCertificate]) {
     const results = (["where-possible", "always"] as const).map(async (security) => {
-      const tls = clientTls(caller, silentLogger);
+      const tls = clientTls(callerFiles, silentLogger);
       const client = new PeerClient({ tls, security, clock: new ManualClock(), dialTimeoutMs: 1000 });
       onTestFinished(() => {
         client.close();

@@ -18,18 +18,18 @@ import {
 import { goldenHex, goldenPath } from "../../support/golden.ts";
 import { anyMessage } from "../../support/raft-arbitraries.ts";
 
-const n1 = 0x9ee4bcfe6709567fn;
-const n2 = 0xc1dda8f7168399ban;
-const recorded = readdirSync(goldenPath("peer")).filter(
+const LEADER_ID = 0x9ee4bcfe6709567fn;
+const FOLLOWER_ID = 0xc1dda8f7168399ban;
+const recordedFiles = readdirSync(goldenPath("peer")).filter(
   (name) => name.startsWith("message-") && name !== "message-linkheartbeat.hex",
 );
-const empty = makeMessage({ type: MessageType.App, to: n2, from: n1 });
+const emptyAppend = makeMessage({ type: MessageType.App, to: FOLLOWER_ID, from: LEADER_ID });
 
 function encodeFrame(encoder: MsgAppEncoder, message: Message): Uint8Array {
   return concatBytes(encoder.encode(message, new EncodedEntries()));
 }
 
-test.each(recorded)("etcd's frame in %s is read and written back byte for byte", (name) => {
+test.each(recordedFiles)("etcd's frame in %s is read and written back byte for byte", (name) => {
   const bytes = goldenHex(`peer/${name}`);
   const messages = new MessageDecoder().push(bytes);
   expect(messages).toHaveLength(1);
@@ -40,18 +40,18 @@ test("link heartbeats match etcd's and are skipped by the decoders", () => {
   expect(encodeLinkHeartbeat(0)).toEqual(goldenHex("peer/message-linkheartbeat.hex"));
   expect(MSGAPP_LINK_HEARTBEAT).toEqual(goldenHex("peer/msgappv2-linkheartbeat.hex"));
   expect(new MessageDecoder().push(encodeLinkHeartbeat(0))).toEqual([]);
-  expect(new MsgAppDecoder({ local: n2, remote: n1 }).push(MSGAPP_LINK_HEARTBEAT)).toEqual([]);
+  expect(new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID }).push(MSGAPP_LINK_HEARTBEAT)).toEqual([]);
 });
 
 test("etcd's recorded append stream is read and written back byte for byte", () => {
   const first = goldenHex("peer/msgappv2-type2-msgapp-first.hex");
   const commit = goldenHex("peer/msgappv2-appentries-0-commit-only.hex");
-  const messages = new MsgAppDecoder({ local: n2, remote: n1 }).push(concatBytes([first, commit]));
+  const messages = new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID }).push(concatBytes([first, commit]));
   expect(messages).toMatchObject([
     {
       type: MessageType.App,
-      to: n2,
-      from: n1,
+      to: FOLLOWER_ID,
+      from: LEADER_ID,
       term: 2,
       logTerm: 1,
       index: 3,
@@ -59,8 +59,8 @@ test("etcd's recorded append stream is read and written back byte for byte", () 
     },
     {
       type: MessageType.App,
-      to: n2,
-      from: n1,
+      to: FOLLOWER_ID,
+      from: LEADER_ID,
       term: 2,
       logTerm: 2,
       index: 4,
@@ -76,11 +76,11 @@ test.each([
   ["peer/msgappv2-appentries-1-put-foo-bar.hex", 8],
   ["peer/msgappv2-appentries-1-txn.hex", 10],
 ])("an append that continues the previous one uses the compact encoding: %s", (name, index) => {
-  const before = { ...empty, term: 2, logTerm: 1, index };
+  const previousAppend = { ...emptyAppend, term: 2, logTerm: 1, index };
   const frame = goldenHex(name);
   const encoder = new MsgAppEncoder();
-  const stream = [encodeFrame(encoder, before), frame];
-  const [, append] = new MsgAppDecoder({ local: n2, remote: n1 }).push(concatBytes(stream));
+  const stream = [encodeFrame(encoder, previousAppend), frame];
+  const [, append] = new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID }).push(concatBytes(stream));
   expect(append).toMatchObject({
     term: 2,
     logTerm: 2,
@@ -113,7 +113,7 @@ const appends = fc
         data: new Uint8Array(size).fill(i),
       }));
       const message = {
-        ...empty,
+        ...emptyAppend,
         term,
         logTerm,
         index,
@@ -129,9 +129,11 @@ test("any stream of appends is decoded intact, however it is split into chunks",
   fc.assert(
     fc.property(appends, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
       const encoder = new MsgAppEncoder();
-      const decoder = new MsgAppDecoder({ local: n2, remote: n1 });
+      const decoder = new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID });
       const frames = messages.flatMap((message) => [encodeFrame(encoder, message), MSGAPP_LINK_HEARTBEAT]);
-      expect(inChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(messages);
+      expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(
+        messages,
+      );
     }),
   );
 });
@@ -143,19 +145,19 @@ test("any stream of messages is decoded intact, however it is split into chunks"
       const decoder = new MessageDecoder();
       const frames = messages.flatMap((message) => [encodeMessageFrame(message), encodeLinkHeartbeat(0)]);
       const sent = messages.filter(({ type, to, from }) => type !== MessageType.Heartbeat || to !== 0n || from !== 0n);
-      expect(inChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
+      expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
     }),
   );
 });
 
 test("an unknown frame kind and an oversized frame are rejected", () => {
-  expect(() => new MsgAppDecoder({ local: n2, remote: n1 }).push(Uint8Array.of(3))).toThrow(WireError);
+  expect(() => new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID }).push(Uint8Array.of(3))).toThrow(WireError);
   const prefix = new Uint8Array(8);
   new DataView(prefix.buffer).setUint32(4, MAX_FRAME_BYTES);
   expect(() => new MessageDecoder().push(prefix)).toThrow("exceeds");
 });
 
-function inChunks(bytes: Uint8Array, chunkSizes: Iterator<number>): Uint8Array[] {
+function splitIntoChunks(bytes: Uint8Array, chunkSizes: Iterator<number>): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   for (let position = 0; position < bytes.length;) {
     const length = Number(chunkSizes.next().value);

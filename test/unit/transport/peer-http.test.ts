@@ -124,16 +124,16 @@ test.each([
 test("a connection counts as a member's once it has carried Raft messages or a stream", async () => {
   const [member1, member2] = await connectedPair();
   expect([member1.members.size, member2.members.size]).toEqual([2, 2]);
-  const alone = await TestMember.start(N2);
-  alone.handlers.unknownIds.add(N3);
-  await send(alone, "GET", "/members");
+  const isolatedMember = await TestMember.start(N2);
+  isolatedMember.handlers.unknownIds.add(N3);
+  await send(isolatedMember, "GET", "/members");
   for (const [from, members] of [
     [N3, 0],
     [N1, 1],
   ] as const) {
     const body = encodeMessage(heartbeat(1, N2, from));
-    expect((await send(alone, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body })).status).toBe(204);
-    expect(alone.members.size).toBe(members);
+    expect((await send(isolatedMember, "POST", "/raft", { headers: COMPATIBLE_HEADERS, body })).status).toBe(204);
+    expect(isolatedMember.members.size).toBe(members);
   }
 });
 
@@ -171,8 +171,8 @@ test("a POST to /raft is rejected if it is malformed or addressed to another mem
     status: 400,
     body: "error unmarshalling raft message\n",
   });
-  const wrong = await post(encodeMessage(heartbeat(1, N3)));
-  expect(wrong).toMatchObject({ status: 500, body: "error processing raft message\n" });
+  const misaddressedResponse = await post(encodeMessage(heartbeat(1, N3)));
+  expect(misaddressedResponse).toMatchObject({ status: 500, body: "error processing raft message\n" });
   // A malformed configuration change would crash Raft.
   for (const type of [EntryType.ConfChange, EntryType.ConfChangeV2]) {
     const entries = [{ type, term: 0, index: 0, data: Uint8Array.of(0xff, 0xff) }];

@@ -180,8 +180,8 @@ test("buffering for a peer that does not read is bounded, and further messages a
   openUnreadStream(member1, N2);
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["msgapp"]), WAIT_OPTIONS);
   const data = new Uint8Array(1024 * 1024);
-  const big = (index: number) => append(index - 1, [{ type: EntryType.Normal, term: 2, index, data }]);
-  for (let i = 1; i <= 120; i++) member1.network.send([big(i)]);
+  const largeAppend = (index: number) => append(index - 1, [{ type: EntryType.Normal, term: 2, index, data }]);
+  for (let i = 1; i <= 120; i++) member1.network.send([largeAppend(i)]);
   expect(member1.network.pendingBytesTo(N2)).toBeGreaterThan(MAX_QUEUED_BYTES);
   expect(member1.network.pendingBytesTo(N2)).toBeLessThan(MAX_QUEUED_BYTES + 4 * data.length);
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
@@ -207,9 +207,9 @@ test("a proposal is sent immediately or dropped, so that it cannot arrive late a
   // Send until the kernel's buffers are full.
   for (; member1.network.canSendNow(N2); sent++) member1.network.send([proposal]);
   expect(sent).toBeGreaterThan(0);
-  const before = member1.network.pendingBytesTo(N2);
+  const pendingBytesBefore = member1.network.pendingBytesTo(N2);
   member1.network.send([proposal]);
-  expect(member1.network.pendingBytesTo(N2)).toBe(before);
+  expect(member1.network.pendingBytesTo(N2)).toBe(pendingBytesBefore);
   await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
   // The proposals in transit are abandoned, and the peer has sent nothing since. The connection is therefore closed,
   // which discards them.
@@ -303,8 +303,8 @@ async function startSilentPort(): Promise<{ readonly url: string; readonly socke
 
 /** Waits until no more connections arrive, and returns their number. */
 async function settledConnectionCount(sockets: readonly Socket[]): Promise<number> {
-  for (let before = -1; before !== sockets.length;) {
-    before = sockets.length;
+  for (let previousCount = -1; previousCount !== sockets.length;) {
+    previousCount = sockets.length;
     for (let iteration = 0; iteration < 50; iteration++) await new Promise((resolve) => setImmediate(resolve));
   }
   return sockets.length;
@@ -349,13 +349,13 @@ test("a peer that dials in is redialed immediately, even while an earlier attemp
 test("redials wait until 100 ms after the last one", async () => {
   const clock = new ManualClock();
   let dials = 0;
-  const refusing = createServer((_request, response) => {
+  const rejectingServer = createServer((_request, response) => {
     dials++;
     response.writeHead(404).end("error sender not found\n");
   });
-  await new Promise<void>((resolve) => refusing.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => void refusing.close());
-  const { port } = refusing.address() as AddressInfo;
+  await new Promise<void>((resolve) => rejectingServer.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void rejectingServer.close());
+  const { port } = rejectingServer.address() as AddressInfo;
   await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }] });
   await vi.waitFor(() => expect(dials).toBe(2), WAIT_OPTIONS);
   clock.advance(99);
@@ -376,13 +376,13 @@ test("a removed member learns of its removal from a 410 response", async () => {
 
 test("a 410 response from another cluster does not count as a removal", async () => {
   let dials = 0;
-  const foreign = createServer((_request, response) => {
+  const otherClusterServer = createServer((_request, response) => {
     dials++;
     response.writeHead(410, { "X-Etcd-Cluster-Id": "1" }).end("removed member\n");
   });
-  await new Promise<void>((resolve) => foreign.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => void foreign.close());
-  const { port } = foreign.address() as AddressInfo;
+  await new Promise<void>((resolve) => otherClusterServer.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void otherClusterServer.close());
+  const { port } = otherClusterServer.address() as AddressInfo;
   const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }] });
   await vi.waitFor(() => expect(dials).toBeGreaterThan(2), WAIT_OPTIONS);
   expect(member1.handlers.wasRemoved).toBe(false);
@@ -445,11 +445,11 @@ test("a slow snapshot receiver applies backpressure to the sender", async () => 
     for await (const _ of chunks);
   };
   member1.network.sendSnapshot(snapshotMessage(), body);
-  let before = -1;
+  let previousChunksRead = -1;
   await vi.waitFor(
     () => {
-      const isStalled = read > 0 && read === before;
-      before = read;
+      const isStalled = read > 0 && read === previousChunksRead;
+      previousChunksRead = read;
       expect(isStalled).toBe(true);
     },
     { timeout: 60_000, interval: 100 },

@@ -30,37 +30,53 @@ function collect(items: readonly WalItem[], after = 0): Result {
   return { entries, gaps, lost, uncommitted: committed.uncommitted.length };
 }
 
-const put = (index: number, term: number): WalItem => ({ kind: "entry", entry: entry(index, term) });
-const commit = (index: number): WalItem => ({
+const entryItem = (index: number, term: number): WalItem => ({ kind: "entry", entry: entry(index, term) });
+const commitItem = (index: number): WalItem => ({
   kind: "hard-state",
   hardState: { term: 9, vote: 0n, commit: index },
 });
-const marker = (index: number): WalItem => ({ kind: "snapshot", snapshot: { index, term: 1, confState: undefined } });
+const snapshotItem = (index: number): WalItem => ({
+  kind: "snapshot",
+  snapshot: { index, term: 1, confState: undefined },
+});
 
 test("does not emit an entry that was replaced before it was committed", () => {
-  const items = [put(1, 1), put(2, 1), put(3, 1), commit(1), put(2, 2), commit(2)];
+  const items = [entryItem(1, 1), entryItem(2, 1), entryItem(3, 1), commitItem(1), entryItem(2, 2), commitItem(2)];
   expect(collect(items)).toEqual({ entries: ["1.1", "2.2"], gaps: [], lost: undefined, uncommitted: 0 });
 });
 
 test("holds back entries that are still uncommitted at the end of the log", () => {
-  expect(collect([put(1, 1), put(2, 1), commit(1)])).toMatchObject({ entries: ["1.1"], uncommitted: 1 });
+  expect(collect([entryItem(1, 1), entryItem(2, 1), commitItem(1)])).toMatchObject({
+    entries: ["1.1"],
+    uncommitted: 1,
+  });
 });
 
 test("reports a gap for a snapshot beyond the log, but not for one within it", () => {
-  const items = [put(1, 1), commit(1), marker(1), put(2, 1), marker(7), put(8, 3), commit(8)];
+  const items = [
+    entryItem(1, 1),
+    commitItem(1),
+    snapshotItem(1),
+    entryItem(2, 1),
+    snapshotItem(7),
+    entryItem(8, 3),
+    commitItem(8),
+  ];
   expect(collect(items)).toEqual({ entries: ["1.1", "8.3"], gaps: ["2-7"], lost: undefined, uncommitted: 0 });
 });
 
 test("reports an initial gap if the start of the log was released", () => {
-  expect(collect([commit(4), put(5, 1), commit(5)])).toMatchObject({ entries: ["5.1"], gaps: ["1-4"] });
+  expect(collect([commitItem(4), entryItem(5, 1), commitItem(5)])).toMatchObject({ entries: ["5.1"], gaps: ["1-4"] });
 });
 
 test("reports committed entries that are missing", () => {
-  expect(collect([put(1, 1), commit(3)]).lost).toEqual({ from: 2, to: 3 });
+  expect(collect([entryItem(1, 1), commitItem(3)]).lost).toEqual({ from: 2, to: 3 });
 });
 
 test("resumes after the given index", () => {
-  expect(collect([put(1, 1), put(2, 1), commit(2), put(3, 1), commit(3)], 2).entries).toEqual(["3.1"]);
+  expect(collect([entryItem(1, 1), entryItem(2, 1), commitItem(2), entryItem(3, 1), commitItem(3)], 2).entries).toEqual(
+    ["3.1"],
+  );
 });
 
 const step = fc.record({ back: fc.nat(3), count: fc.integer({ min: 1, max: 4 }), commits: fc.nat(4) });
@@ -75,10 +91,10 @@ test("emits the committed prefix of the final log, regardless of which entries w
         log = log.slice(0, Math.max(committed, log.length - back));
         for (let i = 0; i < count; i++) {
           log.push(`${log.length + 1}.${term}`);
-          items.push(put(log.length, term));
+          items.push(entryItem(log.length, term));
         }
         committed = Math.min(committed + commits, log.length);
-        items.push(commit(committed));
+        items.push(commitItem(committed));
       }
       const result = collect(items);
       expect(result.entries).toEqual(log.slice(0, committed));

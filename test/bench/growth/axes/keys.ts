@@ -1,5 +1,5 @@
 import { FIXED_BYTES, storeBytes } from "../../production/disk.ts";
-import { countKeys, load, restart } from "../../production/measurements.ts";
+import { checkKeyCount, measureLoad, measureRestart } from "../../production/measurements.ts";
 import { memoryCurve, type Axis } from "../axis.ts";
 import { growStore, STORE_CURVES } from "../filled-store.ts";
 import { anonymousMib } from "../peak-memory.ts";
@@ -31,11 +31,14 @@ export const KEYS: Axis = {
       const store = { keys, valueBytes: VALUE_BYTES };
       const driver = trial.driver(store);
       await growStore(trial, member, store, previous);
-      await trial.measureAll(member, driver, { "get, one client": load("get", 1), "put, one client": load("put", 1) });
+      await trial.measureAll(member, driver, {
+        "get, one client": measureLoad("get", 1),
+        "put, one client": measureLoad("put", 1),
+      });
       await trial.measure("restart", async () => {
-        const time = await restart(member, driver);
+        const time = await measureRestart(member, driver);
         const usedMib = anonymousMib(member.pid);
-        await countKeys(member, driver);
+        await checkKeyCount(member, driver);
         return { ...time, anonymousMib: usedMib, bytesPerKey: ((usedMib - emptyMib) * 1024 ** 2) / keys };
       });
     };

@@ -1,5 +1,5 @@
 import { FIXED_BYTES, freeBytes } from "../../production/disk.ts";
-import { countKeys, memory, restart, sequence } from "../../production/measurements.ts";
+import { checkKeyCount, measureMemory, measureRestart, sequence } from "../../production/measurements.ts";
 import { memoryCurve, type Axis } from "../axis.ts";
 import { GB, growStore, largeValues, snapshot, SNAPSHOT_CURVES, STORE_CURVES } from "../filled-store.ts";
 
@@ -27,7 +27,10 @@ export const LARGEST: Axis = {
     return async (gigabytes, previous) => {
       const store = largeValues(gigabytes);
       await growStore(trial, member, store, largeValues(previous).keys);
-      await trial.measureAll(member, trial.driver(store), { restart: sequence(restart, memory, countKeys), snapshot });
+      await trial.measureAll(member, trial.driver(store), {
+        restart: sequence(measureRestart, measureMemory, checkKeyCount),
+        snapshot,
+      });
     };
   },
 };

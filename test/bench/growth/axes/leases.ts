@@ -5,7 +5,7 @@ import type { ClusterMember } from "../../../support/cluster.ts";
 import { processCpuSeconds } from "../../../support/process-stats.ts";
 import { FIXED_BYTES } from "../../production/disk.ts";
 import type { Figures } from "../../production/driver.ts";
-import { load, maintenance, memory, sequence } from "../../production/measurements.ts";
+import { measureLoad, measureMaintenance, measureMemory, sequence } from "../../production/measurements.ts";
 import { loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { CLIENTS, type Trial } from "../trial.ts";
 
@@ -49,61 +49,66 @@ export const LEASES: Axis = {
       // Revoking is slow on etcd, so it is done before the next point and never after the last one.
       if (previous > 0) await trial.run("revoke the rest", () => revokeExpiring(trial, member, previous));
       const driver = trial.driver({ keys: leases }, { flags: { from: previous } });
-      const granted = await trial.measure("grant", () => sequence(load("grant", CLIENTS), memory)(member, driver));
+      const granted = await trial.measure("grant", () =>
+        sequence(measureLoad("grant", CLIENTS), measureMemory)(member, driver),
+      );
       await trial.measureAll(member, driver, {
-        renewal: load("renew", CLIENTS),
-        "no expiry": maintenance("lone-writer"),
+        renewal: measureLoad("renew", CLIENTS),
+        "no expiry": measureMaintenance("lone-writer"),
       });
-      await trial.measure("expiry", () => massExpiry(trial, member, leases, must(granted["warmPerSecond"])));
+      await trial.measure("expiry", () => measureMassExpiry(trial, member, leases, must(granted["warmPerSecond"])));
     };
   },
 };
 
-async function massExpiry(
+async function measureMassExpiry(
   trial: Trial,
   member: ClusterMember,
-  existing: number,
+  existingLeases: number,
   grantsPerSecond: number,
 ): Promise<Figures> {
   const { seconds } = trial.options;
   const writerSeconds = WRITER_LEAD_SECONDS + seconds;
-  const leases = expiringLeases(existing, seconds);
+  const leases = expiringLeaseCount(existingLeases, seconds);
   const grantSeconds = MIN_TTL_SECONDS + (GRANT_MARGIN * leases) / grantsPerSecond;
-  const expiring = trial.driver({ keys: existing + leases, seconds: grantSeconds }, { flags: { from: existing } });
-  const { expiryAtMs } = await expiring(member.clientUrl, "grant-expiring", CLIENTS);
-  const leftMs = must(expiryAtMs) - Date.now();
-  if (leftMs < 0) {
+  const grantDriver = trial.driver(
+    { keys: existingLeases + leases, seconds: grantSeconds },
+    { flags: { from: existingLeases } },
+  );
+  const { expiryAtMs } = await grantDriver(member.clientUrl, "grant-expiring", CLIENTS);
+  const msUntilExpiry = must(expiryAtMs) - Date.now();
+  if (msUntilExpiry < 0) {
     console.log("  leases expired before all were granted; repeating with twice the time");
-    await revokeExpiring(trial, member, existing);
-    return massExpiry(trial, member, existing, grantsPerSecond / 2);
+    await revokeExpiring(trial, member, existingLeases);
+    return measureMassExpiry(trial, member, existingLeases, grantsPerSecond / 2);
   }
-  await sleep(Math.max(0, leftMs - WRITER_LEAD_SECONDS * 1000));
-  const { longestWaitMs } = await maintenance("lone-writer")(member, trial.driver({ seconds: writerSeconds }));
-  const cost = await expiryCost(member, seconds);
+  await sleep(Math.max(0, msUntilExpiry - WRITER_LEAD_SECONDS * 1000));
+  const { longestWaitMs } = await measureMaintenance("lone-writer")(member, trial.driver({ seconds: writerSeconds }));
+  const cost = await measureExpiryCost(member, seconds);
   return { leases, longestWaitMs: must(longestWaitMs), ...cost };
 }
 
 /** Returns how many leases must expire together. The backlog must outlast both timed steps. */
-function expiringLeases(existing: number, seconds: number): number {
-  return Math.max(Math.ceil(existing / 10), (2 * seconds + SPARE_BACKLOG_SECONDS) * REVOKES_PER_SECOND);
+function expiringLeaseCount(existingLeases: number, seconds: number): number {
+  return Math.max(Math.ceil(existingLeases / 10), (2 * seconds + SPARE_BACKLOG_SECONDS) * REVOKES_PER_SECOND);
 }
 
-function revokeExpiring(trial: Trial, member: ClusterMember, existing: number): Promise<Figures> {
-  const keys = existing + expiringLeases(existing, trial.options.seconds);
-  return trial.driver({ keys }, { flags: { from: existing } })(member.clientUrl, "revoke", CLIENTS);
+function revokeExpiring(trial: Trial, member: ClusterMember, existingLeases: number): Promise<Figures> {
+  const keys = existingLeases + expiringLeaseCount(existingLeases, trial.options.seconds);
+  return trial.driver({ keys }, { flags: { from: existingLeases } })(member.clientUrl, "revoke", CLIENTS);
 }
 
-async function expiryCost(member: ClusterMember, seconds: number): Promise<Figures> {
-  const before = await revokedLeases(member);
+async function measureExpiryCost(member: ClusterMember, seconds: number): Promise<Figures> {
+  const revokedBefore = await revokedLeaseCount(member);
   const [startMs, startCpuSeconds] = [performance.now(), processCpuSeconds(member.pid)];
   await sleep(seconds * 1000);
   const cpuSeconds = processCpuSeconds(member.pid) - startCpuSeconds;
-  const revoked = (await revokedLeases(member)) - before;
+  const revoked = (await revokedLeaseCount(member)) - revokedBefore;
   if (revoked === 0) throw new Error(`the member revoked no expired lease in ${String(seconds)} s`);
   return { perSecond: (revoked * 1000) / (performance.now() - startMs), cpuMicros: (cpuSeconds * 1e6) / revoked };
 }
 
-async function revokedLeases(member: ClusterMember): Promise<number> {
+async function revokedLeaseCount(member: ClusterMember): Promise<number> {
   const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
   return must(seriesValue(metrics, "etcd_debugging_lease_revoked_total"));
 }

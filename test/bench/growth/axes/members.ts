@@ -1,5 +1,5 @@
 import { FIXED_BYTES } from "../../production/disk.ts";
-import { load } from "../../production/measurements.ts";
+import { measureLoad } from "../../production/measurements.ts";
 import { loadCurves, type Axis } from "../axis.ts";
 import { CLIENTS } from "../trial.ts";
 
@@ -22,6 +22,9 @@ export const MEMBERS: Axis = {
       const driver = trial.driver({ keys: 10_000, valueBytes: 256 });
       await trial.run("fill", () => driver(clientUrl, "fill", 1));
       await trial.run("warm-up", () => driver(clientUrl, "put", CLIENTS));
-      await trial.measureAll(await cluster.leader(), driver, { put: load("put", CLIENTS), get: load("get", CLIENTS) });
+      await trial.measureAll(await cluster.leader(), driver, {
+        put: measureLoad("put", CLIENTS),
+        get: measureLoad("get", CLIENTS),
+      });
     }),
 };

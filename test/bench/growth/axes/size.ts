@@ -6,7 +6,7 @@ import type { Cluster } from "../../../support/cluster.ts";
 import { limitWrapper } from "../../production/contender.ts";
 import { FIXED_BYTES } from "../../production/disk.ts";
 import type { Figures } from "../../production/driver.ts";
-import { maintenance } from "../../production/measurements.ts";
+import { measureMaintenance } from "../../production/measurements.ts";
 import { runProgram } from "../../production/run-program.ts";
 import type { Axis } from "../axis.ts";
 import { etcdutl } from "../etcdutl.ts";
@@ -44,7 +44,7 @@ export const SIZE: Axis = {
     const cluster = await trial.freshCluster();
     const member = cluster.member(0);
     const file = join(cluster.folder, "snapshot.db");
-    const restored = join(cluster.folder, "restored");
+    const restoredDataDir = join(cluster.folder, "restored");
     return async (gigabytes, previous) => {
       const store = largeValues(gigabytes);
       await growStore(trial, member, store, largeValues(previous).keys);
@@ -53,8 +53,8 @@ export const SIZE: Axis = {
         ...(await snapshot(member, trial.driver(store, { flags: { file } }))),
         fileGb: statSync(file).size / GB,
       }));
-      await trial.measure("restore", () => restore(trial, file, restored));
-      for (const path of [file, restored]) rmSync(path, { recursive: true });
+      await trial.measure("restore", () => restore(trial, file, restoredDataDir));
+      for (const path of [file, restoredDataDir]) rmSync(path, { recursive: true });
       await measureCatchUp(trial, cluster, store);
     };
   },
@@ -65,8 +65,8 @@ async function restore({ options: { server }, signal }: Trial, file: string, dat
   const command = [...limitWrapper(server, cleanUp), ...etcdutl(server.binary)];
   const startMs = performance.now();
   const running = runProgram([...command, "snapshot", "restore", file, "--data-dir", dataDir], signal);
-  const timed = running.then(() => ({ seconds: (performance.now() - startMs) / 1000 }));
-  return await withPeakMemory({ peakMib: must(running.child.pid) }, timed);
+  const timedResult = running.then(() => ({ seconds: (performance.now() - startMs) / 1000 }));
+  return await withPeakMemory({ peakMib: must(running.child.pid) }, timedResult);
 }
 
 async function measureCatchUp(trial: Trial, cluster: Cluster, store: Store): Promise<void> {
@@ -81,7 +81,7 @@ async function measureCatchUp(trial: Trial, cluster: Cluster, store: Store): Pro
   learner.start();
   const driver = trial.driver(store, { flags: { learner: learner.clientUrl } });
   const pids = { leaderPeakMib: leader.pid, learnerPeakMib: learner.pid };
-  await trial.measure("catch-up", () => withPeakMemory(pids, maintenance("catch-up")(leader, driver)));
+  await trial.measure("catch-up", () => withPeakMemory(pids, measureMaintenance("catch-up")(leader, driver)));
   await learner.kill();
   await leader.client.call(memberRemove, { ID: id }, MEMBERSHIP_TIMEOUT_MS);
   learner.client.close();

@@ -2,7 +2,7 @@ import { must } from "../../../../server/base/assert.ts";
 import { processCpuSeconds } from "../../../support/process-stats.ts";
 import { FIXED_BYTES } from "../../production/disk.ts";
 import type { Figures } from "../../production/driver.ts";
-import { detail, loadCurves, memoryCurve, type Axis } from "../axis.ts";
+import { asDetail, loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { anonymousMib } from "../peak-memory.ts";
 import { CLIENTS, type Trial } from "../trial.ts";
 
@@ -23,7 +23,7 @@ export const WATCHERS: Axis = {
   minPoint: SHARED_WATCHERS + 1,
   curves: [
     ...KINDS.flatMap((kind) => [0, 1, SHARED_WATCHERS].flatMap((matches) => loadCurves(stepName(kind, matches)))).map(
-      (curve) => (curve.figure === "cpuMicros" ? curve : detail(curve)),
+      (curve) => (curve.figure === "cpuMicros" ? curve : asDetail(curve)),
     ),
     ...KINDS.map((kind) => memoryCurve(stepName(kind, 0))),
   ],

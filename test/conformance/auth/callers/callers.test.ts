@@ -11,7 +11,7 @@ import { pathOf } from "../../bad-input/bad-call.ts";
 import { formatTables, findDifferences, type OutcomeTable, type DeliberateDifference } from "./outcome-table.ts";
 import { collectGatewayOutcomes, collectGrpcOutcomes, collectHttpOutcomes } from "./collect-outcomes.ts";
 import { ServerFixture } from "./server-fixture.ts";
-import { certificateHolders, tokenHolders, type Caller } from "./callers.ts";
+import { createCertificateCallers, createTokenCallers, type Caller } from "./callers.ts";
 import { METHOD_REQUESTS } from "./method-requests.ts";
 import { serviceMethods } from "./service-methods.ts";
 
@@ -96,10 +96,10 @@ async function collectFromServers(...binaries: readonly string[]): Promise<(read
   const ca = await TestCA.make(folder, "own");
   const untrustedCA = await TestCA.make(folder, "stranger");
   const member = await ca.issue("member", ["localhost", "127.0.0.1"]);
-  const certificateCallers = await certificateHolders(ca, untrustedCA, member);
+  const certificateCallers = await createCertificateCallers(ca, untrustedCA, member);
   const certificateOf = (name: string): CertificateFiles =>
     must(certificateCallers.find((caller) => caller.name === name)?.certificate, `${name} has a certificate`);
-  const tokenCallers = tokenHolders(certificateOf("unnamed"));
+  const tokenCallers = createTokenCallers(certificateOf("unnamed"));
   const selectCallers = (...names: readonly string[]): readonly Caller[] =>
     [...certificateCallers, ...tokenCallers].filter(({ name }) => names.includes(name));
   const withoutAcceptHeader: Caller = {
@@ -124,15 +124,15 @@ async function collectFromServers(...binaries: readonly string[]): Promise<(read
 }
 
 test("every caller gets the same response as from etcd for every method and HTTP endpoint, and the recorded table is up to date", async () => {
-  const [theirs = [], ours = []] = await collectFromServers("etcd", "source");
-  expect(findDifferences(theirs, ours, DELIBERATE_DIFFERENCES)).toEqual([]);
-  const text = `${TABLE_HEADER}\n${formatTables(ours)}\n`;
+  const [etcdTables = [], kvorumTables = []] = await collectFromServers("etcd", "source");
+  expect(findDifferences(etcdTables, kvorumTables, DELIBERATE_DIFFERENCES)).toEqual([]);
+  const text = `${TABLE_HEADER}\n${formatTables(kvorumTables)}\n`;
   if (process.env["RECORD"] === "1") writeFileSync(TABLE_FILE, text);
   expect(text).toBe(readFileSync(TABLE_FILE, "utf8"));
 });
 
 test("every caller gets the same responses as from etcd 3.7, including for RangeStream", async () => {
-  const [theirs = [], ours = []] = await collectFromServers("etcd-3.7", "source-3.7");
+  const [etcdTables = [], kvorumTables = []] = await collectFromServers("etcd-3.7", "source-3.7");
   const deliberate = DELIBERATE_DIFFERENCES.filter((difference) => difference !== NEW_IN_3_7);
-  expect(findDifferences(theirs, ours, deliberate)).toEqual([]);
+  expect(findDifferences(etcdTables, kvorumTables, deliberate)).toEqual([]);
 });

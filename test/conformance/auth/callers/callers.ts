@@ -14,7 +14,7 @@ export interface Caller {
  * Returns the callers that have no token and present a certificate or nothing. `member` is the members' peer
  * certificate.
  */
-export async function certificateHolders(
+export async function createCertificateCallers(
   ca: TestCA,
   untrustedCA: TestCA,
   member: CertificateFiles,
@@ -30,11 +30,15 @@ export async function certificateHolders(
 }
 
 /** Returns the callers that authenticate with a token. They present `certificate`, which has an empty common name. */
-export function tokenHolders(certificate: CertificateFiles): readonly Caller[] {
-  const holder = (name: string, token: Caller["token"] & {}): Caller => ({ name: `${name} token`, certificate, token });
+export function createTokenCallers(certificate: CertificateFiles): readonly Caller[] {
+  const createCaller = (name: string, token: Caller["token"] & {}): Caller => ({
+    name: `${name} token`,
+    certificate,
+    token,
+  });
   return [
-    ...USERS.map((user: User) => holder(`${user}'s`, (server) => server.token(user))),
-    holder("old", (server) => server.token("old")),
-    holder("bad", () => "abcdefghijklmnop.1"),
+    ...USERS.map((user: User) => createCaller(`${user}'s`, (server) => server.token(user))),
+    createCaller("old", (server) => server.token("old")),
+    createCaller("bad", () => "abcdefghijklmnop.1"),
   ];
 }

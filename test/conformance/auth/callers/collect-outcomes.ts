@@ -10,7 +10,7 @@ import { METHOD_REQUESTS, type MethodRequest } from "./method-requests.ts";
 /** The HTTP endpoints of the client port. The probe endpoints are also served on the metrics ports. */
 const CLIENT_HTTP_REQUESTS = "health livez readyz metrics version debug/vars v3/kv/range"
   .split(" ")
-  .map((page) => `GET /${page}`);
+  .map((endpoint) => `GET /${endpoint}`);
 
 /** All endpoints that members call on each other, with the HTTP method that they use. */
 const PEER_HTTP_REQUESTS = [

@@ -40,7 +40,7 @@ export class GrpcConnection {
     if (token !== undefined) metadata.set("token", token);
     const isEnded = method.methodKind !== "bidi_streaming";
     const call = { path: pathOf(method), requests, isEnded, ...(method.methodKind !== "unary" && { responses: 1 }) };
-    return outcomeOf(method, await rawExchange(this.#client, call, metadata));
+    return describeOutcome(method, await rawExchange(this.#client, call, metadata));
   }
 
   close(): void {
@@ -48,7 +48,7 @@ export class GrpcConnection {
   }
 }
 
-function outcomeOf(method: DescMethod, { code, details, messages: [first] }: RawResult): string {
+function describeOutcome(method: DescMethod, { code, details, messages: [first] }: RawResult): string {
   if (code > 0) {
     const isFromServer = code !== Code.UNAVAILABLE || details.startsWith("etcdserver");
     return isFromServer ? `${String(code)} ${details}` : REFUSED;

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { request as plainRequest, type IncomingMessage } from "node:http";
+import { request as plaintextRequest, type IncomingMessage } from "node:http";
 import { Agent, request as tlsRequest } from "node:https";
 import { toJsonString } from "@bufbuild/protobuf";
 import type { ServerFixture } from "./server-fixture.ts";
@@ -48,7 +48,7 @@ export class HttpConnection {
     return new Promise((resolve) => {
       const onResponse = (response: IncomingMessage): void => {
         let text = "";
-        const finish = (): void => resolve(outcomeOf(response.statusCode ?? 0, text));
+        const finish = (): void => resolve(describeOutcome(response.statusCode ?? 0, text));
         response.setEncoding("utf8");
         response.on("data", (chunk: string) => {
           text += chunk;
@@ -61,7 +61,7 @@ export class HttpConnection {
       };
       const request = url.startsWith("https:")
         ? tlsRequest(url, { method, headers, agent: this.#agent }, onResponse)
-        : plainRequest(url, { method, headers, agent: false }, onResponse);
+        : plaintextRequest(url, { method, headers, agent: false }, onResponse);
       request.on("error", () => resolve(REFUSED));
       request.end(body);
     });
@@ -80,7 +80,7 @@ interface GatewayResponse {
 }
 
 /** Describes a response. If the gateway forwarded a gRPC status, the text has the same format as for a gRPC call. */
-function outcomeOf(status: number, text: string): string {
+function describeOutcome(status: number, text: string): string {
   const { code, message, error, result } = parseBody(text);
   if (error) return `${String(error.code)} ${error.message}`;
   if (code !== undefined && message !== undefined) return `${String(code)} ${message}`;

@@ -46,22 +46,22 @@ export interface DeliberateDifference {
  * occur.
  */
 export function findDifferences(
-  theirs: readonly OutcomeTable[],
-  ours: readonly OutcomeTable[],
-  deliberate: readonly DeliberateDifference[],
+  etcdTables: readonly OutcomeTable[],
+  kvorumTables: readonly OutcomeTable[],
+  declaredDifferences: readonly DeliberateDifference[],
 ): readonly string[] {
-  const unused = new Set(deliberate);
-  const unexplained = ours.flatMap(({ callers, rows }, section) =>
+  const unused = new Set(declaredDifferences);
+  const unexplained = kvorumTables.flatMap(({ callers, rows }, tableIndex) =>
     rows.flatMap(({ request, outcomes }, row) =>
       outcomes.flatMap((outcome, column) => {
-        const expected = theirs[section]?.rows[row]?.outcomes[column];
+        const expected = etcdTables[tableIndex]?.rows[row]?.outcomes[column];
         if (outcome === expected) return [];
         const caller = callers[column] ?? "";
-        const known = deliberate.find(
+        const declared = declaredDifferences.find(
           (difference) => difference.request.test(request) && (difference.caller ?? caller) === caller,
         );
-        if (known) unused.delete(known);
-        return known ? [] : [`${request}, sent by ${caller}: ${outcome}, at etcd ${String(expected)}`];
+        if (declared) unused.delete(declared);
+        return declared ? [] : [`${request}, sent by ${caller}: ${outcome}, at etcd ${String(expected)}`];
       }),
     ),
   );

@@ -37,11 +37,11 @@ const CHECKS = {
     expect(value === "1", `got ${String(value)}`);
   },
   txn: async (client) => {
-    const isOne = () => client.if(`${PREFIX}a`, "Value", "==", "1");
-    const matched = await isOne()
+    const ifValueIsOne = () => client.if(`${PREFIX}a`, "Value", "==", "1");
+    const matched = await ifValueIsOne()
       .then(client.put(`${PREFIX}a`).value("2"))
       .commit();
-    const unmatched = await isOne()
+    const unmatched = await ifValueIsOne()
       .else(client.get(`${PREFIX}a`))
       .commit();
     const value = unmatched.responses[0].response_range.kvs[0].value.toString();

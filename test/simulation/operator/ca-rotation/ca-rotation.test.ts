@@ -9,7 +9,7 @@ import { exploreTrust } from "./explore-trust.ts";
 import type { Rules } from "./trust-world.ts";
 
 /** The maximum number of events in one sequence. Exploring four takes a minute. */
-const EVENTS = Number(process.env["AUTHORITY_EVENTS"] ?? 3);
+const MAX_EVENTS = Number(process.env["AUTHORITY_EVENTS"] ?? 3);
 /** The number of states within which the exploration must find each planted bug. */
 const MAX_STATES = 1500;
 const TIMEOUT_MS = 300_000;
@@ -21,8 +21,8 @@ test(
   "no order of events and writes breaks trust between certificate holders, and every CA rotation completes",
   { timeout: TIMEOUT_MS },
   () => {
-    const { states, found } = exploreTrust(RULES, EVENTS);
-    console.log(`${String(EVENTS)} events: ${String(states)} states`);
+    const { states, found } = exploreTrust(RULES, MAX_EVENTS);
+    console.log(`${String(MAX_EVENTS)} events: ${String(states)} states`);
     expect(found).toBeUndefined();
   },
 );

@@ -1,6 +1,6 @@
 import { CERTIFICATE_LIFETIME_MS, SECRET_DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import {
-  accepts,
+  trustsCertificate,
   possibleEvents,
   initialWorld,
   advanceTime,
@@ -25,10 +25,10 @@ interface Visit {
  */
 export function exploreTrust(rules: Rules, maxEvents: number): { readonly states: number; readonly found?: string } {
   const visited = new Set<string>();
-  let level: Visit[] = [0, 3280].map((days) => ({ world: initialWorld(days), trace: `day ${String(days)}` }));
-  for (let count = 0; count <= maxEvents; count++) {
+  let frontier: Visit[] = [0, 3280].map((days) => ({ world: initialWorld(days), trace: `day ${String(days)}` }));
+  for (let eventCount = 0; eventCount <= maxEvents; eventCount++) {
     const next: Visit[] = [];
-    for (const { world, trace } of level) {
+    for (const { world, trace } of frontier) {
       const key = stateKey(world);
       if (visited.has(key)) continue;
       visited.add(key);
@@ -37,12 +37,12 @@ export function exploreTrust(rules: Rules, maxEvents: number): { readonly states
         world.violation ??
         (dueWrites.length === 0 ? checkLiveness(rules, world) : applyDueWrites(rules, world).violation);
       if (violation !== undefined) return { states: visited.size, found: `${violation}: ${trace}` };
-      for (const [label, after] of dueWrites) level.push({ world: after, trace: `${trace}, ${label}` });
-      if (count === maxEvents) continue;
+      for (const [label, after] of dueWrites) frontier.push({ world: after, trace: `${trace}, ${label}` });
+      if (eventCount === maxEvents) continue;
       for (const [label, after] of possibleEvents(rules, world))
         next.push({ world: after, trace: `${trace}, ${label}` });
     }
-    level = next;
+    frontier = next;
   }
   return { states: visited.size };
 }
@@ -82,7 +82,8 @@ function applyDueWrites(rules: Rules, from: TrustWorld): TrustWorld {
 
 function areSecretsValid({ secrets, nowMs }: TrustWorld): boolean {
   return secrets.every(
-    (secret) => secret && secret.endMs > nowMs && secrets.every((holder) => holder && accepts(holder, secret)),
+    (secret) =>
+      secret && secret.endMs > nowMs && secrets.every((holder) => holder && trustsCertificate(holder, secret)),
   );
 }
 

@@ -81,13 +81,13 @@ export function possibleEvents(rules: Rules, world: TrustWorld): readonly Transi
 export function pendingWrites(rules: Rules, world: TrustWorld): readonly Transition[] {
   const { cas, nowMs } = world;
   if (!cas) return [["a CA is created", withNewCA(rules, world)]];
-  const leafWrites = world.secrets.flatMap((_, index) => leafWrite(rules, world, cas, index));
+  const secretWrites = world.secrets.flatMap((_, index) => pendingSecretWrite(rules, world, cas, index));
   if (rules.isAnnouncementComplete(cas, existingSecrets(world), nowMs)) {
     const current = { ...cas.current, trustedSinceMs: nowMs };
-    return [["the announcement completes", { ...world, cas: { ...cas, current } }], ...leafWrites];
+    return [["the announcement completes", { ...world, cas: { ...cas, current } }], ...secretWrites];
   }
-  if (nowMs < rules.caRenewalMs(cas.current)) return leafWrites;
-  return [["a successor CA is created", withNewCA(rules, world)], ...leafWrites];
+  if (nowMs < rules.caRenewalMs(cas.current)) return secretWrites;
+  return [["a successor CA is created", withNewCA(rules, world)], ...secretWrites];
 }
 
 /** Advances the time without any writes. */
@@ -102,7 +102,7 @@ export function existingSecrets({ secrets }: TrustWorld): readonly SecretVersion
 }
 
 /** Checks whether the holder of the first Secret trusts the certificate in the second. */
-export function accepts({ trusted }: Leaf, { issuers }: Leaf): boolean {
+export function trustsCertificate({ trusted }: Leaf, { issuers }: Leaf): boolean {
   return trusted.some(({ id }) => issuers.includes(id));
 }
 
@@ -119,7 +119,7 @@ function isExpiring(signer: SigningCA | undefined, nowMs: number): boolean {
 }
 
 /** Models the write that `certificates/issue-secret` makes, without the cryptography. */
-function leafWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: number): readonly Transition[] {
+function pendingSecretWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: number): readonly Transition[] {
   const { nowMs } = world;
   const former = world.secrets[index];
   const getsHost = former && index === 0 && world.needsHost && nowMs >= rules.replaceableFromMs(cas, former, nowMs);
@@ -156,9 +156,10 @@ function validVersions(world: TrustWorld): readonly SecretVersion[] {
 }
 
 function checkDroppedCA(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
-  const before = former ? [former] : existingSecrets(world);
+  const previousSecrets = former ? [former] : existingSecrets(world);
   const isDropped = validVersions(world).some(
-    (version) => !accepts(leaf, version) && before.some((secret) => accepts(secret, version)),
+    (version) =>
+      !trustsCertificate(leaf, version) && previousSecrets.some((secret) => trustsCertificate(secret, version)),
   );
   return isDropped ? "an authority leaves while it is in use" : undefined;
 }
@@ -176,5 +177,7 @@ function checkEarlySigning(world: TrustWorld, leaf: Leaf, former: Leaf | undefin
   const inUse = validVersions(world).filter(
     ({ replacedMs }) => replacedMs > nowMs - (isUrgent ? SECRET_DELIVERY_MS : MAX_STALE_MS),
   );
-  return inUse.every((secret) => accepts(secret, leaf)) ? undefined : "an authority signs before it is trusted";
+  return inUse.every((secret) => trustsCertificate(secret, leaf))
+    ? undefined
+    : "an authority signs before it is trusted";
 }

@@ -13,7 +13,7 @@ let originalPods: readonly string[];
 beforeEach(async () => {
   operator = await OperatorHarness.start();
   operator.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await operator.until("the cluster is bootstrapped", () => operator.isHealthy);
+  await operator.runUntil("the cluster is bootstrapped", () => operator.isHealthy);
   originalPods = podUids();
 });
 afterEach(() => operator.stop());
@@ -44,7 +44,7 @@ test("members keep running during a one-minute API server outage, and the operat
   await operator.advance(30_000);
   expect(new Set([...operator.members.processes.values()].map(({ podUid }) => podUid))).toEqual(new Set(originalPods));
   await operator.kube.up();
-  await operator.until("there are five members", () => operator.isHealthy);
+  await operator.runUntil("there are five members", () => operator.isHealthy);
   expectScaledToFive();
 });
 
@@ -54,7 +54,7 @@ test("lists all objects again after the API server compacts its watch history", 
   operator.kube.store.compact();
   operator.kube.endWatches();
   await operator.advance(1000);
-  await operator.until("there are five members", () => {
+  await operator.runUntil("there are five members", () => {
     // Keep compacting the history on every poll.
     operator.kube.store.compact();
     return operator.isHealthy;
@@ -67,7 +67,7 @@ test("scales up although the API server throttles every other request", async ()
   const busy = { kind: "status", code: 429, reason: "TooManyRequests", retryAfterSeconds: 1 } as const;
   operator.kube.fail(() => (calls++ % 2 === 0 ? busy : undefined));
   scaleToFive();
-  await operator.until("there are five members", () => operator.isHealthy);
+  await operator.runUntil("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   expect(calls).toBeGreaterThan(20);
 });
@@ -82,7 +82,7 @@ test("scales up although every write hits a conflict on its first attempt", asyn
     return { kind: "status", code: 409, reason: "Conflict" };
   });
   scaleToFive();
-  await operator.until("there are five members", () => operator.isHealthy);
+  await operator.runUntil("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   expect(attempted.size).toBeGreaterThan(10);
 });
@@ -90,10 +90,10 @@ test("scales up although every write hits a conflict on its first attempt", asyn
 test("scales correctly with two active operators, as when one has not yet noticed that it lost leadership", async () => {
   await operator.startProcess();
   scaleToFive();
-  await operator.until("there are five members", () => operator.isHealthy);
+  await operator.runUntil("there are five members", () => operator.isHealthy);
   expectScaledToFive();
   operator.objects.patch("clusters", "x", { spec: { replicas: 1 } });
-  await operator.until("one member is left", () => operator.isHealthy && podUids().length === 1);
+  await operator.runUntil("one member is left", () => operator.isHealthy && podUids().length === 1);
   expect(podUids()).toEqual([originalPods[0]]);
   expect([...operator.members.rafts.values()][0]?.membersCreated).toBe(5);
 });
@@ -106,11 +106,11 @@ test("reports within a minute that an admission webhook hangs on every write of 
   scaleToFive();
   const startMs = operator.nowMs;
   const progressing = () => findCondition(operator.cluster().status?.conditions, "Progressing");
-  await operator.until("the status reports the refusal", () => progressing()?.reason === "ObjectRefused");
+  await operator.runUntil("the status reports the refusal", () => progressing()?.reason === "ObjectRefused");
   expect(operator.nowMs - startMs).toBeLessThan(60_000);
-  await operator.until("there are five members", () => operator.cluster().status?.readyReplicas === 5);
+  await operator.runUntil("there are five members", () => operator.cluster().status?.readyReplicas === 5);
   expect(progressing()?.reason).toBe("ObjectRefused");
   operator.kube.heal();
-  await operator.until("the cluster is healthy", () => operator.isHealthy);
+  await operator.runUntil("the cluster is healthy", () => operator.isHealthy);
   expectScaledToFive();
 });

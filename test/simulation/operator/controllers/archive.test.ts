@@ -18,8 +18,8 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const schedule = () => simulation.objects.get("schedules", "h").status;
-const archiving = () => findCondition(schedule().conditions, "Archiving");
+const scheduleStatus = () => simulation.objects.get("schedules", "h").status;
+const archivingCondition = () => findCondition(scheduleStatus().conditions, "Archiving");
 const backups = () => simulation.objects.list("backups");
 const hasArchiver = () => simulation.objects.find("deployments", "h-archiver") !== undefined;
 
@@ -48,25 +48,29 @@ async function createArchivingSchedule(spec = {}) {
 
 test("takes an unscheduled backup for an archive that has none, at most once in 15 minutes", async () => {
   await createArchivingSchedule();
-  expect(archiving().reason).toBe("ArchiverNotRunning");
+  expect(archivingCondition().reason).toBe("ArchiverNotRunning");
   await reportArchiveState({}, { backupCause: "a gap" });
   await simulation.advanceDays(0.005);
-  expect([backups().length, archiving().reason]).toEqual([1, "WaitingForBackup"]);
+  expect([backups().length, archivingCondition().reason]).toEqual([1, "WaitingForBackup"]);
   await simulation.advanceDays(0.006);
   expect(backups()).toHaveLength(2);
   await reportArchiveState({ recoverableFrom: "2026-11-01T10:00:00Z", revision: 9, lagSeconds: 1 });
-  expect([archiving().status, schedule().archive.revision]).toEqual(["True", 9]);
+  expect([archivingCondition().status, scheduleStatus().archive.revision]).toEqual(["True", 9]);
 });
 
 test("removes the archiver during hibernation and when spec.archive is removed", async () => {
   await createArchivingSchedule();
   await simulation.settle({ replicas: 0 });
-  expect([hasArchiver(), archiving().reason, schedule().archive.lagSeconds]).toEqual([false, "Hibernated", undefined]);
+  expect([hasArchiver(), archivingCondition().reason, scheduleStatus().archive.lagSeconds]).toEqual([
+    false,
+    "Hibernated",
+    undefined,
+  ]);
   await simulation.settle({ replicas: 3 });
   expect(hasArchiver()).toBe(true);
   simulation.objects.patch("schedules", "h", { spec: { archive: null } });
   await simulation.settle();
-  expect([hasArchiver(), archiving(), schedule().archive]).toEqual([false, undefined, undefined]);
+  expect([hasArchiver(), archivingCondition(), scheduleStatus().archive]).toEqual([false, undefined, undefined]);
 });
 
 test("rejects a volume that only one node can mount", async () => {
@@ -77,7 +81,7 @@ test("rejects a volume that only one node can mount", async () => {
     spec: { accessModes: ["ReadWriteOnce"] },
   });
   await createArchivingSchedule({ storeRef: { name: "v" } });
-  expect([hasArchiver(), archiving().reason]).toEqual([false, "StoreNotShared"]);
+  expect([hasArchiver(), archivingCondition().reason]).toEqual([false, "StoreNotShared"]);
 });
 
 test("a backup from the archive needs no cluster, and never counts as the cluster's last backup", async () => {
@@ -101,8 +105,10 @@ test("a gap sets Archiving to False, raises one event, and triggers a backup eve
   const gap = { backupCause: "a gap", gapCause: "it was deleted", isInterrupted: true };
   await reportArchiveState({ ...WINDOW, lastGap: "revisions 10 to 20" }, gap);
   await simulation.advanceDays(0.001);
-  expect([backups().length, archiving().status, schedule().archive.revision]).toEqual([2, "False", 9]);
-  expect(archiving().message).toMatch(/^nothing after revision 9 can be restored; a gap: the schedule takes one at /);
+  expect([backups().length, archivingCondition().status, scheduleStatus().archive.revision]).toEqual([2, "False", 9]);
+  expect(archivingCondition().message).toMatch(
+    /^nothing after revision 9 can be restored; a gap: the schedule takes one at /,
+  );
   expect(events.filter((event) => event.startsWith("ArchiveGap"))).toEqual([
     expect.stringContaining("the archive lacks revisions 10 to 20: it was deleted"),
   ]);
@@ -122,7 +128,10 @@ test("keeps the archiver during an in-place restore, and records the end of the 
   expect(simulation.objects.get("deployments", "h-archiver").metadata.uid).toBe(uid);
   await reportArchiveState({});
   await simulation.advanceDays(0.001);
-  expect([schedule().archive.previous, schedule().archive.lastGap]).toEqual([{ clusterID, revision: 9 }, undefined]);
+  expect([scheduleStatus().archive.previous, scheduleStatus().archive.lastGap]).toEqual([
+    { clusterID, revision: 9 },
+    undefined,
+  ]);
 });
 
 test("the Job that checks a backup for an in-place restore references the first claim without mounting it", async () => {
@@ -141,7 +150,7 @@ test("a rehearsal rebuilds the revision in status.archive, and a failure message
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@hourly" } } });
   const restorableAfter = async (days) => {
     for (const stepDays of [days, 0.0001, 0.0001, 0.0001]) await simulation.advanceDays(stepDays);
-    return findCondition(schedule().conditions, "Restorable");
+    return findCondition(scheduleStatus().conditions, "Restorable");
   };
   expect((await restorableAfter(0)).message).toContain("includes a rebuild of the revision in status.archive");
   simulation.environment.jobs.rehearsalFailure = "ArchiveBroken";
@@ -161,12 +170,12 @@ test("the recovery window of a suspended schedule shrinks as its backups are del
   await simulation.advanceDays(0.001);
   simulation.objects.patch("schedules", "h", { spec: { suspend: true } });
   await simulation.settle();
-  expect(schedule().archive).toMatchObject(window);
+  expect(scheduleStatus().archive).toMatchObject(window);
   const [first, second] = backups().toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name));
   simulation.objects.delete("backups", first.metadata.name);
   await simulation.settle();
-  expect(Date.parse(schedule().archive.recoverableFrom)).toBeGreaterThan(Date.parse(second.status.completedAt));
+  expect(Date.parse(scheduleStatus().archive.recoverableFrom)).toBeGreaterThan(Date.parse(second.status.completedAt));
   simulation.objects.delete("backups", second.metadata.name);
   await simulation.settle();
-  expect(Object.keys(schedule().archive)).toEqual(["clusterID"]);
+  expect(Object.keys(scheduleStatus().archive)).toEqual(["clusterID"]);
 });

@@ -13,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 /** Takes a backup, and returns the names of the cluster's Secrets that its Job mounts. */
-async function mountedByBackup(): Promise<readonly string[]> {
+async function takeBackupAndListSecrets(): Promise<readonly string[]> {
   simulation.objects.create("backups", etcdBackup());
   const phase = () => (simulation.objects.get("backups", "b") as unknown as EtcdBackup).status?.phase;
   await simulation.runUntil("it is verified", () => phase() === "Verified");
@@ -21,7 +21,7 @@ async function mountedByBackup(): Promise<readonly string[]> {
 }
 
 test("a backup Job has its own key, and does not mount the operator's", async () => {
-  expect(await mountedByBackup()).toEqual(["x-kvorum-backup"]);
+  expect(await takeBackupAndListSecrets()).toEqual(["x-kvorum-backup"]);
   const [backup, operator] = [simulation.readSecret("x-kvorum-backup"), simulation.readSecret("x-kvorum-operator")];
   expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
   expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
@@ -31,7 +31,7 @@ test("backs up a paused cluster that lacks the backup Secret, and later re-creat
   const { podsCreated } = simulation.environment;
   simulation.objects.patch("clusters", "x", { spec: { paused: true } });
   simulation.objects.delete("secrets", "x-kvorum-backup");
-  expect(await mountedByBackup()).toEqual(["x-kvorum-operator"]);
+  expect(await takeBackupAndListSecrets()).toEqual(["x-kvorum-operator"]);
   simulation.objects.patch("clusters", "x", { spec: { paused: false } });
   await simulation.runUntil(
     "the Secret exists",

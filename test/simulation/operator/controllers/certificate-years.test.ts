@@ -36,7 +36,7 @@ const secrets = () =>
 const hosts = () => secretCertificate(simulation.readSecret("x-kvorum-member-2"))?.subjectAltName;
 
 /** Checks whether the holder of each Secret currently trusts the certificates in all of them. */
-function acceptEachOther(contents: readonly SecretData[]): boolean {
+function trustEachOther(contents: readonly SecretData[]): boolean {
   const now = new Date(simulation.clock.nowMs);
   return contents.map(secretCertificate).every((certificate) => {
     if (!certificate || certificate.validToDate < now) return false;
@@ -66,21 +66,21 @@ const EVENTS = {
   },
   months: () => simulation.advanceDays(80),
 };
-const NAMES = ["authority", "host", "loss", "months"] as const;
+const EVENT_NAMES = ["authority", "host", "loss", "months"] as const;
 
-test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
+test.each(EVENT_NAMES.flatMap((first) => EVENT_NAMES.map((second) => [first, second] as const)))(
   "a member that was offline for up to 80 days stays trusted, and the original CA is dropped: authority, %s, %s",
   async (...events) => {
     const original = secretCertificate(simulation.readSecret("x-kvorum-authority"))?.toString();
     await simulation.advanceDays(200);
     const replaced: { readonly atMs: number; readonly contents: readonly SecretData[] }[] = [];
-    const years = Array.from({ length: 9 }, () => "months" as const);
-    for (const [index, event] of (["authority", ...events, ...years] as const).entries()) {
+    const twoYearsOfEvents = Array.from({ length: 9 }, () => "months" as const);
+    for (const [index, event] of (["authority", ...events, ...twoYearsOfEvents] as const).entries()) {
       replaced.push({ atMs: simulation.clock.nowMs, contents: secrets() });
       await EVENTS[event](`name-${String(index)}`);
       const stale = replaced.filter(({ atMs }) => atMs > simulation.clock.nowMs - 81 * DAY_MS);
       expect(
-        acceptEachOther([...secrets(), ...stale.flatMap(({ contents }) => contents)]),
+        trustEachOther([...secrets(), ...stale.flatMap(({ contents }) => contents)]),
         `after event ${String(index)}`,
       ).toBe(true);
     }
@@ -93,10 +93,10 @@ test("after the CA's key is lost, a new host name waits until the members have h
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.settle({ tls: { names: ["new.example"] } });
   const updated = secrets();
-  expect(acceptEachOther([...before, ...updated])).toBe(true);
+  expect(trustEachOther([...before, ...updated])).toBe(true);
   await simulation.advanceDays(0.01);
   expect(hosts()).toContain("new.example");
-  expect(acceptEachOther([...updated, ...secrets()])).toBe(true);
+  expect(trustEachOther([...updated, ...secrets()])).toBe(true);
 });
 
 test("a new CA signs only after all Secrets trust it, however long that takes, and the status shows the rotation's phase", async () => {
@@ -106,7 +106,7 @@ test("a new CA signs only after all Secrets trust it, however long that takes, a
   await EVENTS.authority("next");
   await simulation.advanceDays(100);
   await EVENTS.host("new.example");
-  expect(acceptEachOther(secrets())).toBe(true);
+  expect(trustEachOther(secrets())).toBe(true);
   const phases = [phase()];
   simulation.kube.refuse = () => undefined;
   for (const days of [1, 89, 2, 250, 250, 250]) {
@@ -122,20 +122,20 @@ test("after the CA's key is lost, an overdue renewal waits until the members hav
   await simulation.advanceDays(350);
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.settle({ paused: false });
-  expect(acceptEachOther([...before, ...secrets()])).toBe(true);
+  expect(trustEachOther([...before, ...secrets()])).toBe(true);
   await simulation.advanceDays(0.01);
   await simulation.settle({ paused: true });
   await simulation.advanceDays(100);
-  expect(acceptEachOther(secrets())).toBe(true);
+  expect(trustEachOther(secrets())).toBe(true);
 });
 
 test("a cluster that was hibernated past every expiry date gets new certificates automatically", async () => {
   await simulation.settle({ replicas: 0 });
   await simulation.settle({ paused: true });
   await simulation.advanceDays(4000);
-  expect(acceptEachOther(secrets())).toBe(false);
+  expect(trustEachOther(secrets())).toBe(false);
   await simulation.settle({ paused: false, replicas: 3 });
-  expect(acceptEachOther(secrets())).toBe(true);
+  expect(trustEachOther(secrets())).toBe(true);
   expect(simulation.cluster().status?.readyReplicas).toBe(3);
 });
 
@@ -152,7 +152,7 @@ test("the status and the metric show the earliest certificate expiry, and the ch
   };
   await simulation.advanceDays(200);
   await EVENTS.authority("next");
-  for (let months = 0; months < 8; months++) {
+  for (let month = 0; month < 8; month++) {
     await simulation.advanceDays(30);
     expect(await isAlertFiring()).toBe(false);
   }

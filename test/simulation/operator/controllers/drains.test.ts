@@ -65,11 +65,11 @@ test.each([
   [5, 3],
   [4, 2],
   [3, 1],
-])("draining all nodes completes while the cluster scales from %i to %i members", async (before, after) => {
-  await createCluster(before);
-  simulation.objects.patch("clusters", "x", { spec: { replicas: after } });
+])("draining all nodes completes while the cluster scales from %i to %i members", async (initialSize, targetSize) => {
+  await createCluster(initialSize);
+  simulation.objects.patch("clusters", "x", { spec: { replicas: targetSize } });
   const remaining = drainAll();
-  await simulation.runUntil("all pods are replaced", () => remaining.size === 0 && isHealthy(after));
+  await simulation.runUntil("all pods are replaced", () => remaining.size === 0 && isHealthy(targetSize));
 });
 
 test("a simultaneous drain and rollout do not take down two of three members", async () => {

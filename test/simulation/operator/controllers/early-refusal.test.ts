@@ -23,14 +23,14 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 const condition = (type: string) => findCondition(simulation.cluster().status.conditions, type);
-const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
+const quotasMib = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const template = () => structuredClone(simulation.objects.get("statefulSets", "x").spec.template);
-const memory = () => template().spec.containers[0].resources.limits.memory;
+const memoryLimit = () => template().spec.containers[0].resources.limits.memory;
 const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
-function expectBlocked(reason: string, message: string, pods = 1): void {
+function expectBlocked(reason: string, message: string, podsCreated = 1): void {
   expect(condition("Ready")).toMatchObject({ reason, message: expect.stringContaining(message) });
-  expect([simulation.environment.podsCreated, condition("Available").status]).toEqual([pods, "True"]);
+  expect([simulation.environment.podsCreated, condition("Available").status]).toEqual([podsCreated, "True"]);
 }
 
 describe("limits that do not fit the data or the volumes", () => {
@@ -45,7 +45,7 @@ describe("limits that do not fit the data or the volumes", () => {
     simulation.beforeReconcile = () =>
       expect(simulation.environment.podsCreated).toBeLessThan(simulation.members.space.defragmented.length + 2);
     await waitUntilHealthy();
-    expect([quotas(), simulation.members.space.defragmented.length]).toEqual([[16], 1]);
+    expect([quotasMib(), simulation.members.space.defragmented.length]).toEqual([[16], 1]);
   });
 
   test("a quota above half the volume size waits for the volume's expansion", async () => {
@@ -59,7 +59,7 @@ describe("limits that do not fit the data or the volumes", () => {
     expect(template()).toEqual(before);
     simulation.objects.setStatus("claims", "data-x-0", { capacity: { storage: "20Ti" } });
     await waitUntilHealthy();
-    expect(quotas()).toEqual([4096]);
+    expect(quotasMib()).toEqual([4096]);
   });
 
   test("a memory limit that the key index exceeds is not rolled out", async () => {
@@ -83,7 +83,7 @@ describe("limits that do not fit the data or the volumes", () => {
 describe("lower limits while the members' sizes are unknown", () => {
   const LOWER_LIMITS = { server: { quotaBackendBytes: "16Mi" }, resources: { limits: { memory: "256Mi" } } };
 
-  async function blockedCluster(): Promise<void> {
+  async function createBlockedCluster(): Promise<void> {
     await createHealthyCluster(simulation, SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     simulation.members.space.indexBytes = 70 * MEBIBYTE;
@@ -93,20 +93,20 @@ describe("lower limits while the members' sizes are unknown", () => {
   }
 
   test("an evicted pod returns with the old limits", async () => {
-    await blockedCluster();
+    await createBlockedCluster();
     simulation.objects.delete("pods", "x-0");
     await simulation.settle();
-    expect([quotas(), memory()]).toEqual([[512], "512Mi"]);
+    expect([quotasMib(), memoryLimit()]).toEqual([[512], "512Mi"]);
     expectBlocked("RolloutBlocked", "key index", 2);
   });
 
   test("an in-place restore keeps the old limits", async () => {
-    await blockedCluster();
+    await createBlockedCluster();
     simulation.objects.create("backups", etcdBackup());
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
     await simulation.settle();
     const { phase } = simulation.objects.get("restores", "r").status;
-    expect([phase, quotas(), memory()]).toEqual(["Completed", [512], "512Mi"]);
+    expect([phase, quotasMib(), memoryLimit()]).toEqual(["Completed", [512], "512Mi"]);
   });
 
   test("a new image still repairs the cluster, and the new limits follow if the data fits", async () => {
@@ -114,7 +114,7 @@ describe("lower limits while the members' sizes are unknown", () => {
     await simulation.settle({ image: { repository: CRASHING_IMAGE } });
     expect(condition("Available").status).toBe("False");
     await simulation.settle({ ...LOWER_LIMITS, image: { repository: null } });
-    expect([isClusterHealthy(simulation), quotas(), memory()]).toEqual([true, [16], "256Mi"]);
+    expect([isClusterHealthy(simulation), quotasMib(), memoryLimit()]).toEqual([true, [16], "256Mi"]);
   });
 
   test("a pod that is unschedulable for lack of memory gets the lower limit", async () => {
@@ -123,27 +123,28 @@ describe("lower limits while the members' sizes are unknown", () => {
     const message = "0/1 nodes are available: 1 Insufficient memory";
     const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];
     simulation.beforeReconcile = () => {
-      if (memory() === "512Mi") simulation.objects.setStatus("pods", "x-0", { conditions, containerStatuses: null });
+      if (memoryLimit() === "512Mi")
+        simulation.objects.setStatus("pods", "x-0", { conditions, containerStatuses: null });
     };
     await simulation.settle(LOWER_LIMITS);
-    expect(memory()).toBe("256Mi");
+    expect(memoryLimit()).toBe("256Mi");
   });
 
   test("a memory limit that has reached the template is compared with the running pods", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.beforeReconcile = () => {
-      if (memory() === "256Mi") simulation.members.space.indexBytes = 70 * MEBIBYTE;
+      if (memoryLimit() === "256Mi") simulation.members.space.indexBytes = 70 * MEBIBYTE;
     };
     await simulation.settle({ resources: LOWER_LIMITS.resources });
     expectBlocked("RolloutBlocked", "key index");
   });
 });
 
-const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
-const quota = (requested: string, used: string, limited: string) =>
+const LIMIT_RANGE_MESSAGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
+const quotaExceededMessage = (requested: string, used: string, limited: string) =>
   `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
 
-function refuse(refusedKind: string, message: string | undefined, status = 403): void {
+function refuseDryRun(refusedKind: string, message: string | undefined, status = 403): void {
   const fault = status === 403 ? { kind: "Forbidden" } : { kind: "Unavailable", isSent: true };
   simulation.kube.refuse = ({ verb, kind }) =>
     verb === "dry-run" && kind === refusedKind && message ? new KubeError(fault, message, { status }) : undefined;
@@ -151,21 +152,21 @@ function refuse(refusedKind: string, message: string | undefined, status = 403):
 
 describe("the dry run of a replacement", () => {
   test.each([
-    ["a LimitRange", LIMIT_RANGE, 403],
+    ["a LimitRange", LIMIT_RANGE_MESSAGE, 403],
     ["a webhook that is down", "failed calling webhook", 500],
     [
       "a quota that is too small for a larger pod",
-      quota("limits.memory=1Gi", "limits.memory=512Mi", "limits.memory=600Mi"),
+      quotaExceededMessage("limits.memory=1Gi", "limits.memory=512Mi", "limits.memory=600Mi"),
       403,
     ],
-    ["a quota that is already exceeded", quota("pods=1", "pods=3", "pods=2"), 403],
+    ["a quota that is already exceeded", quotaExceededMessage("pods=1", "pods=3", "pods=2"), 403],
   ])("%s blocks a rollout until the rejection stops", async (_label, message, status) => {
     await createHealthyCluster(simulation, SPEC);
-    refuse("Pod", message, status);
+    refuseDryRun("Pod", message, status);
     await simulation.settle({ server: { snapshotCount: 500 } });
     expectBlocked("RolloutBlocked", `would reject the new pod x-0 (${message})`);
     expect(simulation.objects.list("events").map(({ reason }) => reason)).not.toContain("RolloutStarted");
-    refuse("Pod", undefined);
+    refuseDryRun("Pod", undefined);
     await waitUntilHealthy();
     expect(simulation.environment.podsCreated).toBe(2);
   });
@@ -173,12 +174,12 @@ describe("the dry run of a replacement", () => {
   test.each([
     [
       "a quota that is exactly full",
-      quota("limits.cpu=300m,pods=1", "limits.cpu=700m,pods=3", "limits.cpu=700m,pods=3"),
+      quotaExceededMessage("limits.cpu=300m,pods=1", "limits.cpu=700m,pods=3", "limits.cpu=700m,pods=3"),
     ],
     ["a Role that does not allow the dry run", 'User "operator" cannot create resource "pods" in API group ""'],
   ])("%s does not block a rollout", async (_label, message) => {
     await createHealthyCluster(simulation, SPEC);
-    refuse("Pod", message);
+    refuseDryRun("Pod", message);
     await simulation.settle({ server: { snapshotCount: 500 } });
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
@@ -196,15 +197,18 @@ describe("the dry run of a replacement", () => {
   test("no member is removed for a renewal while its new pod or claim would be rejected", async () => {
     await createHealthyCluster(simulation, { ...SPEC, replicas: 3 });
     const [raft] = simulation.members.rafts.values();
-    refuse("Pod", LIMIT_RANGE);
+    refuseDryRun("Pod", LIMIT_RANGE_MESSAGE);
     simulation.objects.patch("claims", "data-x-1", { metadata: { annotations: { "kvorum.io/renew": "true" } } });
     await simulation.settle();
-    expectBlocked("RenewalBlocked", LIMIT_RANGE, 3);
-    refuse("PersistentVolumeClaim", "minimum storage usage per PersistentVolumeClaim is 2Gi");
+    expectBlocked("RenewalBlocked", LIMIT_RANGE_MESSAGE, 3);
+    refuseDryRun("PersistentVolumeClaim", "minimum storage usage per PersistentVolumeClaim is 2Gi");
     await simulation.settle();
     expectBlocked("RenewalBlocked", "would reject the new PVC data-x-1", 3);
     expect(raft.voters).toHaveLength(3);
-    refuse("PersistentVolumeClaim", quota("requests.storage=1Gi", "requests.storage=3Gi", "requests.storage=3Gi"));
+    refuseDryRun(
+      "PersistentVolumeClaim",
+      quotaExceededMessage("requests.storage=1Gi", "requests.storage=3Gi", "requests.storage=3Gi"),
+    );
     await waitUntilHealthy();
     expect(raft.membersCreated).toBe(4);
   });
@@ -212,11 +216,11 @@ describe("the dry run of a replacement", () => {
   test("no pod stops for an in-place restore while the first new pod would be rejected", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.objects.create("backups", etcdBackup());
-    refuse("Pod", LIMIT_RANGE);
+    refuseDryRun("Pod", LIMIT_RANGE_MESSAGE);
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
     await simulation.settle();
-    expectBlocked("RolloutBlocked", LIMIT_RANGE);
-    refuse("Pod", undefined);
+    expectBlocked("RolloutBlocked", LIMIT_RANGE_MESSAGE);
+    refuseDryRun("Pod", undefined);
     await simulation.runUntil(
       "it is restored",
       () => simulation.objects.get("restores", "r").status.phase === "Completed",

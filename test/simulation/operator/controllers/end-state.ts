@@ -10,23 +10,23 @@ const IGNORED_METADATA = ["uid", "resourceVersion", "generation", "creationTimes
 
 /** Returns the final state of a simulation as normalized lines, so that two runs can be compared. */
 export function endState({ objects, members, environment, objectNamesByUid }: Simulation): readonly string[] {
-  const names = new Map<string, string>();
+  const placeholders = new Map<string, string>();
   const lines: string[] = [];
   for (const [uid, object] of objectNamesByUid) {
-    names.set(uid, `<${object}>`);
+    placeholders.set(uid, `<${object}>`);
     // The name of a final backup contains this short form of the UID.
-    names.set(uid.replaceAll("-", "").slice(0, 8), `<${object}, short>`);
+    placeholders.set(uid.replaceAll("-", "").slice(0, 8), `<${object}, short>`);
   }
   for (const kind of Object.keys(RESOURCES) as Resource[]) {
     for (const { metadata, ...content } of objects.list(kind)) {
       const { name } = metadata;
-      if (kind === "statefulSets") names.set(templateHashOf(content), `<template of ${name}>`);
+      if (kind === "statefulSets") placeholders.set(templateHashOf(content), `<template of ${name}>`);
       const compared = Object.entries(metadata).filter(([field]) => !IGNORED_METADATA.includes(field));
       lines.push(JSON.stringify({ [`${kind}/${name}`]: { ...content, metadata: Object.fromEntries(compared) } }));
     }
   }
   for (const [clusterUid, raft] of members.rafts) {
-    for (const { id, peerUrl } of raft.members) names.set(id, `<member at ${peerUrl}>`);
+    for (const { id, peerUrl } of raft.members) placeholders.set(id, `<member at ${peerUrl}>`);
     const ordered = raft.members.toSorted((a, b) => (a.peerUrl < b.peerUrl ? -1 : 1));
     const rows = ordered.map(
       ({ id, isLearner }) => `${id}${id === raft.leader ? " (leader)" : ""}${isLearner ? " (learner)" : ""}`,
@@ -38,7 +38,7 @@ export function endState({ objects, members, environment, objectNamesByUid }: Si
     `stored: ${[...environment.jobs.stored].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots uploaded`,
   );
   lines.push(`${String(environment.podsCreated)} pods created`);
-  return lines.map((line) => normalize(line, names)).toSorted();
+  return lines.map((line) => normalize(line, placeholders)).toSorted();
 }
 
 function templateHashOf(content: JsonObject): string {
@@ -64,10 +64,10 @@ function maskRecoveryDigest(text: string): string {
   return text.replaceAll(/-recovery-[0-9a-f]{8}-/g, "-recovery-<id>-");
 }
 
-function normalize(line: string, names: ReadonlyMap<string, string>): string {
+function normalize(line: string, placeholders: ReadonlyMap<string, string>): string {
   let text = maskRecoveryDigest(line);
   // Replace twice, because a name may contain the UID of another object.
-  for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, maskRecoveryDigest(name));
+  for (const [id, name] of [...placeholders, ...placeholders]) text = text.replaceAll(id, maskRecoveryDigest(name));
   return (
     text
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")

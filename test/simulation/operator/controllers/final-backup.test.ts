@@ -7,15 +7,15 @@ const MINUTE_MS = 60_000;
 const MAX_POLLS = 40;
 
 let simulation: Simulation;
-let notes: string[];
+let events: string[];
 let deletedMs: number;
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  notes = [];
+  events = [];
   simulation.kube.store.onChange(({ resource, type, object }) => {
     if (resource === "events.k8s.io/v1/events" && type === "ADDED")
-      notes.push(`${String(object["reason"])}: ${String(object["note"])}`);
+      events.push(`${String(object["reason"])}: ${String(object["note"])}`);
   });
   await SCENARIOS.find(({ name }) => name === "a cluster is deleted after a final backup")?.prepare(simulation);
 });
@@ -48,7 +48,7 @@ test.each([
     expect(elapsedMinutes).toBeGreaterThanOrEqual(minutes);
     expect(elapsedMinutes).toBeLessThan(minutes + 2);
     expect(simulation.objects.list("claims")).toHaveLength(3);
-    const failures = notes.filter((note) => note.startsWith("FinalBackupFailed: "));
+    const failures = events.filter((note) => note.startsWith("FinalBackupFailed: "));
     expect(failures).toHaveLength(1);
     expect(failures[0]).toContain(message);
     expect(failures[0]).toContain("the PVCs are kept; delete them manually if you do not need their data");

@@ -9,22 +9,28 @@ let operator: OperatorHarness;
 beforeEach(async () => {
   operator = await OperatorHarness.start();
   operator.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  await operator.until("the cluster is bootstrapped", () => operator.isHealthy);
+  await operator.runUntil("the cluster is bootstrapped", () => operator.isHealthy);
   await operator.advance(QUIET_MS);
 });
 afterEach(() => operator.stop());
 
 test("a cluster in its desired state causes no API requests other than lists and watches", async () => {
-  const before = operator.kube.calls.length;
+  const callsBefore = operator.kube.calls.length;
   await operator.advance(QUIET_MS);
-  expect(operator.kube.calls.slice(before).filter(({ verb }) => verb !== "watch" && verb !== "list")).toEqual([]);
+  expect(operator.kube.calls.slice(callsBefore).filter(({ verb }) => verb !== "watch" && verb !== "list")).toEqual([]);
 });
 
 test("a new operator applies each object once, and does not write the status", async () => {
-  const before = operator.kube.writes.length;
+  const writesBefore = operator.kube.writes.length;
   await operator.startProcess();
   await operator.advance(QUIET_MS);
-  const writes = operator.kube.writes.slice(before).map(({ verb, name }) => `${verb} ${name ?? ""}`);
-  const named = Array.from({ length: 3 }, () => "apply x-kvorum");
-  expect(writes.toSorted()).toEqual(["apply x", "apply x-client", "apply x-connection", ...named, "apply x-peers"]);
+  const writes = operator.kube.writes.slice(writesBefore).map(({ verb, name }) => `${verb} ${name ?? ""}`);
+  const sameNameWrites = Array.from({ length: 3 }, () => "apply x-kvorum");
+  expect(writes.toSorted()).toEqual([
+    "apply x",
+    "apply x-client",
+    "apply x-connection",
+    ...sameNameWrites,
+    "apply x-peers",
+  ]);
 });

@@ -16,7 +16,7 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
     const cluster = object as unknown as EtcdCluster;
     const { metadata, spec, status } = cluster;
     const raft = members.rafts.get(incarnationOf(cluster));
-    const isAllAtOnce =
+    const allPodsMayBeDown =
       spec.replicas === 0 ||
       isTrue(status?.conditions, "Hibernated") ||
       metadata.deletionTimestamp !== undefined ||
@@ -24,13 +24,13 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
       // Adopted members start in any order.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
-    if (!raft || isAllAtOnce || incarnationOf(cluster) === lostIncarnation) continue;
-    const alive = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
-    for (const { id } of members.source.values()) alive.add(id);
+    if (!raft || allPodsMayBeDown || incarnationOf(cluster) === lostIncarnation) continue;
+    const aliveMemberIds = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
+    for (const { id } of members.source.values()) aliveMemberIds.add(id);
     const isSourceDown = [...members.source.values()].some(({ isUp }) => !isUp);
-    const changing = raft.members.filter(({ id, isLearner }) => isLearner || !alive.has(id));
+    const changingMembers = raft.members.filter(({ id, isLearner }) => isLearner || !aliveMemberIds.has(id));
     const ordinals = new Set(
-      changing.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
+      changingMembers.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
     );
     if (raft.secondLearnerRequests > 0)
       throw new InvariantViolation("a second learner was requested while one is still joining");

@@ -33,17 +33,21 @@ afterEach(() => simulation.stop());
 const memberSecret = (ordinal: number) => simulation.readSecret(`x-kvorum-member-${String(ordinal)}`);
 const ordinalsValidFor = (host: string) =>
   [0, 1, 2].filter((ordinal) => secretCertificate(memberSecret(ordinal))?.checkHost(host));
-const layouts = () => simulation.objects.list("pods").map((pod) => podSecretLayout(pod as never));
-const secrets = () =>
+const secretLayouts = () => simulation.objects.list("pods").map((pod) => podSecretLayout(pod as never));
+const memberSecretNames = () =>
   simulation.objects
     .list("secrets")
     .flatMap(({ metadata }) => /^x-kvorum-(member.*)/.exec(metadata.name)?.[1] ?? [])
     .toSorted()
     .join();
-const state = () => [simulation.objects.find("statefulSets", "x") !== undefined, layouts(), [...podsWithoutSecret]];
+const state = () => [
+  simulation.objects.find("statefulSets", "x") !== undefined,
+  secretLayouts(),
+  [...podsWithoutSecret],
+];
 const THREE_SECRETS = "member-0,member-1,member-2";
 
-function refuse(secret: string | undefined): void {
+function refuseSecret(secret: string | undefined): void {
   const refusal = new KubeError({ kind: "Forbidden" }, "a quota", { status: 403 });
   simulation.kube.refuse = ({ name }) => (secret !== undefined && name === secret ? refusal : undefined);
 }
@@ -71,7 +75,7 @@ async function revertToSharedCertificate(): Promise<void> {
     objects.delete("secrets", `x-kvorum-member-${ordinal}`);
   }
   await simulation.settle();
-  expect([secrets(), layouts()]).toEqual(["members", ["Shared", "Shared", "Shared"]]);
+  expect([memberSecretNames(), secretLayouts()]).toEqual(["members", ["Shared", "Shared", "Shared"]]);
 }
 
 test("each member has its own key, and a certificate that is valid for itself and the Service but not for other members", () => {
@@ -94,10 +98,10 @@ test("the certificates include the configured cluster domain without a pod resta
 test("a member's Secret is created before its pod and deleted after it, no other pod restarts, and a later member gets a new key", async () => {
   const { podsCreated } = simulation.environment;
   await simulation.settle({ replicas: 5 });
-  expect(secrets()).toBe(`${THREE_SECRETS},member-3,member-4`);
+  expect(memberSecretNames()).toBe(`${THREE_SECRETS},member-3,member-4`);
   const key = memberSecret(3)["tls.key"];
   await simulation.settle({ replicas: 3 });
-  expect([secrets(), simulation.environment.podsCreated]).toEqual([THREE_SECRETS, podsCreated + 2]);
+  expect([memberSecretNames(), simulation.environment.podsCreated]).toEqual([THREE_SECRETS, podsCreated + 2]);
   await simulation.settle({ replicas: 4 });
   expect(memberSecret(3)["tls.key"]).not.toBe(key);
   expect([...podsWithoutSecret]).toEqual([]);
@@ -108,15 +112,15 @@ test("members keep their certificates during hibernation", async () => {
   await simulation.settle({ replicas: 0 });
   expect(memberSecret(2)).toEqual(before);
   await simulation.settle({ replicas: 1 });
-  expect([secrets(), [...podsWithoutSecret]]).toEqual(["member-0", []]);
+  expect([memberSecretNames(), [...podsWithoutSecret]]).toEqual(["member-0", []]);
 });
 
 test("creates no pod whose Secret is rejected, and reports the reason in the status", async () => {
-  refuse("x-kvorum-member-4");
+  refuseSecret("x-kvorum-member-4");
   await simulation.settle({ replicas: 5 });
-  expect([layouts().length, [...podsWithoutSecret]]).toEqual([4, []]);
+  expect([secretLayouts().length, [...podsWithoutSecret]]).toEqual([4, []]);
   expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain("a quota");
-  refuse(undefined);
+  refuseSecret(undefined);
   await simulation.advanceDays(1);
   expect(simulation.cluster().status?.readyReplicas).toBe(5);
 });
@@ -133,11 +137,11 @@ test("a new member's certificate includes a removed host name that the other cer
 });
 
 test("a new CA waits for the Secret of every member", async () => {
-  refuse("x-kvorum-member-2");
+  refuseSecret("x-kvorum-member-2");
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.advanceDays(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Announcing");
-  refuse(undefined);
+  refuseSecret(undefined);
   await simulation.advanceDays(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Introducing");
 });
@@ -146,17 +150,17 @@ test("members that share a certificate get their own in one rollout, and the sha
   await revertToSharedCertificate();
   const { podsCreated } = simulation.environment;
   await simulation.settle({ paused: false });
-  expect([secrets(), layouts()]).toEqual([THREE_SECRETS, ["PerMember", "PerMember", "PerMember"]]);
+  expect([memberSecretNames(), secretLayouts()]).toEqual([THREE_SECRETS, ["PerMember", "PerMember", "PerMember"]]);
   expect([simulation.environment.podsCreated, [...podsWithoutSecret]]).toEqual([podsCreated + 3, []]);
 });
 
 test("members keep sharing a certificate while one member's Secret is rejected, and the shared one is still renewed", async () => {
   await revertToSharedCertificate();
   const before = simulation.readSecret("x-kvorum-members")["tls.crt"];
-  refuse("x-kvorum-member-1");
+  refuseSecret("x-kvorum-member-1");
   await simulation.settle({ paused: false });
   await simulation.advanceDays(250);
-  expect(layouts()).toEqual(["Shared", "Shared", "Shared"]);
+  expect(secretLayouts()).toEqual(["Shared", "Shared", "Shared"]);
   expect(simulation.readSecret("x-kvorum-members")["tls.crt"]).not.toBe(before);
 });
 
@@ -165,9 +169,9 @@ test("members keep sharing a certificate while running applications may not trus
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.settle({ paused: false });
   await simulation.advanceDays(89);
-  expect(secrets()).toBe("members");
+  expect(memberSecretNames()).toBe("members");
   await simulation.advanceDays(2);
-  expect([secrets(), [...podsWithoutSecret]]).toEqual([THREE_SECRETS, []]);
+  expect([memberSecretNames(), [...podsWithoutSecret]]).toEqual([THREE_SECRETS, []]);
 });
 
 test("under a quota, creates the Secrets that are in use before those that no pod mounts yet", async () => {
@@ -179,7 +183,7 @@ test("under a quota, creates the Secrets that are in use before those that no po
     verb === "create" && kind === "Secret" && objects.list("secrets").length >= maxSecrets ? refusal : undefined;
   for (const name of ["x-kvorum-operator", "x-kvorum-backup", "x-connection"]) objects.delete("secrets", name);
   await simulation.settle({ paused: false });
-  expect([secrets(), objects.list("secrets").length]).toEqual(["members", maxSecrets]);
+  expect([memberSecretNames(), objects.list("secrets").length]).toEqual(["members", maxSecrets]);
 });
 
 describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods %s is re-created", (podBehavior) => {
@@ -198,7 +202,7 @@ describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods
   test.each(["x-kvorum-member-3", "x-kvorum-backup"])(
     "although the Secret %s, which no pod reads, is rejected",
     async (name) => {
-      refuse(name);
+      refuseSecret(name);
       if (name === "x-kvorum-backup") simulation.objects.delete("secrets", name);
       else await simulation.settle({ replicas: 4 });
       await deleteStatefulSet();
@@ -208,13 +212,13 @@ describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods
 
   test("with the shared certificate while a member's own Secret is rejected", async () => {
     await revertToSharedCertificate();
-    refuse("x-kvorum-member-1");
+    refuseSecret("x-kvorum-member-1");
     await deleteStatefulSet();
     expect(state()).toEqual([true, ["Shared", "Shared", "Shared"], []]);
   });
 
   test("only when every member has a certificate", async () => {
-    refuse("x-kvorum-member-2");
+    refuseSecret("x-kvorum-member-2");
     simulation.objects.delete("secrets", "x-kvorum-member-2");
     await deleteStatefulSet();
     expect(simulation.objects.find("statefulSets", "x")).toBeUndefined();

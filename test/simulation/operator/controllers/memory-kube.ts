@@ -125,7 +125,7 @@ class MemoryClient {
     this.#recordPermission("create", kind);
     return this.#write("create", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
-      return store.create(targetOf(kind, { namespace, name }), body, OPERATOR);
+      return store.create(targetOf(kind, { namespace, name }), body, OPERATOR_WRITER);
     });
   }
 
@@ -143,7 +143,7 @@ class MemoryClient {
     key: ObjectKey & { readonly subresource?: string },
     patch: unknown,
   ): Promise<StoredObject> {
-    const writer = { ...OPERATOR, isStatus: key.subresource === "status" };
+    const writer = { ...OPERATOR_WRITER, isStatus: key.subresource === "status" };
     this.#recordPermission("patch", kind, key.subresource);
     return this.#write("patch", kind, key.name, (store) =>
       store.mergePatch(targetOf(kind, key), structuredClone(patch) as JsonObject, writer),
@@ -158,7 +158,7 @@ class MemoryClient {
     return this.#write("apply", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
       rejectClaimTemplateChange(store.find(targetOf(kind, { namespace, name })), body);
-      return store.apply(targetOf(kind, { namespace, name }), body, OPERATOR).object;
+      return store.apply(targetOf(kind, { namespace, name }), body, OPERATOR_WRITER).object;
     });
   }
 
@@ -218,7 +218,7 @@ function rejectClaimTemplateChange(live, applied) {
     throw new StatusError(422, "Invalid", "volumeClaimTemplates is immutable");
 }
 
-const OPERATOR = { manager: FIELD_MANAGER, isStatus: false } as const;
+const OPERATOR_WRITER = { manager: FIELD_MANAGER, isStatus: false } as const;
 
 /** A watch and its queue of undelivered events. */
 class Watch {

@@ -24,7 +24,7 @@ const status = () => simulation.cluster().status;
 const condition = (type: string) => findCondition(status().conditions, type);
 const conditionState = (type: string) => `${condition(type).status} ${condition(type).reason}`;
 const requestedSize = () => simulation.objects.get("claims", "data-x-0").spec.resources.requests.storage;
-const notes = (reason: string) =>
+const eventNotes = (reason: string) =>
   simulation.objects.list("events").flatMap((event) => (event.reason === reason ? [event.note] : []));
 const problems = () =>
   findProblems(simulation.cluster(), undefined, simulation.clock.nowMs).map(({ message }) => message);
@@ -51,7 +51,7 @@ describe("an expansion that the provider does not perform", () => {
       "False ExpansionStalled",
       "True ExpansionStalled",
     ]);
-    expect([problems(), notes("ExpansionStalled")]).toEqual([
+    expect([problems(), eventNotes("ExpansionStalled")]).toEqual([
       [expect.stringContaining(expectedMessage)],
       [expect.stringContaining(expectedMessage)],
     ]);
@@ -85,7 +85,7 @@ describe("an expansion that the provider does not perform", () => {
     await simulation.settle({ storage: { size: "1Gi" } });
     setClaimCondition("FileSystemResizePending", "");
     await simulation.settle({ server: { snapshotCount: 500 } });
-    expect([simulation.environment.podsCreated, notes("RolloutCompleted").length]).toEqual([2, 1]);
+    expect([simulation.environment.podsCreated, eventNotes("RolloutCompleted").length]).toEqual([2, 1]);
     simulation.members.space.store(120 * MEBIBYTE);
     simulation.members.space.store(10 * MEBIBYTE);
     await simulation.advanceDays(TEN_MINUTES_IN_DAYS);
@@ -161,7 +161,7 @@ describe("a crash loop", () => {
 
 test("a lost quorum and hibernation both clear the leader in the status, and emit no membership events", async () => {
   await createHealthyCluster(simulation);
-  const added = notes("MemberAdded");
+  const added = eventNotes("MemberAdded");
   expect(added).toHaveLength(3);
   simulation.lostIncarnation = incarnationOf(simulation.cluster());
   simulation.disturb = () => {};
@@ -179,12 +179,12 @@ test("a lost quorum and hibernation both clear the leader in the status, and emi
   const repeatedEvents = simulation.objects
     .list("events")
     .filter(({ reason, series }) => reason === "MemberAdded" && series);
-  expect([isClusterHealthy(simulation), notes("MemberAdded"), repeatedEvents, notes("MemberRemoved")]).toEqual([
-    true,
-    added,
-    [],
-    [],
-  ]);
+  expect([
+    isClusterHealthy(simulation),
+    eventNotes("MemberAdded"),
+    repeatedEvents,
+    eventNotes("MemberRemoved"),
+  ]).toEqual([true, added, [], []]);
 });
 
 test("a restore that an alarm blocks names the alarm and its runbook, and completes once the alarm is cleared", async () => {

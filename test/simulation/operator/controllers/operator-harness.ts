@@ -114,7 +114,7 @@ export class OperatorHarness {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) await this.#tick();
   }
 
-  async until(description: string, predicate: () => boolean): Promise<void> {
+  async runUntil(description: string, predicate: () => boolean): Promise<void> {
     for (const endMs = this.nowMs + TIMEOUT_MS; this.nowMs < endMs; await this.#tick()) if (predicate()) return;
     throw new Error(`timed out waiting until ${description}: ${JSON.stringify(this.cluster().status, undefined, 1)}`);
   }
@@ -122,7 +122,7 @@ export class OperatorHarness {
   async stop(): Promise<void> {
     this.kube.heal();
     const stopped = this.#running.map((controllers) => controllers.stop(GRACE_MS));
-    await this.#harness.pass(Promise.all(stopped));
+    await this.#harness.advanceUntilSettled(Promise.all(stopped));
     await this.#harness.stop();
     vi.useRealTimers();
     requireChartRole(this.kube.calls.map(permissionFor));

@@ -6,7 +6,7 @@ import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/et
 import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
 import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.ts";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
-import { collectEvents, copyOf, deleteWith, recreateAll, type Cascade } from "./other-tools.ts";
+import { collectEvents, restoredCopy, deleteWithCascade, recreateAll, type Cascade } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import type { Resource } from "./stored-objects.ts";
@@ -29,7 +29,7 @@ const uidsOf = (kind: Resource) => simulation.objects.list(kind).map(({ metadata
 const eventsOf = (reason: string) => events.filter((event) => event.startsWith(`${reason}: `));
 const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
-async function start(spec: EtcdClusterSpecInput): Promise<string> {
+async function createCluster(spec: EtcdClusterSpecInput): Promise<string> {
   await createHealthyCluster(simulation, { ...SPEC, ...spec });
   simulation.eventsPerReconcile = Infinity;
   return simulation.cluster().metadata.uid;
@@ -51,7 +51,7 @@ async function restoreInPlace(name = "r", spec: object = {}): Promise<string | u
 }
 
 async function deleteCluster(cascade: Cascade): Promise<void> {
-  deleteWith(simulation, "clusters", "x", cascade);
+  deleteWithCascade(simulation, "clusters", "x", cascade);
   await simulation.runUntil("it is gone", () => simulation.objects.list("clusters").length === 0);
 }
 
@@ -66,7 +66,7 @@ async function adopt(formerUid: string): Promise<void> {
 
 describe("an in-place restore that is created again", () => {
   beforeEach(async () => {
-    await start(PLAIN);
+    await createCluster(PLAIN);
     await takeBackup();
   });
 
@@ -113,7 +113,7 @@ describe("a deletion", () => {
   test.each(["background", "foreground"] as const)(
     "with --cascade=%s takes the final backup after the pods have stopped, and then deletes the claims",
     async (cascade) => {
-      const name = finalBackupName("x", await start({ ...PLAIN, ...WITH_FINAL_BACKUP }));
+      const name = finalBackupName("x", await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP }));
       await deleteCluster(cascade);
       expect(simulation.objects.list("backups")).toMatchObject([{ metadata: { name }, status: { phase: "Verified" } }]);
       expect([...simulation.environment.jobs.stored]).toEqual([backup(name).status?.key]);
@@ -129,7 +129,7 @@ describe("a deletion", () => {
   test.each(["VolumeUnreadable", "StoreRefused"] as const)(
     "keeps the claims after %s, and reports that in an event",
     async (failure) => {
-      await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
+      await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP });
       const claims = uidsOf("claims");
       simulation.environment.jobs.volumeFailure = failure;
       await deleteCluster("foreground");
@@ -139,7 +139,7 @@ describe("a deletion", () => {
   );
 
   test("completes and keeps the claims if a quota rejects the Job", async () => {
-    await start({ ...PLAIN, ...WITH_FINAL_BACKUP });
+    await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP });
     const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota: count/jobs.batch", { status: 403 });
     simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
     simulation.disturb = () => simulation.passTime(30_000);
@@ -151,7 +151,7 @@ describe("a deletion", () => {
   test.each([{ deletionPolicy: "Delete" } as const, WITH_FINAL_BACKUP])(
     "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest adopts all objects",
     async (policy) => {
-      const formerUid = await start(policy);
+      const formerUid = await createCluster(policy);
       const kinds = ["claims", "secrets", "services", "serviceAccounts", "disruptionBudgets"] as const;
       const [{ clusterID } = {}, originalUids, pods] = [simulation.cluster().status, kinds.map(uidsOf), uidsOf("pods")];
       await deleteCluster("orphan");
@@ -170,10 +170,10 @@ describe("a deletion", () => {
   );
 
   test("of an EtcdUser with --cascade=orphan keeps the user, and a new EtcdUser adopts the Secret", async () => {
-    await start({ replicas: 1 });
+    await createCluster({ replicas: 1 });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await simulation.settle();
-    deleteWith(simulation, "users", "shop", "orphan");
+    deleteWithCascade(simulation, "users", "shop", "orphan");
     await simulation.runUntil("it is gone", () => uidsOf("users").length === 0);
     expect([...simulation.members.rafts.values()][0]?.users.userNames).toContain("shop");
     const { uid } = simulation.objects.create("users", etcdUser()).metadata;
@@ -182,9 +182,9 @@ describe("a deletion", () => {
   });
 
   test("of an EtcdBackup with --cascade=orphan keeps its snapshot", async () => {
-    await start({ ...PLAIN, replicas: 1 });
+    await createCluster({ ...PLAIN, replicas: 1 });
     await takeBackup(etcdBackup({ deletionPolicy: "Delete" }));
-    deleteWith(simulation, "backups", "b", "orphan");
+    deleteWithCascade(simulation, "backups", "b", "orphan");
     await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
     expect(simulation.environment.jobs.stored.size).toBe(1);
   });
@@ -193,11 +193,15 @@ describe("a deletion", () => {
 const removeClaimAnnotations = () =>
   simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
 
-async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput, change = (): void => {}) {
-  const formerUid = await start({ replicas: 1, ...before });
+async function deleteAndAdopt(
+  originalSpec: EtcdClusterSpecInput,
+  newSpec: EtcdClusterSpecInput,
+  change = (): void => {},
+) {
+  const formerUid = await createCluster({ replicas: 1, ...originalSpec });
   await deleteCluster("background");
   change();
-  simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1, ...after }));
+  simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1, ...newSpec }));
   await adopt(formerUid);
   return simulation.cluster().status?.tls;
 }
@@ -215,7 +219,7 @@ describe("adopted volumes", () => {
   });
 
   test("keep etcd 3.6 compatibility and get no NetworkPolicy", async () => {
-    const formerUid = await start({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
+    const formerUid = await createCluster({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
     // Make the cluster look as if an earlier release had created it.
     simulation.objects.setStatus("clusters", "x", { restricted: null });
     simulation.objects.delete("networkPolicies", "x-kvorum");
@@ -244,7 +248,7 @@ describe("adopted volumes", () => {
 
 describe("objects that are created again with new UIDs", () => {
   test("are adopted in one step, and no backup or restore runs twice", async () => {
-    const formerUid = await start({});
+    const formerUid = await createCluster({});
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await takeBackup();
     await restoreInPlace();
@@ -264,7 +268,7 @@ describe("objects that are created again with new UIDs", () => {
   });
 
   test("a cluster that was created by a restore adopts its volumes, although its spec names the snapshot", async () => {
-    const formerUid = await start({ ...PLAIN, bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } });
+    const formerUid = await createCluster({ ...PLAIN, bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } });
     const { clusterID } = simulation.cluster().status ?? {};
     await recreateAll(simulation);
     await adopt(formerUid);
@@ -272,9 +276,9 @@ describe("objects that are created again with new UIDs", () => {
   });
 
   test("a copy of a backup under another name is a new backup", async () => {
-    await start({ ...PLAIN, replicas: 1 });
+    await createCluster({ ...PLAIN, replicas: 1 });
     await takeBackup();
-    const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
+    const copy = restoredCopy(simulation.objects.get("backups", "b")) as EtcdBackup;
     simulation.objects.create("backups", { ...copy, metadata: { ...copy.metadata, name: "c" } });
     await simulation.runUntil("it is verified", () => backup("c").status?.phase === "Verified");
     expect(simulation.environment.jobs.stored.size).toBe(2);
@@ -283,9 +287,9 @@ describe("objects that are created again with new UIDs", () => {
   test.each([false, true])(
     "a copy of a backup deletes the snapshot only if it is annotated as the owner: %s",
     async (ownsSnapshot) => {
-      await start({ ...PLAIN, replicas: 1 });
+      await createCluster({ ...PLAIN, replicas: 1 });
       await takeBackup();
-      const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
+      const copy = restoredCopy(simulation.objects.get("backups", "b")) as EtcdBackup;
       simulation.objects.delete("backups", "b");
       const { uid } = simulation.objects.create("backups", {
         ...copy,
@@ -301,9 +305,9 @@ describe("objects that are created again with new UIDs", () => {
   );
 
   test("deleting the copy of another namespace's backup keeps that snapshot", async () => {
-    await start({ ...PLAIN, replicas: 1 });
+    await createCluster({ ...PLAIN, replicas: 1 });
     await takeBackup(etcdBackup({ deletionPolicy: "Retain" }));
-    const text = JSON.stringify(copyOf(simulation.objects.get("backups", "b"))).replaceAll("ns/x/", "other/x/");
+    const text = JSON.stringify(restoredCopy(simulation.objects.get("backups", "b"))).replaceAll("ns/x/", "other/x/");
     simulation.objects.delete("backups", "b");
     simulation.objects.create("backups", JSON.parse(text.replace('"Retain"', '"Delete"')) as object);
     await simulation.settle();

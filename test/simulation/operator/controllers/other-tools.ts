@@ -8,7 +8,7 @@ export type Cascade = "background" | "foreground" | "orphan";
 const KINDS = Object.keys(RESOURCES) as Resource[];
 
 /** Deletes an object as kubectl and the garbage collector do. The collector finishes before the next reconcile. */
-export function deleteWith({ objects }: Simulation, kind: Resource, name: string, cascade: Cascade): void {
+export function deleteWithCascade({ objects }: Simulation, kind: Resource, name: string, cascade: Cascade): void {
   const { uid } = objects.get(kind, name).metadata;
   objects.delete(kind, name);
   if (cascade === "background") return;
@@ -22,7 +22,7 @@ export function deleteWith({ objects }: Simulation, kind: Resource, name: string
 }
 
 /** Returns a copy of an object as Velero restores it: without UID, owners and status. */
-export function copyOf({ metadata, status: _status, ...content }: StoredObject): object {
+export function restoredCopy({ metadata, status: _status, ...content }: StoredObject): object {
   const { name, namespace, labels, annotations } = metadata as StoredObject["metadata"] & { annotations?: object };
   return { ...content, metadata: { name, namespace, ...(labels && { labels }), ...(annotations && { annotations }) } };
 }
@@ -34,7 +34,7 @@ export async function recreateAll(simulation: Simulation): Promise<void> {
   const { objects } = simulation;
   // Velero skips finished Jobs, and the StatefulSet creates the pods.
   const kinds = KINDS.filter((kind) => !["claims", "pods", "jobs"].includes(kind));
-  const copies = kinds.flatMap((kind) => objects.list(kind).map((object) => [kind, copyOf(object)] as const));
+  const copies = kinds.flatMap((kind) => objects.list(kind).map((object) => [kind, restoredCopy(object)] as const));
   for (const kind of kinds) {
     for (const { metadata } of objects.list(kind)) {
       objects.patch(kind, metadata.name, { metadata: { finalizers: [] } });

@@ -90,8 +90,8 @@ test("a cluster from an earlier release keeps its object names and its pods", as
   const { metadata } = simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
   const cluster = { ...etcdCluster({ replicas: 3, ...PLAIN }), metadata: { ...metadata, namespace: NAMESPACE } };
   // Create the objects as an earlier operator release did.
-  const set = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { serviceAccountName: "x" } });
-  simulation.objects.create("statefulSets", set);
+  const legacyStatefulSet = statefulSet(cluster, PLATFORM, { replicas: 3, preserved: { serviceAccountName: "x" } });
+  simulation.objects.create("statefulSets", legacyStatefulSet);
   simulation.objects.create("serviceAccounts", serviceAccount(cluster, "x"));
   simulation.objects.create("disruptionBudgets", podDisruptionBudget(cluster, "x", 3) ?? {});
   await simulation.runUntil("the cluster is healthy", isHealthy);
@@ -99,6 +99,8 @@ test("a cluster from an earlier release keeps its object names and its pods", as
     simulation.objects.list(kind).map((object) => object.metadata.name);
   expect(namesOf("serviceAccounts")).toEqual(["x"]);
   expect(namesOf("disruptionBudgets")).toEqual(["x"]);
-  expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ template: set.spec.template });
+  expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({
+    template: legacyStatefulSet.spec.template,
+  });
   expect(simulation.environment.podsCreated).toBe(3);
 });

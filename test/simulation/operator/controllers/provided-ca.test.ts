@@ -62,45 +62,45 @@ test("a cluster switches to another CA without a restart: Secrets trust both CAs
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
 });
 
-const ISSUED = "x-kvorum-issued";
-const BY_ISSUER = { mode: "Required", issuerRef: { name: "company" } } as const;
+const ISSUED_SECRET = "x-kvorum-issued";
+const ISSUER_TLS = { mode: "Required", issuerRef: { name: "company" } } as const;
 
 /** Creates the Secret as cert-manager would. The e2e scenario `issuer` runs the real cert-manager. */
-function issue(uid: string): Promise<string | undefined> {
+function issueCA(uid: string): Promise<string | undefined> {
   const annotations = {
     "cert-manager.io/common-name": `Kvorum ${uid}`,
     "cert-manager.io/issuer-name": "company",
     "cert-manager.io/issuer-kind": "Issuer",
     "cert-manager.io/issuer-group": "cert-manager.io",
   };
-  return provideCA({ "kvorum.io/authority-of": "x" }, { name: ISSUED, annotations });
+  return provideCA({ "kvorum.io/authority-of": "x" }, { name: ISSUED_SECRET, annotations });
 }
 
 test("requests a CA from the issuer, and ignores one that a former cluster left behind", async () => {
-  await issue("former");
-  await simulation.settle({ tls: BY_ISSUER });
+  await issueCA("former");
+  await simulation.settle({ tls: ISSUER_TLS });
   expect(conditionsText()).toContain("Issuer company has not signed the cluster's CA yet");
-  simulation.objects.delete("secrets", ISSUED);
-  const caFingerprint = await issue(simulation.cluster().metadata.uid);
+  simulation.objects.delete("secrets", ISSUED_SECRET);
+  const caFingerprint = await issueCA(simulation.cluster().metadata.uid);
   await simulation.runUntil("members require TLS", () => simulation.cluster().status?.tls?.mode === "Required");
   expect(secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([
     caFingerprint,
   ]);
   await simulation.settle({ tls: { issuerRef: { name: "next" } } });
-  expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
+  expect(simulation.objects.get("certificates", ISSUED_SECRET)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });
 
 test("creates no Certificate that would make cert-manager overwrite a foreign Secret", async () => {
-  await provideCA({}, { name: ISSUED });
-  await simulation.settle({ tls: BY_ISSUER });
-  expect(conditionsText()).toContain(`Secret ${ISSUED} already exists`);
+  await provideCA({}, { name: ISSUED_SECRET });
+  await simulation.settle({ tls: ISSUER_TLS });
+  expect(conditionsText()).toContain(`Secret ${ISSUED_SECRET} already exists`);
   expect(simulation.objects.list("certificates")).toEqual([]);
 });
 
 test("reports in the status that cert-manager is missing, and still scales the cluster", async () => {
   simulation.kube.refuse = ({ kind }) =>
     kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
-  await simulation.settle({ tls: BY_ISSUER, replicas: 5 });
+  await simulation.settle({ tls: ISSUER_TLS, replicas: 5 });
   expect(conditionsText()).toContain("requires cert-manager");
   expect(simulation.cluster().status?.voters).toBe(5);
 });

@@ -15,8 +15,8 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const status = () => simulation.cluster().status ?? {};
-const condition = (type: string) => findCondition(status().conditions, type);
+const clusterStatus = () => simulation.cluster().status ?? {};
+const condition = (type: string) => findCondition(clusterStatus().conditions, type);
 
 async function recover(): Promise<void> {
   requestRecovery(simulation);
@@ -25,38 +25,38 @@ async function recover(): Promise<void> {
 
 test("ignores a request that is left in the spec during the next outage, and accepts a new one", async () => {
   await recover();
-  const { clusterID, quorumLostAt } = status();
+  const { clusterID, quorumLostAt } = clusterStatus();
   expect(quorumLostAt).toBeUndefined();
   await loseQuorum(simulation);
   expect(condition("RecoveryPossible")?.message).toContain("spec.recovery refers to a different outage");
-  expect([status().clusterID, simulation.environment.jobs.snapshotsUploaded]).toEqual([clusterID, 1]);
+  expect([clusterStatus().clusterID, simulation.environment.jobs.snapshotsUploaded]).toEqual([clusterID, 1]);
   await recover();
-  expect(status().clusterID).not.toBe(clusterID);
+  expect(clusterStatus().clusterID).not.toBe(clusterID);
   expect(simulation.environment.jobs.stored.size).toBe(2);
 });
 
 test("withdrawing a failed recovery brings the survivor back, and the recovery can be requested again", async () => {
-  const { clusterID } = status();
+  const { clusterID } = clusterStatus();
   simulation.environment.jobs.isFetchDamaged = true;
   requestRecovery(simulation);
   await simulation.runUntil("it has failed", () => condition("Degraded")?.reason === "RestoreFailed");
-  const { life } = status();
+  const { life } = clusterStatus();
   simulation.objects.patch("clusters", "x", { spec: { recovery: null } });
   await simulation.runUntil("the survivor is back", () => condition("RecoveryPossible")?.status === "True");
-  expect(status().clusterID).toBe(clusterID);
+  expect(clusterStatus().clusterID).toBe(clusterID);
   simulation.environment.jobs.isFetchDamaged = false;
   await recover();
-  expect(status().life).not.toBe(life);
+  expect(clusterStatus().life).not.toBe(life);
 });
 
 test("records the highest revision from members and from a restore, and keeps it during hibernation", async () => {
-  const members = status().members?.map((row) => Object.assign({}, row, { revision: 500 }));
-  simulation.objects.setStatus("clusters", "x", { ...status(), members });
-  await simulation.runUntil("it is recorded", () => status().highestRevision === 500);
+  const members = clusterStatus().members?.map((row) => Object.assign({}, row, { revision: 500 }));
+  simulation.objects.setStatus("clusters", "x", { ...clusterStatus(), members });
+  await simulation.runUntil("it is recorded", () => clusterStatus().highestRevision === 500);
   await recover();
   simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
   await simulation.runUntil("the cluster is hibernated", () => condition("Hibernated")?.status === "True");
-  expect(status().highestRevision).toBe(900);
+  expect(clusterStatus().highestRevision).toBe(900);
 });
 
 function selectedPods(pods: readonly StoredObject[]): readonly string[] {
@@ -87,7 +87,7 @@ test.each(["EtcdBackup", "Job"])("reports a webhook that blocks the %s, and stop
     "the status reports the problem",
     () => condition("Ready")?.message.includes(timeout.message) === true,
   );
-  expect(status().restoring).toBeUndefined();
+  expect(clusterStatus().restoring).toBeUndefined();
   simulation.kube.refuse = () => undefined;
   await recover();
 });

@@ -9,17 +9,17 @@ import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 const MEBIBYTE = 2 ** 20;
 const SPEC = { replicas: 3, storage: { size: "2Gi", storageClassName: "slow" }, ...PLAIN };
-const FAST = { renewal: "Automatic", storageClassName: "fast" };
-const SMALLER = { renewal: "Automatic", size: "1Gi" };
-const REVERTED = { ...SPEC.storage, renewal: null };
+const FAST_CLASS_STORAGE = { renewal: "Automatic", storageClassName: "fast" };
+const SMALLER_STORAGE = { renewal: "Automatic", size: "1Gi" };
+const ORIGINAL_STORAGE = { ...SPEC.storage, renewal: null };
 
 let simulation;
 const raft = () => [...simulation.members.rafts.values()][0];
 const claims = () => simulation.objects.list("claims");
-const classes = () => claims().map(({ spec }) => spec.storageClassName);
+const storageClasses = () => claims().map(({ spec }) => spec.storageClassName);
 const sizes = () => claims().map(({ spec }) => spec.resources.requests.storage);
-const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
-const ready = () => findCondition(simulation.cluster().status.conditions, "Ready");
+const quotasMib = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
+const readyCondition = () => findCondition(simulation.cluster().status.conditions, "Ready");
 const renewedCount = () => raft().membersCreated - 3;
 const setStorage = (storage) => simulation.objects.patch("clusters", "x", { spec: { storage } });
 /** Requests the renewal of one volume. A renewal replaces a member with a new one that has a new volume. */
@@ -28,7 +28,7 @@ const requestRenewal = (ordinal) =>
 const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
 /** Bootstraps the cluster. From then on, the deletion of a voter's claim fails the test. */
-async function start(newSimulation, spec = SPEC) {
+async function createCluster(newSimulation, spec = SPEC) {
   simulation = newSimulation;
   await createHealthyCluster(simulation, spec);
   const replaced = new Set();
@@ -63,7 +63,7 @@ describe("renewal", () => {
   afterEach(() => simulation.stop());
 
   test("a new StorageClass replaces each volume once, the leader's last, and causes no other restart", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     const observed = { orders: new Set(), reasons: new Set(), budgets: new Set() };
     simulation.beforeReconcile = () => {
       const { operation, conditions } = simulation.cluster().status;
@@ -71,18 +71,22 @@ describe("renewal", () => {
       observed.reasons.add(findCondition(conditions, "Degraded").reason);
       observed.budgets.add(simulation.objects.list("disruptionBudgets")[0].spec.minAvailable >= 2);
     };
-    setStorage(FAST);
+    setStorage(FAST_CLASS_STORAGE);
     await waitUntilHealthy();
-    expect([classes(), renewedCount(), simulation.environment.podsCreated]).toEqual([["fast", "fast", "fast"], 3, 6]);
+    expect([storageClasses(), renewedCount(), simulation.environment.podsCreated]).toEqual([
+      ["fast", "fast", "fast"],
+      3,
+      6,
+    ]);
     expect([...observed.orders]).toEqual(["Renew x-1 1", "Renew x-2 1", "Renew x-0 1"]);
     expect([[...observed.reasons], [...observed.budgets]]).toEqual([["AllMembersHealthy"], [true]]);
   });
 
   test("enabling renewal restarts no pod, even if the quota dates from a smaller volume size", async () => {
-    await start(simulation, { ...SPEC, tls: { mode: "Required" } });
+    await createCluster(simulation, { ...SPEC, tls: { mode: "Required" } });
     await simulation.settle({ storage: { size: "4Gi" } });
     await simulation.settle({ storage: { renewal: "Automatic" } });
-    expect([simulation.environment.podsCreated, quotas(), isClusterHealthy(simulation)]).toEqual([
+    expect([simulation.environment.podsCreated, quotasMib(), isClusterHealthy(simulation)]).toEqual([
       3,
       [1024, 1024, 1024],
       true,
@@ -90,7 +94,7 @@ describe("renewal", () => {
   });
 
   test("a higher generation renews all volumes, and reverting it renews only those that were already replaced", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     await simulation.settle({ storage: { renewal: "Automatic", generation: 2 } });
     expect(renewedCount()).toBe(3);
     runOnceWhen(
@@ -102,7 +106,7 @@ describe("renewal", () => {
   });
 
   test("the annotation renews one volume without spec.storage.renewal, even if its member cannot run", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     await simulation.settle({ storage: { size: "4Gi" } });
     simulation.environment.crashing.add(claims()[2].metadata.uid);
     simulation.objects.delete("pods", "x-2");
@@ -113,7 +117,7 @@ describe("renewal", () => {
   });
 
   test("two dead members of five are renewed one after the other", async () => {
-    await start(simulation, { ...SPEC, replicas: 5 });
+    await createCluster(simulation, { ...SPEC, replicas: 5 });
     simulation.disturb = () => {};
     for (const ordinal of [1, 2]) {
       simulation.environment.crashing.add(claims()[ordinal].metadata.uid);
@@ -126,7 +130,7 @@ describe("renewal", () => {
   });
 
   test("a member leaves the client Service five seconds before it leaves the cluster", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     let withdrawnForMs;
     runOnceWhen(
       () => raft().voters.length < 3,
@@ -141,7 +145,7 @@ describe("renewal", () => {
   });
 
   test("volumes that are larger than requested keep their quota, and data that needs them blocks a renewal", async () => {
-    await start(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic" } });
+    await createCluster(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic" } });
     for (const { metadata } of claims())
       simulation.objects.setStatus("claims", metadata.name, { capacity: { storage: "10Gi" } });
     await simulation.settle({ server: { snapshotCount: 500 } });
@@ -158,32 +162,32 @@ describe("renewal", () => {
     await waitUntilHealthy();
     requestRenewal(1);
     await simulation.settle();
-    expect([quotas(), ready().reason]).toEqual([[5120, 5120, 5120, 5120], "RenewalBlocked"]);
+    expect([quotasMib(), readyCondition().reason]).toEqual([[5120, 5120, 5120, 5120], "RenewalBlocked"]);
   });
 
   test("no member leaves while another one is down", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     simulation.environment.crashing.add(claims()[2].metadata.uid);
     simulation.objects.delete("pods", "x-2");
     requestRenewal(1);
     await simulation.settle();
-    expect([raft().voters.length, ready().message]).toEqual([
+    expect([raft().voters.length, readyCondition().message]).toEqual([
       3,
       expect.stringMatching(/^waiting to replace .* x-1: x-2/),
     ]);
   });
 
   test("a smaller size defragments first, and lowers the quota", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     simulation.members.space.store(600 * MEBIBYTE);
     simulation.members.space.store(400 * MEBIBYTE);
     runOnceWhen(
       () => raft().voters.length < 3,
       () => expect(simulation.members.space.defragmented).toHaveLength(3),
     );
-    setStorage(SMALLER);
+    setStorage(SMALLER_STORAGE);
     await waitUntilHealthy();
-    expect([sizes(), quotas(), simulation.cluster().status.volumeSize]).toEqual([
+    expect([sizes(), quotasMib(), simulation.cluster().status.volumeSize]).toEqual([
       ["1Gi", "1Gi", "1Gi"],
       [512, 512, 512],
       "1Gi",
@@ -191,27 +195,33 @@ describe("renewal", () => {
   });
 
   test("a size that is too small for the data changes nothing", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     simulation.members.space.store(410 * MEBIBYTE);
     const before = structuredClone(simulation.objects.get("statefulSets", "x").spec);
-    await simulation.settle({ storage: SMALLER });
-    expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("new quota of 512Mi") });
+    await simulation.settle({ storage: SMALLER_STORAGE });
+    expect(readyCondition()).toMatchObject({
+      reason: "RenewalBlocked",
+      message: expect.stringContaining("new quota of 512Mi"),
+    });
     expect([simulation.objects.get("statefulSets", "x").spec, renewedCount()]).toEqual([before, 0]);
   });
 
   test("keeps a grown volume within the autoGrow limit, and shrinks it once autoGrow is removed", async () => {
-    await start(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic", autoGrow: { limit: "2Gi" } } });
+    await createCluster(simulation, {
+      ...SPEC,
+      storage: { size: "1Gi", renewal: "Automatic", autoGrow: { limit: "2Gi" } },
+    });
     simulation.members.space.store(420 * MEBIBYTE);
     await simulation.advanceDays(0.001);
-    expect([sizes(), quotas(), renewedCount()]).toEqual([["1536Mi", "1536Mi", "1536Mi"], [768, 768, 768], 0]);
+    expect([sizes(), quotasMib(), renewedCount()]).toEqual([["1536Mi", "1536Mi", "1536Mi"], [768, 768, 768], 0]);
     simulation.members.space.store(100 * MEBIBYTE);
     await simulation.settle({ storage: { autoGrow: null } });
-    expect([sizes(), quotas(), renewedCount()]).toEqual([["1Gi", "1Gi", "1Gi"], [512, 512, 512], 3]);
+    expect([sizes(), quotasMib(), renewedCount()]).toEqual([["1Gi", "1Gi", "1Gi"], [512, 512, 512], 3]);
     expect(simulation.cluster().status.autoGrowSize).toBe("1Gi");
   });
 
   test("a larger size replaces the volumes only if their class cannot expand them", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     let refusal = "exceeded quota";
     simulation.kube.refuse = ({ verb, kind, name }) => {
       const isSmall = simulation.objects.find("claims", name)?.spec.resources.requests.storage === "2Gi";
@@ -219,29 +229,32 @@ describe("renewal", () => {
       return isRefused ? new KubeError({ kind: "Forbidden" }, refusal, { status: 403 }) : undefined;
     };
     await simulation.settle({ storage: { renewal: "Automatic", size: "4Gi" } });
-    expect([ready().reason, renewedCount()]).toEqual(["ObjectRefused", 0]);
+    expect([readyCondition().reason, renewedCount()]).toEqual(["ObjectRefused", 0]);
     refusal = "the storageclass that provisions the pvc must support resize";
     await waitUntilHealthy();
     expect([sizes(), renewedCount()]).toEqual([["4Gi", "4Gi", "4Gi"], 3]);
   });
 
   test("a class that an admission webhook rewrites is renewed only once", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     simulation.beforeReconcile = () => {
       for (const { metadata } of claims())
         simulation.objects.patch("claims", metadata.name, { spec: { storageClassName: "slow" } });
     };
-    setStorage(FAST);
+    setStorage(FAST_CLASS_STORAGE);
     await waitUntilHealthy();
     expect(renewedCount()).toBe(3);
   });
 
   test("a single-member cluster reports that it must scale up, and the new members get the new class", async () => {
-    await start(simulation, { ...SPEC, replicas: 1 });
-    await simulation.settle({ storage: FAST });
-    expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("spec.replicas to 3") });
+    await createCluster(simulation, { ...SPEC, replicas: 1 });
+    await simulation.settle({ storage: FAST_CLASS_STORAGE });
+    expect(readyCondition()).toMatchObject({
+      reason: "RenewalBlocked",
+      message: expect.stringContaining("spec.replicas to 3"),
+    });
     await simulation.settle({ replicas: 3 });
-    expect([classes(), raft().membersCreated, isClusterHealthy(simulation)]).toEqual([
+    expect([storageClasses(), raft().membersCreated, isClusterHealthy(simulation)]).toEqual([
       ["fast", "fast", "fast"],
       4,
       true,
@@ -250,30 +263,30 @@ describe("renewal", () => {
 
   test.each([
     ["the class", { storageClassName: "slow" }],
-    ["the whole change", REVERTED],
+    ["the whole change", ORIGINAL_STORAGE],
     ["to no class", { storageClassName: null, renewal: null }],
   ])("a class that never binds blocks the renewal, and reverting %s heals the cluster", async (_label, storage) => {
-    await start(simulation);
-    await simulation.settle({ storage: { ...FAST, storageClassName: BAD_CLASS } });
+    await createCluster(simulation);
+    await simulation.settle({ storage: { ...FAST_CLASS_STORAGE, storageClassName: BAD_CLASS } });
     await simulation.advanceDays(0.01);
-    expect([raft().voters.length, ready().reason]).toEqual([2, "RenewalBlocked"]);
-    expect(ready().message).toMatch(
+    expect([raft().voters.length, readyCondition().reason]).toEqual([2, "RenewalBlocked"]);
+    expect(readyCondition().message).toMatch(
       /PVC data-x-1 of StorageClass missing is Pending \(ProvisioningFailed: .* not found/,
     );
     setStorage(storage);
     await waitUntilHealthy();
-    expect([classes().includes(BAD_CLASS), renewedCount()]).toEqual([false, 1]);
+    expect([storageClasses().includes(BAD_CLASS), renewedCount()]).toEqual([false, 1]);
   });
 
   test("a revert of a smaller size restores the size and the quota", async () => {
-    await start(simulation);
+    await createCluster(simulation);
     runOnceWhen(
-      () => quotas().includes(512) && renewedCount() === 1,
-      () => setStorage(REVERTED),
+      () => quotasMib().includes(512) && renewedCount() === 1,
+      () => setStorage(ORIGINAL_STORAGE),
     );
-    setStorage(SMALLER);
+    setStorage(SMALLER_STORAGE);
     await waitUntilHealthy();
-    expect([sizes(), quotas(), renewedCount()]).toEqual([["2Gi", "2Gi", "2Gi"], [1024, 1024, 1024], 1]);
+    expect([sizes(), quotasMib(), renewedCount()]).toEqual([["2Gi", "2Gi", "2Gi"], [1024, 1024, 1024], 1]);
   });
 
   test.each([
@@ -282,7 +295,7 @@ describe("renewal", () => {
   ])("hibernation and deletion stop the pods while the StatefulSet %s", async (_label, predicate) => {
     const waitForNoPods = () =>
       simulation.runUntil("no pod is left", () => simulation.objects.list("pods").length === 0);
-    await start(simulation);
+    await createCluster(simulation);
     runOnceWhen(predicate, () => simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } }));
     setStorage({ renewal: "Automatic" });
     await waitForNoPods();
@@ -294,8 +307,8 @@ describe("renewal", () => {
   });
 });
 
-const changeStorage = (storage, meanwhile) => async () => {
-  meanwhile?.();
+const changeStorage = (storage, beforeChange) => async () => {
+  beforeChange?.();
   setStorage(storage);
   await waitUntilHealthy();
 };
@@ -306,20 +319,20 @@ const scaleTo = async (replicas) => {
 
 /** Scenarios in which the operator is killed at every step. They take minutes, so only `npm run verify` runs them. */
 const KILL_SCENARIOS = [
-  { name: "a new StorageClass", run: changeStorage(FAST) },
-  { name: "a smaller size", run: changeStorage(SMALLER) },
+  { name: "a new StorageClass", run: changeStorage(FAST_CLASS_STORAGE) },
+  { name: "a smaller size", run: changeStorage(SMALLER_STORAGE) },
   {
     name: "a revert after the first removal",
-    run: changeStorage(FAST, () =>
+    run: changeStorage(FAST_CLASS_STORAGE, () =>
       runOnceWhen(
         () => raft().voters.length < 3,
-        () => setStorage(REVERTED),
+        () => setStorage(ORIGINAL_STORAGE),
       ),
     ),
   },
   {
     name: "a revert after the first new member",
-    run: changeStorage(FAST, () =>
+    run: changeStorage(FAST_CLASS_STORAGE, () =>
       runOnceWhen(
         () => renewedCount() === 1,
         () => setStorage({ storageClassName: "slow" }),
@@ -329,9 +342,9 @@ const KILL_SCENARIOS = [
   {
     name: "a class that never binds, and its revert",
     run: async () => {
-      setStorage({ ...FAST, storageClassName: BAD_CLASS });
-      await simulation.runUntil("a claim is pending", () => classes().includes(BAD_CLASS));
-      await changeStorage(REVERTED)();
+      setStorage({ ...FAST_CLASS_STORAGE, storageClassName: BAD_CLASS });
+      await simulation.runUntil("a claim is pending", () => storageClasses().includes(BAD_CLASS));
+      await changeStorage(ORIGINAL_STORAGE)();
     },
   },
   { name: "scaling from 3 to 5 and back to 3, as an autoscaler does", run: () => scaleTo(5).then(() => scaleTo(3)) },
@@ -339,7 +352,7 @@ const KILL_SCENARIOS = [
 
 for (const { name, run } of process.env["KVORUM_RENEWAL"] === "all" ? KILL_SCENARIOS : []) {
   test(`${name}: reaches the same final state wherever the operator is killed`, async () => {
-    const scenario = { name, prepare: (newSimulation) => start(newSimulation), run };
+    const scenario = { name, prepare: (newSimulation) => createCluster(newSimulation), run };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
     process.stdout.write(`${name}: killed at ${baseline.killPoints.length} points\n`);

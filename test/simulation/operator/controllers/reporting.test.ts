@@ -54,10 +54,10 @@ function selectedPods(): readonly string[] {
 describe("the client Service", () => {
   test.each([false, true])(
     "drops a member seconds before it is removed (pods predate the label: %s)",
-    async (isOld) => {
+    async (podsPredateLabel) => {
       await createHealthyCluster(simulation);
       const [raft] = simulation.members.rafts.values();
-      for (const name of isOld ? selectedPods() : [])
+      for (const name of podsPredateLabel ? selectedPods() : [])
         simulation.objects.patch("pods", name, { metadata: { labels: { [LABELS.serving]: null } } });
       await waitUntilHealthy();
       const states: string[] = [];

@@ -46,17 +46,17 @@ export async function createHealthyCluster(simulation: Simulation, spec: EtcdClu
   simulation.eventsPerReconcile = 1;
 }
 
-async function clusterWithBackup(simulation: Simulation): Promise<void> {
+async function createClusterWithBackup(simulation: Simulation): Promise<void> {
   await createHealthyCluster(simulation);
   simulation.objects.create("backups", etcdBackup());
   await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
 }
 
 /** Breaks the quorum by deleting the first two pods, and the claims of those in `diskless`. */
-export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1"]): Promise<void> {
+export async function loseQuorum(simulation: Simulation, podsLosingDisks = ["x-0", "x-1"]): Promise<void> {
   simulation.lostIncarnation = incarnationOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
-    if (diskless.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
+    if (podsLosingDisks.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
     simulation.objects.delete("pods", pod);
   }
   await simulation.runUntil("the survivor is named", () => {
@@ -226,7 +226,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "a backup is restored in place",
-    prepare: clusterWithBackup,
+    prepare: createClusterWithBackup,
     run: async (simulation) => {
       simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
       const isRestored = (): boolean =>
@@ -236,7 +236,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "a restore in place fails, and the cluster resumes with its former data",
-    prepare: clusterWithBackup,
+    prepare: createClusterWithBackup,
     run: async (simulation) => {
       simulation.environment.jobs.isFetchDamaged = true;
       simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));

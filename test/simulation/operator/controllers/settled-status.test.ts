@@ -25,7 +25,7 @@ function recordReadyValues(): readonly boolean[] {
   return values;
 }
 
-describe.each([0.25, 1, 20])("with %d environment events per reconcile", (pace) => {
+describe.each([0.25, 1, 20])("with %d environment events per reconcile", (eventRate) => {
   test.each([
     ["fewer members", { replicas: 1 }],
     ["more members", { replicas: 5 }],
@@ -34,7 +34,7 @@ describe.each([0.25, 1, 20])("with %d environment events per reconcile", (pace) 
     ["no TLS", { tls: { mode: "Disabled" } }],
     ["authentication", { auth: { enabled: true } }],
   ])("a cluster stays Ready once it reports Ready after a change to %s", async (_, spec) => {
-    simulation.eventsPerReconcile = pace;
+    simulation.eventsPerReconcile = eventRate;
     const values = recordReadyValues();
     await simulation.settle(spec);
     expect(values).toEqual([false, true]);

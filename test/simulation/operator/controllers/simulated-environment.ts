@@ -145,8 +145,8 @@ export class SimulatedEnvironment {
   #expandClaims(): string | undefined {
     for (const { metadata, spec, status } of this.#objects.list("claims")) {
       const storage = spec.resources?.requests.storage;
-      const isSmall = status?.capacity && quantityValue(status.capacity.storage) < quantityValue(storage);
-      if (!isSmall || spec.storageClassName === NON_EXPANDING_CLASS) continue;
+      const needsExpansion = status?.capacity && quantityValue(status.capacity.storage) < quantityValue(storage);
+      if (!needsExpansion || spec.storageClassName === NON_EXPANDING_CLASS) continue;
       this.#objects.setStatus("claims", metadata.name, { capacity: { storage } });
       return `${metadata.name} is expanded`;
     }
@@ -169,17 +169,17 @@ export class SimulatedEnvironment {
   }
 
   #stepStatefulSets(): string | undefined {
-    for (const set of this.#objects.list("statefulSets")) {
-      const { name, generation } = set.metadata;
-      if (isTerminating(set.metadata)) return this.#orphanPods(set);
-      const adopted = this.#stepPods((pod) => this.#adopt(set, pod));
+    for (const statefulSet of this.#objects.list("statefulSets")) {
+      const { name, generation } = statefulSet.metadata;
+      if (isTerminating(statefulSet.metadata)) return this.#orphanPods(statefulSet);
+      const adopted = this.#stepPods((pod) => this.#adopt(statefulSet, pod));
       if (adopted !== undefined) return adopted;
-      const status = (set["status"] ?? {}) as { readonly observedGeneration?: number };
+      const status = (statefulSet["status"] ?? {}) as { readonly observedGeneration?: number };
       if (status.observedGeneration !== generation) {
         this.#objects.setStatus("statefulSets", name, { observedGeneration: generation });
         return `the template of ${name} is seen`;
       }
-      const event = this.#scale(set);
+      const event = this.#scale(statefulSet);
       if (event !== undefined) return event;
     }
     return undefined;
@@ -193,15 +193,15 @@ export class SimulatedEnvironment {
     return pod ? `${pod.metadata.name} is an orphan` : `${name} is gone`;
   }
 
-  #adopt(set, { metadata: { name, ownerReferences } }) {
-    if (ownerReferences || ordinalOfPod(set.metadata.name, name) === undefined) return undefined;
-    this.#objects.patch("pods", name, { metadata: { ownerReferences: [controllerReference(set)] } });
+  #adopt(statefulSet, { metadata: { name, ownerReferences } }) {
+    if (ownerReferences || ordinalOfPod(statefulSet.metadata.name, name) === undefined) return undefined;
+    this.#objects.patch("pods", name, { metadata: { ownerReferences: [controllerReference(statefulSet)] } });
     return `${name} is adopted`;
   }
 
-  #scale(set: StoredObject): string | undefined {
-    const { name } = set.metadata;
-    const { replicas } = set["spec"] as StatefulSetSpec;
+  #scale(statefulSet: StoredObject): string | undefined {
+    const { name } = statefulSet.metadata;
+    const { replicas } = statefulSet["spec"] as StatefulSetSpec;
     const condemned = this.#objects
       .list("pods")
       .findLast(({ metadata }) => (ordinalOfPod(name, metadata.name) ?? -1) >= replicas && !isTerminating(metadata));
@@ -211,15 +211,15 @@ export class SimulatedEnvironment {
     }
     for (let ordinal = 0; ordinal < replicas; ordinal++) {
       if (this.#objects.find("pods", podName(name, ordinal))) continue;
-      this.#createPod(set, ordinal);
+      this.#createPod(statefulSet, ordinal);
       return `${podName(name, ordinal)} is created`;
     }
     return undefined;
   }
 
-  #createPod(set: StoredObject, ordinal: number): void {
-    const { template, volumeClaimTemplates } = set["spec"] as StatefulSetSpec;
-    const name = podName(set.metadata.name, ordinal);
+  #createPod(statefulSet: StoredObject, ordinal: number): void {
+    const { template, volumeClaimTemplates } = statefulSet["spec"] as StatefulSetSpec;
+    const name = podName(statefulSet.metadata.name, ordinal);
     if (!this.#objects.find("claims", `data-${name}`)) {
       const meta = {
         ...volumeClaimTemplates[0].metadata,
@@ -231,7 +231,7 @@ export class SimulatedEnvironment {
       this.#objects.create("claims", { ...claim, spec: volumeClaimTemplates[0].spec });
       this.#provision(meta.name);
     }
-    const owner = controllerReference(set);
+    const owner = controllerReference(statefulSet);
     const annotations = { ...template.metadata.annotations, filler: this.#podDetails.podFiller };
     const meta = { ...template.metadata, annotations, name, ownerReferences: [owner], finalizers: [IN_USE_FINALIZER] };
     this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: meta, spec: template.spec });

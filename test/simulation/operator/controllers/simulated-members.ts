@@ -120,7 +120,7 @@ export class SimulatedMembers {
     const { podName: name, podUid, clusterUid, disk } = process;
     const base = { podName: name, podUid, clusterUid };
     const { memberId, permit } = disk;
-    if (isPrepared(process)) return { ...base, phase: "Waiting", volume: "Empty" };
+    if (hasPreparedRestore(process)) return { ...base, phase: "Waiting", volume: "Empty" };
     if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
       return { ...base, phase: "Waiting", volume: "Foreign", ...this.#formerOwner(disk) };
     if (memberId !== undefined) {
@@ -135,9 +135,14 @@ export class SimulatedMembers {
         space: this.space.report(memberId),
       };
     }
-    const granted = permit?.memberId === undefined ? {} : { memberId: permit.memberId };
+    const permittedMember = permit?.memberId === undefined ? {} : { memberId: permit.memberId };
     if (permit)
-      return { ...base, phase: permit.podUid === podUid ? "Starting" : "Waiting", volume: "Granted", ...granted };
+      return {
+        ...base,
+        phase: permit.podUid === podUid ? "Starting" : "Waiting",
+        volume: "Granted",
+        ...permittedMember,
+      };
     return { ...base, phase: "Waiting", volume: "Empty" };
   }
 
@@ -166,7 +171,7 @@ export class SimulatedMembers {
     const permit = JSON.parse(Buffer.from(payload, "base64").toString()) as Permit;
     if (permit.podUid !== podUid) return json(409, { error: "the permit is for another pod" });
     if (permit.clusterUid !== clusterUid) return json(409, { error: "the permit is for another life of the cluster" });
-    if (isPrepared(process) && permit.mode === "Restore") {
+    if (hasPreparedRestore(process) && permit.mode === "Restore") {
       delete disk.memberId;
       Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true, preparedFor: undefined });
       return json(200, {});
@@ -311,7 +316,7 @@ export class SimulatedMembers {
  * Checks whether an in-place restore has prepared data for the pod's incarnation that has not replaced the old data
  * yet.
  */
-function isPrepared({ clusterUid, disk }: PodProcess): boolean {
+function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }
 

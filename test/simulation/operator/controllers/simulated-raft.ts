@@ -38,12 +38,12 @@ export class SimulatedRaft {
   secondLearnerRequests = 0;
   readonly #isAlive: (id: HexId) => boolean;
   readonly #nowMs: () => number;
-  #joinedMs = -Infinity;
+  #lastJoinMs = -Infinity;
   readonly #firstId: bigint;
 
-  constructor(number: number, isAlive: (id: HexId) => boolean, nowMs: () => number) {
-    this.#firstId = 0x1000n * BigInt(number);
-    this.clusterId = hexId(0xc000n + BigInt(number));
+  constructor(clusterNumber: number, isAlive: (id: HexId) => boolean, nowMs: () => number) {
+    this.#firstId = 0x1000n * BigInt(clusterNumber);
+    this.clusterId = hexId(0xc000n + BigInt(clusterNumber));
     this.#isAlive = isAlive;
     this.#nowMs = nowMs;
   }
@@ -110,7 +110,7 @@ export class SimulatedRaft {
     this.#requireInSync(member);
     this.#requireStableConnections();
     member.isLearner = false;
-    this.#joinedMs = this.#nowMs();
+    this.#lastJoinMs = this.#nowMs();
   }
 
   remove(id: HexId): void {
@@ -129,8 +129,11 @@ export class SimulatedRaft {
     this.term++;
   }
 
-  replace(old: HexId, peerUrl: string): { readonly phase: ReplaceResponse_Phase; readonly successor: RaftMember } {
-    const voter = this.find(old);
+  replace(
+    replacedId: HexId,
+    peerUrl: string,
+  ): { readonly phase: ReplaceResponse_Phase; readonly successor: RaftMember } {
+    const voter = this.find(replacedId);
     if (!voter || voter.isLearner) throw new RpcError(Code.NOT_FOUND, "etcdserver: member not found");
     const successor = this.members.find((member) => member.isLearner && member.peerUrl === peerUrl);
     if (!successor) {
@@ -138,9 +141,9 @@ export class SimulatedRaft {
       return { phase: ReplaceResponse_Phase.LEARNER, successor: this.#add(peerUrl) };
     }
     if (!successor.isCaughtUp) return { phase: ReplaceResponse_Phase.LEARNER, successor };
-    this.members = this.members.filter(({ id }) => id !== old);
+    this.members = this.members.filter(({ id }) => id !== replacedId);
     successor.isLearner = false;
-    this.#joinedMs = this.#nowMs();
+    this.#lastJoinMs = this.#nowMs();
     return { phase: ReplaceResponse_Phase.REPLACED, successor };
   }
 
@@ -165,7 +168,7 @@ export class SimulatedRaft {
 
   #requireStableConnections(): void {
     if (!this.isServing) throw new RpcError(Code.UNAVAILABLE, "etcdserver: request timed out");
-    if (this.#nowMs() - this.#joinedMs < MIN_CONNECTED_MS)
+    if (this.#nowMs() - this.#lastJoinMs < MIN_CONNECTED_MS)
       throw new RpcError(Code.UNAVAILABLE, "etcdserver: unhealthy cluster");
   }
 

@@ -20,7 +20,7 @@ export class SimulatedSpace {
   readonly defragmented: HexId[] = [];
   #inUseBytes = 4096;
   readonly #sizes = new Map<HexId, number>();
-  #running: { readonly id: HexId; steps: number } | undefined;
+  #defragmentation: { readonly id: HexId; steps: number } | undefined;
 
   /** Sets the size of the data. A member's database grows with the data, and shrinks only by a defragmentation. */
   store(bytes: number): void {
@@ -33,18 +33,18 @@ export class SimulatedSpace {
   }
 
   step(): string | undefined {
-    if (!this.#running) return undefined;
-    const { id } = this.#running;
-    if (--this.#running.steps > 0) return `${id} defragments`;
+    if (!this.#defragmentation) return undefined;
+    const { id } = this.#defragmentation;
+    if (--this.#defragmentation.steps > 0) return `${id} defragments`;
     this.#sizes.set(id, this.#inUseBytes);
-    this.#running = undefined;
+    this.#defragmentation = undefined;
     return `${id} is defragmented`;
   }
 
   report(id: HexId): object | undefined {
     const { keys, oldRevisions, isMemoryFull, hasDefragmentationFailed } = this;
     const index = { indexBytes: isMemoryFull ? 100 : this.indexBytes, indexLimitBytes: 100 };
-    const isDefragmenting = this.#running?.id === id;
+    const isDefragmenting = this.#defragmentation?.id === id;
     return this.isReported
       ? { keys, oldRevisions, ...index, isMemoryFull, isDefragmenting, hasDefragmentationFailed }
       : undefined;
@@ -61,9 +61,9 @@ export class SimulatedSpace {
   }
 
   defragment(id: HexId): object {
-    if (this.#running)
-      throw new InvariantViolation(`${id} starts to defragment at the same time as ${this.#running.id}`);
-    this.#running = { id, steps: DEFRAGMENT_STEPS };
+    if (this.#defragmentation)
+      throw new InvariantViolation(`${id} starts to defragment at the same time as ${this.#defragmentation.id}`);
+    this.#defragmentation = { id, steps: DEFRAGMENT_STEPS };
     this.defragmented.push(id);
     return {};
   }

@@ -68,7 +68,7 @@ export class Simulation {
   /** The metrics of the first operator. */
   readonly metrics = new Registry();
   #operator!: SimulatedOperator;
-  #version = 0;
+  #lastChangeVersion = 0;
   #isKilled = false;
   /** The number of environment events that may still run before the next reconcile. */
   #eventBudget = 0;
@@ -78,7 +78,7 @@ export class Simulation {
     this.clock.nowMs = START_MS;
     this.kube.store.onChange(({ resource, type, object, version }) => {
       if (resource === EVENTS) return;
-      this.#version = version;
+      this.#lastChangeVersion = version;
       this.objectNamesByUid.set(object.metadata.uid, `${object.kind} ${object.metadata.name}`);
       this.trace.push(`${type.toLowerCase()} ${object.kind} ${object.metadata.name}`);
     });
@@ -151,7 +151,7 @@ export class Simulation {
   async runUntil(description: string, predicate: () => boolean): Promise<void> {
     let quietRounds = 0;
     for (let round = 0; round < MAX_ROUNDS && quietRounds < QUIET_ROUNDS; round++) {
-      const before = this.#version;
+      const versionBefore = this.#lastChangeVersion;
       this.disturb?.();
       this.beforeReconcile?.();
       const hadEvents = this.#stepEnvironment();
@@ -160,7 +160,7 @@ export class Simulation {
       checkMembershipInvariants(this);
       this.#statusChecker.check(this, ROUND_MS);
       this.passTime(ROUND_MS);
-      quietRounds = before === this.#version && !hadEvents && predicate() ? quietRounds + 1 : 0;
+      quietRounds = versionBefore === this.#lastChangeVersion && !hadEvents && predicate() ? quietRounds + 1 : 0;
     }
     if (quietRounds >= QUIET_ROUNDS) return;
     throw new Error(

@@ -25,10 +25,10 @@ afterEach(() => simulation.stop());
 
 const space = () => simulation.members.space;
 const condition = (type: string) => findCondition(simulation.cluster().status?.conditions, type);
-const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
+const quotasMib = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const claimSizes = () =>
   simulation.objects.list("claims").map((claim) => JSON.stringify(claim).match(/"storage":"(\w+)"/)?.[1]);
-const notes = (reason: string) =>
+const eventNotes = (reason: string) =>
   events.filter((event) => event["reason"] === reason).map((event) => String(event["note"]));
 
 const setCapacity = (ordinal: number, storage: string) =>
@@ -58,7 +58,7 @@ describe("defragmentation", () => {
     expect(new Set(space().defragmented).size).toBe(3);
     expect(space().defragmented.slice(2)).toEqual([raft.leader]);
     expect(condition("Ready")).toEqual(ready);
-    expect(notes("DefragmentationStarted")).toContain("defragmenting x-1 to free unused space");
+    expect(eventNotes("DefragmentationStarted")).toContain("defragmenting x-1 to free unused space");
   });
 
   test("disarms NOSPACE once the data is below 90% of the quota, and keeps CORRUPT", async () => {
@@ -69,7 +69,7 @@ describe("defragmentation", () => {
     expect([space().defragmented, condition("Available")?.reason]).toEqual([[], "NoSpace"]);
     await setDataSize(0.88 * QUOTA);
     expect(space().alarms.map(({ alarm }) => alarm)).toEqual([AlarmType.CORRUPT]);
-    expect(notes("AlarmDisarmed")).toHaveLength(1);
+    expect(eventNotes("AlarmDisarmed")).toHaveLength(1);
   });
 
   test("keeps an alarm that was caused by memory, and names the memory limit in the condition", async () => {
@@ -137,15 +137,15 @@ describe("the SpaceLow condition", () => {
   test("warns once at 80%, and clears below 75%", async () => {
     await createHealthyCluster(simulation, SPEC);
     const observed = [];
-    for (const share of [0.79, 0.81, 0.77, 0.82, 0.74]) {
-      await setDataSize(share * QUOTA);
+    for (const quotaFraction of [0.79, 0.81, 0.77, 0.82, 0.74]) {
+      await setDataSize(quotaFraction * QUOTA);
       observed.push(condition("SpaceLow")?.status);
     }
     expect(observed).toEqual(["False", "True", "True", "True", "False"]);
-    expect(notes("ActionNeeded")).toEqual([
+    expect(eventNotes("ActionNeeded")).toEqual([
       expect.stringMatching(/uses 80% of its quota of 512Mi.*rejects writes.*autoGrow/),
     ]);
-    expect(notes("ActionNeeded")[0]).not.toContain("autoCompaction");
+    expect(eventNotes("ActionNeeded")[0]).not.toContain("autoCompaction");
   });
 
   test("shows the actual percentage, even above 100", async () => {
@@ -165,51 +165,51 @@ describe("the SpaceLow condition", () => {
 });
 
 describe("autoGrow", () => {
-  const GROWING = { ...SPEC, storage: { size: "1Gi", autoGrow: { limit: "2Gi" } } } as const;
+  const AUTO_GROW_SPEC = { ...SPEC, storage: { size: "1Gi", autoGrow: { limit: "2Gi" } } } as const;
 
   test("grows the volumes and the quota by half, up to the limit, without changing the spec", async () => {
-    await createHealthyCluster(simulation, GROWING);
-    expect([quotas(), notes("VolumesGrowing")]).toEqual([[512, 512, 512], []]);
+    await createHealthyCluster(simulation, AUTO_GROW_SPEC);
+    expect([quotasMib(), eventNotes("VolumesGrowing")]).toEqual([[512, 512, 512], []]);
     await setDataSize(420 * MEBIBYTE);
-    expect([claimSizes(), quotas()]).toEqual([
+    expect([claimSizes(), quotasMib()]).toEqual([
       ["1536Mi", "1536Mi", "1536Mi"],
       [768, 768, 768],
     ]);
     expect(condition("SpaceLow")?.status).toBe("False");
     await setDataSize(900 * MEBIBYTE);
-    expect([claimSizes(), quotas()]).toEqual([
+    expect([claimSizes(), quotasMib()]).toEqual([
       ["2Gi", "2Gi", "2Gi"],
       [1024, 1024, 1024],
     ]);
     expect(condition("SpaceLow")?.message).toContain("increase spec.storage.autoGrow.limit");
-    expect([notes("VolumesGrowing").length, simulation.cluster().spec.storage.size]).toEqual([2, "1Gi"]);
+    expect([eventNotes("VolumesGrowing").length, simulation.cluster().spec.storage.size]).toEqual([2, "1Gi"]);
   });
 
   test("the quota waits until every volume has its new capacity", async () => {
     await createHealthyCluster(simulation, {
-      ...GROWING,
-      storage: { ...GROWING.storage, storageClassName: NON_EXPANDING_CLASS },
+      ...AUTO_GROW_SPEC,
+      storage: { ...AUTO_GROW_SPEC.storage, storageClassName: NON_EXPANDING_CLASS },
     });
     await setDataSize(420 * MEBIBYTE);
     for (const ordinal of [0, 1]) setCapacity(ordinal, "1536Mi");
     await setDataSize(440 * MEBIBYTE);
-    expect([claimSizes()[0], quotas(), condition("SpaceLow")?.reason]).toEqual([
+    expect([claimSizes()[0], quotasMib(), condition("SpaceLow")?.reason]).toEqual([
       "1536Mi",
       [512, 512, 512],
       "VolumesGrowing",
     ]);
     await setDataSize(500 * MEBIBYTE);
-    expect(notes("ActionNeeded")).toEqual([expect.stringContaining("the growth has not finished")]);
+    expect(eventNotes("ActionNeeded")).toEqual([expect.stringContaining("the growth has not finished")]);
     setCapacity(2, "1536Mi");
     await simulation.settle();
-    expect(quotas()).toEqual([768, 768, 768]);
+    expect(quotasMib()).toEqual([768, 768, 768]);
   });
 
   test("the grown quota survives removing autoGrow, adding a member, changing the template and deleting the StatefulSet", async () => {
     await createHealthyCluster(simulation, { ...SPEC, storage: { size: "20Gi", autoGrow: { limit: "30Gi" } } });
     await setDataSize(9000 * MEBIBYTE);
     const observed = new Set<number>();
-    simulation.disturb = () => quotas().forEach((quota) => observed.add(quota));
+    simulation.disturb = () => quotasMib().forEach((quota) => observed.add(quota));
     await simulation.settle({ storage: { autoGrow: null }, replicas: 4, server: { snapshotCount: 500 } });
     await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     await simulation.settle({ replicas: 0 });
@@ -220,14 +220,14 @@ describe("autoGrow", () => {
   });
 
   test("enlarging one claim manually does not enlarge the others", async () => {
-    await createHealthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, AUTO_GROW_SPEC);
     simulation.objects.patch("claims", "data-x-0", { spec: { resources: { requests: { storage: "9Gi" } } } });
     await simulation.settle();
     expect(claimSizes()).toEqual(["9Gi", "1Gi", "1Gi"]);
   });
 
   test("a new member's volume has the grown size from the start", async () => {
-    await createHealthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, AUTO_GROW_SPEC);
     await setDataSize(600 * MEBIBYTE);
     const sizes = new Set();
     simulation.kube.store.onChange(
@@ -238,18 +238,18 @@ describe("autoGrow", () => {
   });
 
   test("a cluster that adopts grown volumes keeps their quota", async () => {
-    await createHealthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, AUTO_GROW_SPEC);
     await setDataSize(600 * MEBIBYTE);
     const formerUid = simulation.cluster().metadata.uid;
     simulation.objects.delete("clusters", "x");
     await simulation.runUntil("it is gone", () => simulation.objects.list("pods").length === 0);
     simulation.objects.create("clusters", etcdCluster({ ...SPEC, bootstrap: { adopt: formerUid } }));
     await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
-    expect(quotas()).toEqual([768, 768, 768]);
+    expect(quotasMib()).toEqual([768, 768, 768]);
   });
 
   test("reports a growth that some claims reject, and cancels it when autoGrow is removed", async () => {
-    await createHealthyCluster(simulation, GROWING);
+    await createHealthyCluster(simulation, AUTO_GROW_SPEC);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" &&
       kind === "PersistentVolumeClaim" &&

@@ -27,10 +27,10 @@ export const RESOURCES = {
 } as const;
 
 /** Events record how a state came about, so they are not part of it. */
-const WITH_EVENTS = { ...RESOURCES, events: "events.k8s.io/v1/events" } as const;
+const RESOURCES_WITH_EVENTS = { ...RESOURCES, events: "events.k8s.io/v1/events" } as const;
 
 /** The short name of a kind in a simulation. */
-export type Resource = keyof typeof WITH_EVENTS;
+export type Resource = keyof typeof RESOURCES_WITH_EVENTS;
 
 /** Reads and writes objects on behalf of users, Kubernetes controllers and kubelets. The operator does not use it. */
 export class StoredObjects {
@@ -41,7 +41,7 @@ export class StoredObjects {
   }
 
   list(kind: Resource): readonly StoredObject[] {
-    return this.store.list({ resource: WITH_EVENTS[kind], namespace: NAMESPACE });
+    return this.store.list({ resource: RESOURCES_WITH_EVENTS[kind], namespace: NAMESPACE });
   }
 
   find(kind: Resource, name: string): StoredObject | undefined {
@@ -74,7 +74,7 @@ export class StoredObjects {
 }
 
 function targetOf(kind: Resource, name: string): Target {
-  const resource = WITH_EVENTS[kind];
+  const resource = RESOURCES_WITH_EVENTS[kind];
   const apiVersion = resource.slice(0, resource.lastIndexOf("/"));
   return { resource, apiVersion, namespace: NAMESPACE, name, subresource: undefined };
 }

@@ -10,13 +10,14 @@ const ENDPOINTS = ["http://etcd:2379"];
 let simulation;
 let raft;
 const phase = () => simulation.cluster().status?.takeOver?.phase;
-const ready = () => findCondition(simulation.cluster().status?.conditions, "Ready");
+const readyCondition = () => findCondition(simulation.cluster().status?.conditions, "Ready");
 const hostOf = ({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0];
 const hosts = () => raft.members.map(hostOf).toSorted();
 const leader = () => hostOf(raft.find(raft.leader));
 const waitForPhase = (expected) => simulation.runUntil(`it is ${expected}`, () => phase() === expected);
 const setGoal = (goal) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { goal } } } });
-const waitUntilBlocked = () => simulation.runUntil("it is blocked", () => ready()?.reason === "TakeOverBlocked");
+const waitUntilBlocked = () =>
+  simulation.runUntil("it is blocked", () => readyCondition()?.reason === "TakeOverBlocked");
 
 function setSourceUp(isUp) {
   for (const member of simulation.members.source.values()) member.isUp = isUp;
@@ -41,7 +42,7 @@ async function startAndHold(options) {
   await waitForPhase("Holding");
 }
 
-async function finish() {
+async function finishTakeover() {
   setGoal("Finish");
   await waitForPhase("Finishing");
   setSourceUp(false);
@@ -56,16 +57,16 @@ describe("a takeover", () => {
 
   test("holds once it has a majority and the leader, and removes the source's members only after they have stopped", async () => {
     await startAndHold({ size: 3 });
-    expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
+    expect([hosts().length, leader(), readyCondition().status]).toEqual([7, "x-0", "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
     expect(owners()).toEqual(["EtcdCluster", "ConfigMap"]);
     setGoal("Finish");
     await simulation.advanceDays(0.01);
-    expect([hosts().length, ready().message]).toEqual([
+    expect([hosts().length, readyCondition().message]).toEqual([
       7,
       "waiting for you to stop etcd-0, etcd-1, etcd-2, which are then removed",
     ]);
-    await finish();
+    await finishTakeover();
     expect([hosts(), owners()]).toEqual([["x-0", "x-1", "x-2", "x-3"], ["EtcdCluster"]]);
     expect(simulation.objects.find("configMaps", "x-takeover")).toBeUndefined();
   });
@@ -120,7 +121,7 @@ describe("a takeover", () => {
       ])
         for (const { metadata } of simulation.objects.list(kind)) simulation.objects.delete(kind, metadata.name);
       await startAndHold();
-      expect(ready().status).toBe("True");
+      expect(readyCondition().status).toBe("True");
     },
   );
 
@@ -140,9 +141,9 @@ describe("a takeover", () => {
     await startAndHold();
     raft.remove(raft.members.find((member) => hostOf(member) === "x-1").id);
     await waitUntilBlocked();
-    expect(ready().message).toMatch(/removed x-1 .*preUpgradeJob.* data-x-1/);
+    expect(readyCondition().message).toMatch(/removed x-1 .*preUpgradeJob.* data-x-1/);
     simulation.objects.delete("claims", "data-x-1");
-    await simulation.runUntil("it holds again", () => ready().status === "True");
+    await simulation.runUntil("it holds again", () => readyCondition().status === "True");
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
@@ -168,7 +169,7 @@ describe("a takeover", () => {
   ])("refuses %s, and changes nothing", async (_label, options, message) => {
     requestTakeover(options);
     await waitUntilBlocked();
-    expect(ready().message).toContain(message);
+    expect(readyCondition().message).toContain(message);
     expect([raft.membersCreated, phase(), simulation.objects.list("pods")]).toEqual([1, undefined, []]);
   });
 });
@@ -194,16 +195,16 @@ async function prepare(newSimulation) {
 }
 
 const ENDINGS = {
-  finishing: finish,
+  finishing: finishTakeover,
   "giving back": async () => {
     setGoal("GiveBack");
     await waitForPhase("GivenBack");
   },
 };
 
-for (const [name, end] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(ENDINGS) : []) {
+for (const [name, endTakeover] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(ENDINGS) : []) {
   test(`${name} reaches the same final state wherever the operator is killed`, { timeout: 900_000 }, async () => {
-    const scenario = { name, prepare, run: () => startAndHold().then(end) };
+    const scenario = { name, prepare, run: () => startAndHold().then(endTakeover) };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
     process.stdout.write(`${name}: killed at ${baseline.killPoints.length} points\n`);

@@ -14,15 +14,15 @@ let simulation: Simulation;
  * One entry per pod change, listing the clusters that had pods of two releases or were missing a pod. Empty lists are
  * omitted.
  */
-let changing: string[][];
+let upgradingHistory: string[][];
 
 beforeEach(async () => {
   simulation = await Simulation.start();
-  changing = [];
+  upgradingHistory = [];
   simulation.eventsPerReconcile = Infinity;
   for (const name of NAMES) simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }, name));
   await simulation.runUntil("all clusters are bootstrapped", () =>
-    NAMES.every((name) => reasonOf(name) === "AsWanted"),
+    NAMES.every((name) => progressingReason(name) === "AsWanted"),
   );
   simulation.eventsPerReconcile = 1;
   simulation.kube.store.onChange(({ resource }) => {
@@ -31,7 +31,7 @@ beforeEach(async () => {
       const images = imagesOf(name);
       return images.length < 3 || new Set(images).size > 1;
     });
-    if (upgrading.length > 0) changing.push(upgrading);
+    if (upgrading.length > 0) upgradingHistory.push(upgrading);
   });
 });
 afterEach(() => simulation.stop());
@@ -40,7 +40,7 @@ function progressing(name: string) {
   return findCondition(simulation.cluster(name).status?.conditions, "Progressing");
 }
 
-function reasonOf(name: string): string | undefined {
+function progressingReason(name: string): string | undefined {
   return progressing(name)?.reason;
 }
 
@@ -55,25 +55,25 @@ function isRunningImage(name: string, image: string): boolean {
   return (
     imagesOf(name).length === 3 &&
     imagesOf(name).every((podImage) => podImage === image) &&
-    reasonOf(name) === "AsWanted"
+    progressingReason(name) === "AsWanted"
   );
 }
 
 /** Returns the clusters whose upgrade has started, in that order. */
 function upgradeOrder(): readonly string[] {
-  return [...new Set(changing.flat())];
+  return [...new Set(upgradingHistory.flat())];
 }
 
 test("an upgrade of the operator rolls one cluster at a time", async () => {
   await simulation.upgrade(NEW_IMAGE);
   await simulation.runUntil("all are upgraded", () => NAMES.every((name) => isRunningImage(name, NEW_IMAGE)));
-  expect(changing.filter((names) => names.length > 1)).toEqual([]);
+  expect(upgradingHistory.filter((names) => names.length > 1)).toEqual([]);
   expect(upgradeOrder()).toEqual(["x", "y", "z"]);
 });
 
 test("a release that cannot start affects only one cluster, and the others report what they are waiting for", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
-  await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
+  await simulation.runUntil("the first is stalled", () => progressingReason("x") === "RolloutStalled");
   expect(upgradeOrder()).toEqual(["x"]);
   for (const name of ["y", "z"])
     expect(progressing(name)).toMatchObject({
@@ -91,7 +91,7 @@ test("a release that cannot start affects only one cluster, and the others repor
 
 test("a stalled upgrade blocks neither scaling nor an image change in another cluster's spec", async () => {
   await simulation.upgrade(`localhost/${BAD_IMAGE}:new`);
-  await simulation.runUntil("the first is stalled", () => reasonOf("x") === "RolloutStalled");
+  await simulation.runUntil("the first is stalled", () => progressingReason("x") === "RolloutStalled");
   simulation.objects.patch("clusters", "y", { spec: { replicas: 1 } });
   await simulation.runUntil("y is smaller, with its old pods", () => imagesOf("y").length === 1);
   expect(imagesOf("y")).toEqual(["localhost/kvorum:dev"]);
@@ -121,7 +121,7 @@ test("a cluster that cannot make progress does not block the upgrade of the othe
   };
   // The API server rejects the larger size of x, and later also its new template.
   simulation.objects.patch("clusters", "x", { spec: { storage: { size: "20Gi" } } });
-  await simulation.runUntil("the status reports the refusal", () => reasonOf("x") === "ObjectRefused");
+  await simulation.runUntil("the status reports the refusal", () => progressingReason("x") === "ObjectRefused");
   isTemplateRefused = true;
   await simulation.upgrade(NEW_IMAGE);
   await simulation.runUntil(
@@ -131,6 +131,6 @@ test("a cluster that cannot make progress does not block the upgrade of the othe
   expect(upgradeOrder()).toEqual(["y", "z"]);
   isTemplateRefused = false;
   await simulation.runUntil("x is upgraded, too", () => imagesOf("x").every((image) => image === NEW_IMAGE));
-  expect(reasonOf("x")).toBe("ObjectRefused");
-  expect(changing.filter((names) => names.length > 1)).toEqual([]);
+  expect(progressingReason("x")).toBe("ObjectRefused");
+  expect(upgradingHistory.filter((names) => names.length > 1)).toEqual([]);
 });

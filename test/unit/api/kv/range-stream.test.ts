@@ -69,17 +69,17 @@ function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, memb
     (error: Error) => (outcome = error.message),
   );
   /** Advances the clock. Returns the stream's outcome, or undefined if it is still open. */
-  const wait = async (ms: number): Promise<string | undefined> => {
+  const advanceClock = async (ms: number): Promise<string | undefined> => {
     await new Promise(setImmediate);
     clock.advance(ms);
     await new Promise(setImmediate);
     return outcome;
   };
   const readAll = async (msPerMessage = 0): Promise<string | undefined> => {
-    while ((await wait(msPerMessage)) === undefined) drained.resolve();
+    while ((await advanceClock(msPerMessage)) === undefined) drained.resolve();
     return outcome;
   };
-  return { pins, keys, wait, readAll };
+  return { pins, keys, wait: advanceClock, readAll };
 }
 
 test.each(["VERSION", "CREATE", "MOD", "VALUE"] as const)(

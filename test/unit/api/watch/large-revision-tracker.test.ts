@@ -34,10 +34,10 @@ test("counts a shared revision once while any stream holds it, and counts each c
  * Reads one revision with `keys` keys in a single pass for `ranges` overlapping ranges. Returns the event lists and the
  * number of deferred ranges.
  */
-function readByRanges(keys: number, ranges: number) {
+function readOverlappingRanges(keyCount: number, rangeCount: number) {
   const lists: (readonly Event[])[] = [];
   let deferredCount = 0;
-  const readers = Array.from({ length: ranges }, (_, index) => ({
+  const readers = Array.from({ length: rangeCount }, (_, index) => ({
     key: bytes("a"),
     rangeEnd: bytes(`z${index}`),
     noPut: false,
@@ -50,14 +50,16 @@ function readByRanges(keys: number, ranges: number) {
   );
   const record = encodeTombstone(bytes("key"));
   runToCompletion(
-    history.addRows(Array.from({ length: keys }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record])),
+    history.addRows(
+      Array.from({ length: keyCount }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record]),
+    ),
   );
   history.finish();
   return { lists, deferredCount };
 }
 
 test("counts events once for overlapping ranges that are read in one pass", () => {
-  const backlogBytes = readByRanges(2000, 3).lists.map((events) => {
+  const backlogBytes = readOverlappingRanges(2000, 3).lists.map((events) => {
     let heldBytes = 0;
     new LargeRevisionTracker({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(
       events,
@@ -68,7 +70,7 @@ test("counts events once for overlapping ranges that are read in one pass", () =
 });
 
 test("defers ranges to the next pass if their event lists would use too much memory", () => {
-  const { lists, deferredCount } = readByRanges(5000, 512);
+  const { lists, deferredCount } = readOverlappingRanges(5000, 512);
   expect([lists.length, deferredCount]).toEqual([256, 256]);
   expect(lists.every(({ length }) => length === 5000)).toBe(true);
 });

@@ -232,7 +232,7 @@ test("watchers of the same keys are sent one list of events, which is encoded on
 
 test("a progress request checks only the watchers that may be behind", async () => {
   const { stream, sinks, sent, state, read } = watchedStream();
-  const progress = (): number => sent.filter(({ created, canceled }) => !created && !canceled).length;
+  const progressResponseCount = (): number => sent.filter(({ created, canceled }) => !created && !canceled).length;
   for (let i = 0; i < 100; i++) stream.requestProgress();
   expect(state.syncChecks).toBeLessThan(WATCHERS + 200);
   sinks[7]?.onBehind?.();
@@ -242,7 +242,7 @@ test("a progress request checks only the watchers that may be behind", async () 
   stream.requestProgress();
   read();
   await new Promise(setImmediate);
-  expect(progress()).toBe(101);
+  expect(progressResponseCount()).toBe(101);
   stream.close();
 });
 

@@ -3,7 +3,7 @@ import { decodeYaml } from "../../../../server/config/sources/go-yaml.ts";
 import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
 /** Reproduces the quirks of the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
-const LIKE_THE_SAMPLE = `
+const SAMPLE_FILE = `
 name: default
 data-dir:
 cors:
@@ -32,7 +32,7 @@ function withFile(text: string) {
 
 describe("the configuration file", () => {
   test("may have the quirks of etcd's sample file", () => {
-    const options = withFile(LIKE_THE_SAMPLE);
+    const options = withFile(SAMPLE_FILE);
     expect(loadValid("--config-file /etcd.yml", options)).toMatchObject({
       name: "default",
       dataDir: "default.etcd",

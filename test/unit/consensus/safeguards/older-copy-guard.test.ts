@@ -6,17 +6,17 @@ import { makeMessage } from "../../../../server/raft/make-message.ts";
 import { emptyLog, silentLogger } from "../../../support/peer-member.ts";
 import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 
-const WITNESS = 9n;
+const REPORTING_PEER = 9n;
 
 /**
  * Creates a group in which only voter 1 has the latest write. The members in `copies` learn from a peer that they once
  * had more entries.
  */
-function groupWithOlderCopies(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
+function groupWithOlderCopies(voters: readonly NodeId[], olderCopies: readonly NodeId[], preVote = true) {
   const group = new RawNodeGroup({ voters }, { preVote });
   const removed = new Set<NodeId>();
   const guards = new Map<NodeId, OlderCopyGuard>();
-  const run = (unreachable: readonly NodeId[]): readonly NodeId[] => {
+  const runElections = (unreachable: readonly NodeId[]): readonly NodeId[] => {
     group.cutOff.clear();
     for (const id of unreachable) group.cutOff.add(id);
     for (let tick = 0; tick < 300; tick++) {
@@ -28,11 +28,11 @@ function groupWithOlderCopies(voters: readonly NodeId[], copies: readonly NodeId
   };
   if (voters.length > 1) {
     group.elect(1n).propose([bytes("acknowledged")]);
-    run(voters);
+    runElections(voters);
   }
   const failures: unknown[] = [];
   const members = { isKnown: (id: NodeId) => voters.includes(id), isRemoved: (id: NodeId) => removed.has(id) };
-  for (const id of copies) {
+  for (const id of olderCopies) {
     const guard = new OlderCopyGuard({
       members,
       onFailure: (error) => void failures.push(error),
@@ -40,11 +40,11 @@ function groupWithOlderCopies(voters: readonly NodeId[], copies: readonly NodeId
       log: group.storages.get(id)!,
       logger: silentLogger,
     });
-    guard.onRecordedIndex(WITNESS, 100);
+    guard.onRecordedIndex(REPORTING_PEER, 100);
     guards.set(id, guard);
   }
   group.isDropped = (message) => guards.get(message.to)?.shouldDrop(message) ?? false;
-  return { group, guards, removed, failures, run };
+  return { group, guards, removed, failures, run: runElections };
 }
 
 test.each([
@@ -55,29 +55,29 @@ test.each([
   ["two of five", [1n, 2n, 3n, 4n, 5n], [2n, 3n], true],
 ])(
   "older copies elect no leader without the newest log, and vote normally once they have it: %s",
-  (_, voters, copies, preVote) => {
-    const { group, guards, run } = groupWithOlderCopies(voters, copies, preVote);
-    expect(run([1n])).toEqual([]);
+  (_, voters, olderCopies, preVote) => {
+    const { group, guards, run: runElections } = groupWithOlderCopies(voters, olderCopies, preVote);
+    expect(runElections([1n])).toEqual([]);
     expect(guards.get(2n)?.appliedIndexToReport()).toBe(0);
-    expect(run([])).toEqual([1n]);
+    expect(runElections([])).toEqual([1n]);
     for (const id of voters) expect(group.applied.get(id)).toEqual(["acknowledged"]);
     expect(guards.get(2n)?.appliedIndexToReport()).toBe(4);
-    expect(run([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
+    expect(runElections([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
   },
 );
 
 test("an older copy of a sole voter does not become leader until the peers that reported it are removed", () => {
-  const { removed, run } = groupWithOlderCopies([1n], [1n]);
-  expect(run([])).toEqual([]);
-  removed.add(WITNESS);
-  expect(run([])).toEqual([1n]);
+  const { removed, run: runElections } = groupWithOlderCopies([1n], [1n]);
+  expect(runElections([])).toEqual([]);
+  removed.add(REPORTING_PEER);
+  expect(runElections([])).toEqual([1n]);
 });
 
 test("an older copy does not wait for a voter's vote request if that voter has reported its log end", () => {
-  const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
-  expect(run([3n])).toEqual([]);
+  const { guards, run: runElections } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
+  expect(runElections([3n])).toEqual([]);
   guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
-  expect(run([3n])).toEqual([1n]);
+  expect(runElections([3n])).toEqual([1n]);
 });
 
 test.each([
@@ -88,9 +88,9 @@ test.each([
 ])(
   "an older copy waits for an unreachable voter unless a peer has applied its removal: a member that %s",
   (_, reportedEnd, leaders) => {
-    const { guards, run } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
+    const { guards, run: runElections } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
     guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...reportedEnd });
-    expect(run([3n])).toEqual(leaders);
+    expect(runElections([3n])).toEqual(leaders);
   },
 );
 
@@ -121,8 +121,8 @@ test("a different fingerprint contradicts the log only at the same index and ter
 });
 
 test("a leader resets the heartbeat's commit index, which would crash a follower that runs on an older copy", () => {
-  const { group, guards, run } = groupWithOlderCopies([1n, 2n], [1n]);
-  run([]);
+  const { group, guards, run: runElections } = groupWithOlderCopies([1n, 2n], [1n]);
+  runElections([]);
   group.tick(1n, 1);
   expect([4, 2].map((index) => guards.get(1n)?.onFirstContact(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
     false,
@@ -141,11 +141,11 @@ test("a different term contradicts the log only at an index that both members ha
 });
 
 test("an older copy that has elected itself as sole voter exits when a member that it has never known connects", () => {
-  const { guards, removed, failures, run } = groupWithOlderCopies([1n], [1n]);
-  removed.add(WITNESS);
-  run([]);
+  const { guards, removed, failures, run: runElections } = groupWithOlderCopies([1n], [1n]);
+  removed.add(REPORTING_PEER);
+  runElections([]);
   for (const [peer, applied] of [
-    [WITNESS, 100],
+    [REPORTING_PEER, 100],
     [7n, 0],
     [8n, 1],
   ] as const)

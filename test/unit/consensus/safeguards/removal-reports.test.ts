@@ -104,11 +104,11 @@ test("a member that returns to a cluster that has continued without it does not 
 });
 
 test("a peer that a working cluster has refuted is still ignored after a full restart, unless it has rejoined", () => {
-  const before = setUp([1n, 2n, 3n], [2n, 3n]);
-  before.state.leader = 3n;
-  before.reports.report(2n);
-  before.clock.advance(3000);
-  const dispute = before.onDisputed.mock.lastCall?.[0];
+  const beforeRestart = setUp([1n, 2n, 3n], [2n, 3n]);
+  beforeRestart.state.leader = 3n;
+  beforeRestart.reports.report(2n);
+  beforeRestart.clock.advance(3000);
+  const dispute = beforeRestart.onDisputed.mock.lastCall?.[0];
   expect(dispute).toEqual({ unconfirmed: [], refuted: [2n] });
 
   const { reports, onRemoved, onDisputed, clock } = setUp([1n, 2n, 3n], [2n, 3n], false, dispute?.refuted);

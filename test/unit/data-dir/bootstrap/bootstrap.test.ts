@@ -10,7 +10,7 @@ import type { PeerCalls, RemoteMember } from "../../../../server/ports/network.t
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-const unused = (): Promise<never> => Promise.reject(new Error("unexpected call"));
+const unexpectedCall = (): Promise<never> => Promise.reject(new Error("unexpected call"));
 
 const OWN_URLS = ["http://x-1:2380"];
 const member = (id: bigint, peerUrls: readonly string[], change: Partial<RemoteMember> = {}): RemoteMember => ({
@@ -22,7 +22,7 @@ const member = (id: bigint, peerUrls: readonly string[], change: Partial<RemoteM
   ...change,
 });
 const RUNNING = member(1n, ["http://x-0:2380"], { name: "x-0", clientUrls: ["http://x-0:2379"] });
-const DEAD = member(2n, OWN_URLS, { name: "x-1", clientUrls: ["http://x-1:2379"] });
+const OLD_VOTER = member(2n, OWN_URLS, { name: "x-1", clientUrls: ["http://x-1:2379"] });
 const LEARNER = member(3n, OWN_URLS, { isLearner: true });
 const UNRELATED = member(4n, ["http://x-2:2380"]);
 
@@ -42,7 +42,7 @@ function join(
   members: readonly RemoteMember[],
   expectedIdentity?: InitialCluster["expectedIdentity"],
   sameUrls?: SameUrls,
-  readable: readonly RemoteMember[] = [],
+  membersServingReads: readonly RemoteMember[] = [],
   initialMembers: InitialCluster["members"] = [
     { name: "x-0", peerUrls: RUNNING.peerUrls },
     { name: "x-1", peerUrls: OWN_URLS },
@@ -52,12 +52,12 @@ function join(
     version: async () => ({ etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" }),
     members: async () => ({ clusterId: 9n, members }),
     downgradeEnabled: (urls) =>
-      readable.some(({ peerUrls }) => peerUrls === urls) ? Promise.resolve(false) : unused(),
-    renewLease: unused,
-    leaseTimeToLive: unused,
-    promote: unused,
-    hashKv: unused,
-    entryOutcome: unused,
+      membersServingReads.some(({ peerUrls }) => peerUrls === urls) ? Promise.resolve(false) : unexpectedCall(),
+    renewLease: unexpectedCall,
+    leaseTimeToLive: unexpectedCall,
+    promote: unexpectedCall,
+    hashKv: unexpectedCall,
+    entryOutcome: unexpectedCall,
   };
   const cluster = {
     selfName: "x-1",
@@ -72,8 +72,8 @@ describe("joining a running cluster with an assigned member ID", () => {
   test("succeeds as the learner with this member's URL, even if a voter shares it or other members exist", async () => {
     for (const members of [
       [RUNNING, LEARNER],
-      [RUNNING, DEAD, LEARNER],
-      [RUNNING, DEAD, LEARNER, UNRELATED],
+      [RUNNING, OLD_VOTER, LEARNER],
+      [RUNNING, OLD_VOTER, LEARNER, UNRELATED],
     ]) {
       const { selfId, clusterId, entries } = await join(members, { selfId: 3n, clusterId: 9n });
       expect([selfId, clusterId, entries]).toEqual([3n, 9n, []]);
@@ -91,19 +91,19 @@ describe("joining a running cluster with an assigned member ID", () => {
     ["the member has not been added", [RUNNING], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
     [
       "the assigned ID is that of the old member",
-      [RUNNING, DEAD, LEARNER],
+      [RUNNING, OLD_VOTER, LEARNER],
       { selfId: 2n, clusterId: 9n },
       "has ID 3, not 2",
       false,
     ],
     [
       "the peer does not list the learner yet",
-      [RUNNING, DEAD],
+      [RUNNING, OLD_VOTER],
       { selfId: 3n, clusterId: 9n },
       "has ID 2, not 3",
       false,
     ],
-    ["the member is a voter", [RUNNING, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
+    ["the member is a voter", [RUNNING, OLD_VOTER], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
     [
       "the learner has run before",
       [RUNNING, { ...LEARNER, clientUrls: ["http://x-1:2379"] }],
@@ -118,7 +118,7 @@ describe("joining a running cluster with an assigned member ID", () => {
   });
 
   test("requires the flags to list all members if no ID is assigned", async () => {
-    expect((await join([RUNNING, DEAD, LEARNER])).selfId).toBe(3n);
+    expect((await join([RUNNING, OLD_VOTER, LEARNER])).selfId).toBe(3n);
     await expect(join([RUNNING, LEARNER, UNRELATED])).rejects.toThrow("member count is unequal");
     await expect(join([RUNNING, UNRELATED])).rejects.toThrow("has no member with the peer URLs http://x-1:2380");
   });
@@ -135,28 +135,28 @@ describe("joining a running cluster with an assigned member ID", () => {
     expect(resolvedHosts.toSorted()).toEqual(["10.0.0.1", "x-1"]);
     await expect(join([RUNNING, UNRELATED], undefined, sameUrls)).rejects.toThrow("has no member with the peer URLs");
     resolvedHosts.length = 0;
-    expect((await join([RUNNING, DEAD], undefined, sameUrls)).selfId).toBe(2n);
+    expect((await join([RUNNING, OLD_VOTER], undefined, sameUrls)).selfId).toBe(2n);
     expect(resolvedHosts).toEqual([]);
   });
 });
 
 describe("rejoining with an empty disk", () => {
   const others = [RUNNING, UNRELATED, member(5n, ["http://x-3:2380"]), member(6n, ["http://x-4:2380"])];
-  const joinWith = (size: number, readable: readonly RemoteMember[], self = DEAD) => {
+  const joinWith = (size: number, membersServingReads: readonly RemoteMember[], self = OLD_VOTER) => {
     const members = [...others.slice(0, size - 1), self];
     const initialMembers = members.map(({ peerUrls }, i) => ({
       name: peerUrls === OWN_URLS ? "x-1" : `other-${String(i)}`,
       peerUrls,
     }));
-    return join(members, undefined, undefined, readable, initialMembers);
+    return join(members, undefined, undefined, membersServingReads, initialMembers);
   };
 
   test.each<[string, number, number]>([
     ["the only other member has all the data", 2, 0],
     ["both other members of three can serve reads", 3, 2],
     ["three other members of five can serve reads", 5, 3],
-  ])("is allowed for a voter that has run before if %s", async (_, size, readable) => {
-    expect((await joinWith(size, others.slice(0, readable))).selfId).toBe(2n);
+  ])("is allowed for a voter that has run before if %s", async (_, size, servingCount) => {
+    expect((await joinWith(size, others.slice(0, servingCount))).selfId).toBe(2n);
   });
 
   test.each([
@@ -166,25 +166,25 @@ describe("rejoining with an empty disk", () => {
     [5, 2, "only 2 of"],
   ])(
     "is rejected for a voter in a cluster of %d if only %d other members can serve reads",
-    async (size, readable, message) => {
-      await expect(joinWith(size, others.slice(0, readable))).rejects.toThrow(message);
+    async (size, servingCount, message) => {
+      await expect(joinWith(size, others.slice(0, servingCount))).rejects.toThrow(message);
     },
   );
 
   test("waits while the other members elect a leader", async () => {
-    const readable: RemoteMember[] = [];
+    const membersServingReads: RemoteMember[] = [];
     const electAfter = (iterations: number): void => {
-      if (iterations === 0) readable.push(...others.slice(0, 2));
+      if (iterations === 0) membersServingReads.push(...others.slice(0, 2));
       else setImmediate(electAfter, iterations - 1);
     };
     electAfter(5);
-    expect((await joinWith(3, readable)).selfId).toBe(2n);
+    expect((await joinWith(3, membersServingReads)).selfId).toBe(2n);
   });
 
   test("needs no readable peers for a learner, or for a member that has never run", async () => {
     for (const self of [
-      { ...DEAD, clientUrls: [] },
-      { ...DEAD, isLearner: true },
+      { ...OLD_VOTER, clientUrls: [] },
+      { ...OLD_VOTER, isLearner: true },
     ]) {
       expect((await joinWith(3, [], self)).selfId).toBe(2n);
     }

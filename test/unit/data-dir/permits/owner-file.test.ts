@@ -6,15 +6,15 @@ import { discardData, readVolume, writeOwnerFile } from "../../../../server/data
 import type { VolumeContents } from "../../../../server/data-dir/permits/volume-verdict.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { SimulatedDisk } from "../../../support/simulated-disk.ts";
-import { JOIN, NEW, PREVIOUS_MEMBER } from "../permit-table.ts";
+import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER } from "../permit-table.ts";
 
 const folder = dataFolder("/data", undefined);
 /**
  * An owner file records the permit, which is the operator's permission to start a member on the volume, and whether
  * that member has started.
  */
-const GRANTED: OwnerFile = { state: "granted", permit: NEW };
-const STARTED: OwnerFile = { state: "started", permit: NEW, member: PREVIOUS_MEMBER };
+const GRANTED: OwnerFile = { state: "granted", permit: NEW_PERMIT };
+const STARTED: OwnerFile = { state: "started", permit: NEW_PERMIT, member: PREVIOUS_MEMBER };
 
 const text = fc.string({ minLength: 1 });
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n });
@@ -67,7 +67,7 @@ describe("an owner file", () => {
   });
 
   test("is human-readable JSON, with IDs in hex", () => {
-    expect(JSON.parse(formatOwnerFile({ ...STARTED, permit: JOIN }))).toMatchObject({
+    expect(JSON.parse(formatOwnerFile({ ...STARTED, permit: JOIN_PERMIT }))).toMatchObject({
       format: 1,
       state: "started",
       memberId: "a",

@@ -6,27 +6,27 @@ import {
   permitJson,
 } from "../../../../server/data-dir/permits/permit.ts";
 import { isSameMember, permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
-import { ADOPT, JOIN, NEW } from "../permit-table.ts";
+import { ADOPT_PERMIT, JOIN_PERMIT, NEW_PERMIT } from "../permit-table.ts";
 
 /**
  * Returns the JSON of a Join permit with some fields changed. A permit is the operator's signed, single-use permission
  * for a pod to start a member on its volume.
  */
 const permitText = (change: Readonly<Record<string, unknown>> = {}): string =>
-  JSON.stringify({ ...permitJson(JOIN), ...change });
+  JSON.stringify({ ...permitJson(JOIN_PERMIT), ...change });
 
 describe("a permit", () => {
   test("is parsed from the format that the operator writes", () => {
     const text = `{"clusterUid":"u","podName":"x-0","podUid":"p1","mode":"Join","memberId":"b","etcdClusterId":"c",
       "initialCluster":[{"name":"x-1","peerUrls":["http://x-1.x-peers:2380"]},
         {"name":"x-0","peerUrls":["http://x-0.x-peers:2380"]}],"token":"u","issuedAt":"2026-01-01T00:00:00Z"}`;
-    expect(parsePermit(text)).toEqual(JOIN);
+    expect(parsePermit(text)).toEqual(JOIN_PERMIT);
   });
 
   test("to adopt a volume names its former cluster", () => {
-    expect(parsePermit(JSON.stringify(permitJson(ADOPT)))).toEqual(ADOPT);
-    expect(permittedMember(ADOPT)).toEqual({ selfId: 0xan, clusterId: 0xcn });
-    const { formerClusterUid: _, ...rest } = permitJson(ADOPT);
+    expect(parsePermit(JSON.stringify(permitJson(ADOPT_PERMIT)))).toEqual(ADOPT_PERMIT);
+    expect(permittedMember(ADOPT_PERMIT)).toEqual({ selfId: 0xan, clusterId: 0xcn });
+    const { formerClusterUid: _, ...rest } = permitJson(ADOPT_PERMIT);
     expect(() => parsePermit(JSON.stringify(rest))).toThrow("formerClusterUid is missing");
   });
 
@@ -68,19 +68,19 @@ describe("a permit", () => {
   });
 
   test("equals another permit only if all fields match", () => {
-    expect(isSamePermit(JOIN, { ...JOIN })).toBe(true);
-    expect(isSamePermit(JOIN, { ...JOIN, issuedAt: "2026-01-01T00:00:01Z" })).toBe(false);
-    expect(isSamePermit(JOIN, { ...JOIN, memberId: 7n })).toBe(false);
-    expect(isSamePermit(JOIN, NEW)).toBe(false);
+    expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT })).toBe(true);
+    expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT, issuedAt: "2026-01-01T00:00:01Z" })).toBe(false);
+    expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT, memberId: 7n })).toBe(false);
+    expect(isSamePermit(JOIN_PERMIT, NEW_PERMIT)).toBe(false);
   });
 
   test("always yields the same member identity, however often it is used", () => {
-    expect(permittedMember(JOIN)).toEqual({ selfId: 0xbn, clusterId: 0xcn });
-    expect(isSameMember(permittedMember(NEW), permittedMember({ ...NEW, issuedAt: "2027-01-01T00:00:00Z" }))).toBe(
-      true,
-    );
-    expect(isSameMember(permittedMember(NEW), permittedMember({ ...NEW, mode: "Restore" }))).toBe(true);
-    expect(isSameMember(permittedMember(NEW), permittedMember({ ...NEW, token: "v" }))).toBe(false);
+    expect(permittedMember(JOIN_PERMIT)).toEqual({ selfId: 0xbn, clusterId: 0xcn });
+    expect(
+      isSameMember(permittedMember(NEW_PERMIT), permittedMember({ ...NEW_PERMIT, issuedAt: "2027-01-01T00:00:00Z" })),
+    ).toBe(true);
+    expect(isSameMember(permittedMember(NEW_PERMIT), permittedMember({ ...NEW_PERMIT, mode: "Restore" }))).toBe(true);
+    expect(isSameMember(permittedMember(NEW_PERMIT), permittedMember({ ...NEW_PERMIT, token: "v" }))).toBe(false);
   });
 });
 

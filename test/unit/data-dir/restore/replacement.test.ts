@@ -93,7 +93,7 @@ test("after a crash at any point, the next process either finds the data untouch
   const outcomes = { begun: 0, untouched: 0 };
   for (let crashAt = 1; ; crashAt++) {
     const root = createDataDir();
-    const before = namesIn(root);
+    const namesBefore = namesIn(root);
     const folder = dataFolder(root, undefined);
     const { disk, hasDied } = crashingDisk(root, crashAt);
     await replaceData(disk, folder, { keepsFormer: true }).catch(() => undefined);
@@ -103,7 +103,7 @@ test("after a crash at any point, the next process either finds the data untouch
       expectReplaced(root);
     } else {
       outcomes.untouched++;
-      expect(namesIn(root).filter((name) => name !== "replacing.json.new")).toEqual(before);
+      expect(namesIn(root).filter((name) => name !== "replacing.json.new")).toEqual(namesBefore);
     }
   }
   expect(outcomes.untouched).toBeGreaterThan(1);

@@ -117,19 +117,19 @@ describe("the check of the data directory at startup", () => {
     else expect(result).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
   });
 
-  const installed = { ...store, identity: { ...storeMarker, bornAt: 30 } };
-  const released = { ...contents, firstIndex: 10, markers: [snapshotMarker] };
+  const installedStore = { ...store, identity: { ...storeMarker, bornAt: 30 } };
+  const compactedLog = { ...contents, firstIndex: 10, markers: [snapshotMarker] };
   test.each<
     [what: string, of: FoundLog["contents"], FoundStore, index: number, term: number, verdict: string | RegExp]
   >([
     ["a store whose index is within its WAL", contents, store, 15, 5, "fits"],
     ["an empty store beside a complete WAL", contents, store, 0, 0, "fits"],
-    ["a store at the snapshot marker where its WAL begins", released, store, 10, 5, "fits"],
-    ["a store from a snapshot that the WAL has not recorded yet", contents, installed, 30, 6, "installed"],
+    ["a store at the snapshot marker where its WAL begins", compactedLog, store, 10, 5, "fits"],
+    ["a store from a snapshot that the WAL has not recorded yet", contents, installedStore, 30, 6, "installed"],
     [
       "a store from a snapshot that supersedes uncommitted entries",
       contents,
-      { ...installed, identity: { ...storeMarker, bornAt: 15 } },
+      { ...installedStore, identity: { ...storeMarker, bornAt: 15 } },
       15,
       6,
       "installed",
@@ -144,7 +144,7 @@ describe("the check of the data directory at startup", () => {
     ],
     [
       "a store that ends before its WAL begins",
-      released,
+      compactedLog,
       store,
       9,
       5,
@@ -169,7 +169,7 @@ describe("the check of the data directory at startup", () => {
     [
       "a WAL that ends before a store that has advanced past its snapshot",
       contents,
-      installed,
+      installedStore,
       31,
       6,
       /the WAL is an older copy/,

@@ -90,10 +90,10 @@ test("rejects pending requests when the hasher stops", async () => {
 test("extremely expensive hashes do not block logins after their callers disconnect", async () => {
   const hasher = createHasher(4);
   const hash = await hasher.hash("password");
-  const endless = `$2a$31$${hash.slice(7)}`;
+  const expensiveHash = `$2a$31$${hash.slice(7)}`;
   let isWaiting = true;
   const guesses = Array.from({ length: 8 }, (_, index) =>
-    hasher.matches(`guess ${String(index)}`, endless, () => isWaiting),
+    hasher.matches(`guess ${String(index)}`, expensiveHash, () => isWaiting),
   );
   const login = hasher.matches("password", hash, alwaysWaiting);
   isWaiting = false;

@@ -9,23 +9,23 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 const TTL_MS = 300_000;
 const CLAIMS = { username: "alice", revision: 7 };
 
-interface Pair {
+interface KeyPair {
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
 }
 
-const PAIRS = {
+const KEY_PAIRS = {
   rsa: generateKeyPairSync("rsa", { modulusLength: 2048 }),
   p256: generateKeyPairSync("ec", { namedCurve: "P-256" }),
   p384: generateKeyPairSync("ec", { namedCurve: "P-384" }),
   p521: generateKeyPairSync("ec", { namedCurve: "P-521" }),
   ed25519: generateKeyPairSync("ed25519"),
-} satisfies Record<string, Pair>;
+} satisfies Record<string, KeyPair>;
 
 type PemEncoding = "pkcs8" | "pkcs1" | "sec1";
 
 function writeKeyFiles(
-  pair: Pair,
+  pair: KeyPair,
   encoding: PemEncoding = "pkcs8",
 ): { readonly privateKeyFile: string; readonly publicKeyFile: string } {
   const folder = tempFolder();
@@ -43,7 +43,7 @@ function secretFile(secret: string): string {
   return path;
 }
 
-function open(options: Partial<SignedTokenOptions>, clock = new ManualClock()): Promise<JwtSigner> {
+function openSigner(options: Partial<SignedTokenOptions>, clock = new ManualClock()): Promise<JwtSigner> {
   const all = { signMethod: "", publicKeyFile: undefined, privateKeyFile: undefined, ttlMs: TTL_MS, ...options };
   return JwtSigner.open(all, clock);
 }
@@ -52,7 +52,7 @@ function decodeSegment(token: string, index: number): unknown {
   return JSON.parse(Buffer.from(token.split(".")[index]!, "base64url").toString());
 }
 
-test.each<[method: string, pair: keyof typeof PAIRS, encoding?: PemEncoding]>([
+test.each<[method: string, pair: keyof typeof KEY_PAIRS, encoding?: PemEncoding]>([
   ["RS256", "rsa"],
   ["RS384", "rsa", "pkcs1"],
   ["RS512", "rsa"],
@@ -67,13 +67,13 @@ test.each<[method: string, pair: keyof typeof PAIRS, encoding?: PemEncoding]>([
 ])(
   "%s: a member with only the public key verifies a token that another member signed",
   async (signMethod, pair, encoding) => {
-    const { privateKeyFile, publicKeyFile } = writeKeyFiles(PAIRS[pair], encoding);
+    const { privateKeyFile, publicKeyFile } = writeKeyFiles(KEY_PAIRS[pair], encoding);
     const clock = new ManualClock();
-    const signer = await open({ signMethod, privateKeyFile, publicKeyFile }, clock);
+    const signer = await openSigner({ signMethod, privateKeyFile, publicKeyFile }, clock);
     const token = await signer.sign(CLAIMS);
     expect(decodeSegment(token, 0)).toEqual({ alg: signMethod, typ: "JWT" });
     expect(decodeSegment(token, 1)).toEqual({ ...CLAIMS, exp: Math.floor((clock.nowMs + TTL_MS) / 1000) });
-    const verifier = await open({ signMethod, publicKeyFile }, clock);
+    const verifier = await openSigner({ signMethod, publicKeyFile }, clock);
     expect([signer.canSign, verifier.canSign]).toEqual([true, false]);
     expect(await verifier.verify(token)).toEqual(CLAIMS);
     expect(await signer.verify(token)).toEqual(CLAIMS);
@@ -82,15 +82,15 @@ test.each<[method: string, pair: keyof typeof PAIRS, encoding?: PemEncoding]>([
 );
 
 test.each(["HS256", "HS384", "HS512"])("%s signs with a secret", async (signMethod) => {
-  const signer = await open({ signMethod, privateKeyFile: secretFile("a secret that nobody knows") });
+  const signer = await openSigner({ signMethod, privateKeyFile: secretFile("a secret that nobody knows") });
   expect(await signer.verify(await signer.sign(CLAIMS))).toEqual(CLAIMS);
-  const other = await open({ signMethod, privateKeyFile: secretFile("another secret, also unknown") });
+  const other = await openSigner({ signMethod, privateKeyFile: secretFile("another secret, also unknown") });
   expect(await other.verify(await signer.sign(CLAIMS))).toBe(undefined);
 });
 
 test("a token expires after its TTL, even if it is cached", async () => {
   const clock = new ManualClock();
-  const signer = await open({ signMethod: "EdDSA", ...writeKeyFiles(PAIRS.ed25519) }, clock);
+  const signer = await openSigner({ signMethod: "EdDSA", ...writeKeyFiles(KEY_PAIRS.ed25519) }, clock);
   const token = await signer.sign(CLAIMS);
   expect(await signer.verify(token)).toEqual(CLAIMS);
   clock.advance(TTL_MS - 1000);
@@ -101,12 +101,12 @@ test("a token expires after its TTL, even if it is cached", async () => {
   expect(await signer.verify(token)).toBe(undefined);
 });
 
-function encoded(value: unknown): string {
+function encodeSegment(value: unknown): string {
   return Buffer.from(JSON.stringify(value)).toString("base64url");
 }
 
 function buildToken(header: object, payload: unknown, secret: string): string {
-  const text = `${encoded(header)}.${encoded(payload)}`;
+  const text = `${encodeSegment(header)}.${encodeSegment(payload)}`;
   return `${text}.${createHmac("sha256", secret).update(text).digest("base64url")}`;
 }
 
@@ -139,20 +139,20 @@ test.each<[what: string, token: string, isValid: boolean]>([
   ["rejects a simple token", "abcdefghijklmnop.7", false],
   ["rejects an empty string", "", false],
 ])("%s", async (_, token, isValid) => {
-  const signer = await open({ signMethod: "HS256", privateKeyFile: secretFile("s") });
+  const signer = await openSigner({ signMethod: "HS256", privateKeyFile: secretFile("s") });
   expect(await signer.verify(token)).toEqual(isValid ? CLAIMS : undefined);
 });
 
 /** Asserts that opening a signer fails with a `TokenKeyError`, and returns its message. */
 async function openErrorMessage(options: Partial<SignedTokenOptions>): Promise<string> {
-  const error: unknown = await open(options).catch((reason: unknown) => reason);
+  const error: unknown = await openSigner(options).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(TokenKeyError);
   return (error as Error).message;
 }
 
 test("rejects unusable keys at startup with an actionable message", async () => {
-  const { privateKeyFile } = writeKeyFiles(PAIRS.rsa);
-  const ec = writeKeyFiles(PAIRS.p256);
+  const { privateKeyFile } = writeKeyFiles(KEY_PAIRS.rsa);
+  const ec = writeKeyFiles(KEY_PAIRS.p256);
   const weak = writeKeyFiles(generateKeyPairSync("rsa", { modulusLength: 1024 }));
   expect(await openErrorMessage({ signMethod: "XX256" })).toMatch(/^sign-method is "XX256": it must be one of RS256, /);
   expect(await openErrorMessage({ signMethod: "RS256" })).toBe(
@@ -189,13 +189,13 @@ test("rejects unusable keys at startup with an actionable message", async () => 
 });
 
 test("cannot sign without a private key", async () => {
-  const { publicKeyFile } = writeKeyFiles(PAIRS.ed25519);
-  const signer = await open({ signMethod: "EdDSA", publicKeyFile });
+  const { publicKeyFile } = writeKeyFiles(KEY_PAIRS.ed25519);
+  const signer = await openSigner({ signMethod: "EdDSA", publicKeyFile });
   await expect(signer.sign(CLAIMS)).rejects.toThrow("cannot sign tokens without a private key");
 });
 
 test("caches the last 1,000 verified tokens", async () => {
-  const signer = await open({ signMethod: "HS256", privateKeyFile: secretFile("s") });
+  const signer = await openSigner({ signMethod: "HS256", privateKeyFile: secretFile("s") });
   const tokens = await Promise.all(
     Array.from({ length: 1001 }, (_, revision) => signer.sign({ username: "alice", revision })),
   );

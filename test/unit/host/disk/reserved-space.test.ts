@@ -46,12 +46,12 @@ test("the WAL uses the reserved space when the disk is full, and fails once the 
   expect([existsSync(path), await segment.size()]).toEqual([false, 100]);
   await segment.close();
 
-  const last = await diskWithReserve(
+  const secondSegment = await diskWithReserve(
     diskFullWhile(() => true),
     reserve,
   ).open(join(folder, "1.wal"), "create");
-  await expect(last.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
-  await last.close();
+  await expect(secondSegment.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
+  await secondSegment.close();
   expect(await reserve.ensureReserved(), "the space is reserved again once it is available").toBe(true);
 });
 
@@ -67,8 +67,8 @@ test("removes a partial reservation if the disk fills up, and can still release 
 
 test("a WAL write succeeds while the store, which hit the full disk first, is releasing the reserve", async () => {
   const folder = tempFolder();
-  const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
-  const reserve = new ReservedSpace(slow, [folder], logger);
+  const slowDisk: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
+  const reserve = new ReservedSpace(slowDisk, [folder], logger);
   await reserve.ensureReserved();
   const disk = diskFullWhile(() => existsSync(join(folder, "spare")));
   const segment = await diskWithReserve(disk, reserve).open(join(folder, "0.wal"), "create");

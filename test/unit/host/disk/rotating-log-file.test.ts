@@ -8,7 +8,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
 const KEEP_ALL = { maxAgeDays: 0, maxBackups: 0, isLocalTime: false, isCompressed: false };
-const NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;
+const ROTATED_FILE_NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;
 
 function open(path: string, rotation?: ConstructorParameters<typeof RotatingLogFile>[1]): RotatingLogFile {
   const file = new RotatingLogFile(path, rotation);
@@ -55,7 +55,7 @@ test("rotates a file to a timestamped name before it exceeds the size limit", ()
   file.write("next\n");
   expect(readFileSync(path, "utf8")).toBe("next\n");
   const [backup = ""] = readdirSync(folder).filter((name) => name !== "etcd.log");
-  expect(backup).toMatch(NAME);
+  expect(backup).toMatch(ROTATED_FILE_NAME);
   expect(readFileSync(join(folder, backup), "utf8")).toBe("12345678\n");
 });
 

@@ -7,7 +7,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 
 test("an unsynced disk stores writes without ever calling sync", async () => {
   let syncs = 0;
-  const counting: Disk = {
+  const syncCountingDisk: Disk = {
     ...nodeDisk,
     open: async (path, mode) => {
       const file = await nodeDisk.open(path, mode);
@@ -16,7 +16,7 @@ test("an unsynced disk stores writes without ever calling sync", async () => {
     },
     syncFolder: async () => void syncs++,
   };
-  const disk = unsyncedDisk(counting);
+  const disk = unsyncedDisk(syncCountingDisk);
   const folder = tempFolder();
   const file = await disk.open(join(folder, "file"), "create");
   await file.allocate(100);

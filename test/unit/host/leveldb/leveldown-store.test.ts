@@ -11,7 +11,7 @@ import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-st
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
-const all: StoreRange = { from: new Uint8Array(), to: undefined };
+const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: text(key), value: text(value) });
 
 test("returns values in the order of the requested keys, and undefined for missing keys", async () => {
@@ -49,7 +49,7 @@ test("a large batch is atomic although it yields to the event loop while it is p
 test("a scan sees the store as it was when it was opened", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
-  const scan = store.scan(all);
+  const scan = store.scan(ALL_KEYS);
   await store.write([put("a", "changed"), put("c", "new")], { sync: true });
   expect(await drain(scan, 1)).toEqual([
     [text("a"), text("1")],
@@ -78,7 +78,7 @@ test("writes are applied in the order of their calls and survive closing", async
   const reopened = await openLeveldownStore(folder);
   expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
   expect(await reopened.sizeOnDisk()).toBeGreaterThan(0);
-  await reopened.compact(all);
+  await reopened.compact(ALL_KEYS);
   expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
   await reopened.close();
 });
@@ -222,7 +222,7 @@ describe("a store that is reopened after a full disk", () => {
   test("preserves a scan's view and serves the queued reads", async () => {
     const unreadable = vi.fn();
     const store = await openWithRows(unreadable);
-    const scan = store.scan(all);
+    const scan = store.scan(ALL_KEYS);
     await scan.next(1);
     fillDisk();
     const writing = store.write([put("b", "changed"), put("c", "3")], { sync: true });
@@ -265,22 +265,22 @@ test("yields to the event loop while it passes a few large rows to LevelDB", asy
 test("a closed store rejects writes and compactions, including a compaction in progress", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1")], { sync: true });
-  const compacting = store.compact(all).catch((error: unknown) => error);
+  const compacting = store.compact(ALL_KEYS).catch((error: unknown) => error);
   await Promise.resolve();
   await store.close();
   expect(String(await compacting)).toContain("the store is closed");
   await expect(store.write([put("b", "2")], { sync: true })).rejects.toThrow("the store is closed");
-  await expect(store.compact(all)).rejects.toThrow("the store is closed");
+  await expect(store.compact(ALL_KEYS)).rejects.toThrow("the store is closed");
 });
 
 test("frees the space that an open scan kept from being compacted once the scan closes", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
-  await store.compact(all);
+  await store.compact(ALL_KEYS);
   await store.write([put("a", "")], { sync: true });
-  const scan = store.scan(all);
+  const scan = store.scan(ALL_KEYS);
   await scan.next(1);
-  await store.compact(all);
+  await store.compact(ALL_KEYS);
   expect(await store.sizeOnDisk()).toBeGreaterThan(1_000_000);
   await scan.close();
   await expect.poll(() => store.sizeOnDisk()).toBeLessThan(100_000);

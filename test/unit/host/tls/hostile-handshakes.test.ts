@@ -31,26 +31,27 @@ import { silentLogger } from "../../../support/peer-member.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { requestOverTls, listenTls } from "../../../support/tls-port.ts";
 
-const [root, upper, lower] = [party("authority"), party("upper"), party("lower")];
+const [root, upperIntermediate, lowerIntermediate] = [party("authority"), party("upper"), party("lower")];
 const [member, attacker] = [party("member"), party("root")];
-const ROOT = forge(root, root, [CA_EXTENSION]);
-const GOOD = forge(member, root, [LOOPBACK_SAN_EXTENSION]);
-const OUT_OF_ORDER =
-  forge(member, lower, [LOOPBACK_SAN_EXTENSION]) +
-  forge(upper, root, [CA_EXTENSION]) +
-  forge(lower, upper, [CA_EXTENSION]);
+const ROOT_CERTIFICATE = forge(root, root, [CA_EXTENSION]);
+const VALID_CERTIFICATE = forge(member, root, [LOOPBACK_SAN_EXTENSION]);
+const OUT_OF_ORDER_CHAIN =
+  forge(member, lowerIntermediate, [LOOPBACK_SAN_EXTENSION]) +
+  forge(upperIntermediate, root, [CA_EXTENSION]) +
+  forge(lowerIntermediate, upperIntermediate, [CA_EXTENSION]);
 
 const privateKeyPem = ({ privateKey }: Party): string => privateKey.export({ type: "pkcs8", format: "pem" });
-const withKey = (spki: Buffer): string => GOOD + forge({ ...attacker, spki }, attacker, [CA_EXTENSION]);
+const chainWithExtraKey = (spki: Buffer): string =>
+  VALID_CERTIFICATE + forge({ ...attacker, spki }, attacker, [CA_EXTENSION]);
 
-function memberFiles(trusted = ROOT): TlsFiles {
+function memberFiles(trusted = ROOT_CERTIFICATE): TlsFiles {
   const folder = tempFolder();
   const file = (name: string, text: string): string => {
     writeFileSync(join(folder, name), text);
     return join(folder, name);
   };
   return {
-    certFile: file("cert", GOOD),
+    certFile: file("cert", VALID_CERTIFICATE),
     keyFile: file("key", privateKeyPem(member)),
     trustedCaFile: file("ca", trusted),
   };
@@ -83,21 +84,26 @@ function startFragmentingProxy(port: number): Promise<number> {
   );
 }
 
-const HOSTILE = [
+const HOSTILE_CHAINS = [
   [
     "a forged certificate that embeds a valid one",
     attacker,
-    forge(attacker, attacker, [extensionWithText(GOOD)]),
+    forge(attacker, attacker, [extensionWithText(VALID_CERTIFICATE)]),
     "unknown authority",
   ],
-  ["a compressed point", member, withKey(compressedKey()), "unsupported public key"],
-  ["a huge exponent", member, withKey(rsaKey(384, 384)), "unsupported public key"],
-  ["a huge modulus", member, withKey(rsaKey(2048, 3)), "unsupported public key"],
-  ["a relative distribution point", member, GOOD + forge(upper, upper, [RELATIVE_CRL]), "distribution point"],
+  ["a compressed point", member, chainWithExtraKey(compressedKey()), "unsupported public key"],
+  ["a huge exponent", member, chainWithExtraKey(rsaKey(384, 384)), "unsupported public key"],
+  ["a huge modulus", member, chainWithExtraKey(rsaKey(2048, 3)), "unsupported public key"],
+  [
+    "a relative distribution point",
+    member,
+    VALID_CERTIFICATE + forge(upperIntermediate, upperIntermediate, [RELATIVE_CRL]),
+    "distribution point",
+  ],
   [
     "hundreds of names",
     member,
-    GOOD + forge(party("a,".repeat(400)), upper, [CA_EXTENSION]),
+    VALID_CERTIFICATE + forge(party("a,".repeat(400)), upperIntermediate, [CA_EXTENSION]),
     "only the certificate and its issuers",
   ],
   [
@@ -106,23 +112,28 @@ const HOSTILE = [
     forge(member, root, [der(0x30, der(6, "551d11"), der(4, der(0x30, "820161".repeat(5000))))]),
     "too many names",
   ],
-  ["too many certificates", member, GOOD + ROOT.repeat(17), "only the certificate and its issuers"],
+  [
+    "too many certificates",
+    member,
+    VALID_CERTIFICATE + ROOT_CERTIFICATE.repeat(17),
+    "only the certificate and its issuers",
+  ],
   [
     "oversized certificates",
     member,
-    GOOD + forge(upper, upper, [extensionWithText("x".repeat(30_000))]),
+    VALID_CERTIFICATE + forge(upperIntermediate, upperIntermediate, [extensionWithText("x".repeat(30_000))]),
     "only the certificate and its issuers",
   ],
 ] as const;
 
 describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
-  test.each(HOSTILE)("rejects a client that presents %s", async (_name, owner, cert, message) => {
+  test.each(HOSTILE_CHAINS)("rejects a client that presents %s", async (_name, owner, cert, message) => {
     const { port, rejections } = await listenTls(memberFiles());
     await expect(requestOverTls(port, createClient({ maxVersion, cert, key: privateKeyPem(owner) }))).rejects.toThrow();
     await expect.poll(() => rejections).toEqual([expect.stringContaining(message)]);
   });
 
-  test.each(HOSTILE)("rejects a server that presents %s", async (_name, owner, cert, message) => {
+  test.each(HOSTILE_CHAINS)("rejects a server that presents %s", async (_name, owner, cert, message) => {
     const port = await listen(
       createServer({ maxVersion, cert, key: privateKeyPem(owner) }, (socket) => socket.end("hello")),
     );
@@ -131,7 +142,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
 
   test("rejects a key that is slow to decode without decoding it", async () => {
     const { port } = await listenTls(memberFiles());
-    const cert = withKey(customCurveKey());
+    const cert = chainWithExtraKey(customCurveKey());
     const start = process.threadCpuUsage();
     const hostile = createClient({ maxVersion, cert, ciphers: "DEFAULT@SECLEVEL=0" });
     const decoded = process.threadCpuUsage();
@@ -141,9 +152,9 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
 
   test("accepts a valid chain that is split across small records and packets", async () => {
     const { port } = await listenTls(memberFiles());
-    const good = createClient({ maxVersion, cert: OUT_OF_ORDER });
+    const validClient = createClient({ maxVersion, cert: OUT_OF_ORDER_CHAIN });
     const inSmallRecords: TlsConnect = (target) => {
-      const socket = good(target);
+      const socket = validClient(target);
       socket.setMaxSendFragment(512);
       return socket;
     };
@@ -152,9 +163,9 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
 
   test("accepts a chain signed by the second of two intermediates with the same name", async () => {
     const cert =
-      forge(member, upper, [LOOPBACK_SAN_EXTENSION]) +
-      forge(party(upper.name), root, [CA_EXTENSION]) +
-      forge(upper, root, [CA_EXTENSION]);
+      forge(member, upperIntermediate, [LOOPBACK_SAN_EXTENSION]) +
+      forge(party(upperIntermediate.name), root, [CA_EXTENSION]) +
+      forge(upperIntermediate, root, [CA_EXTENSION]);
     expect(
       await requestOverTls(
         await startFragmentingProxy((await listenTls(memberFiles())).port),
@@ -171,7 +182,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
 
   test("accepts certificates from either of two CAs with the same name, even if the handshake is fragmented", async () => {
     const sameNameRoot = party(root.name);
-    const { port } = await listenTls(memberFiles(ROOT + forge(sameNameRoot, sameNameRoot, [CA_EXTENSION])));
+    const { port } = await listenTls(memberFiles(ROOT_CERTIFICATE + forge(sameNameRoot, sameNameRoot, [CA_EXTENSION])));
     for (const issuer of [root, sameNameRoot])
       expect(
         await requestOverTls(
@@ -190,8 +201,10 @@ test.each<SecureContextOptions>([
   { ecdhCurve: "ffdhe4096:P-384" },
 ])("verifies both client and server certificates with %o", async (options) => {
   const files = memberFiles();
-  expect(await requestOverTls((await listenTls(files)).port, createClient({ ...options, cert: GOOD }))).toBe("member");
-  const server = createServer({ ...options, cert: GOOD, key: privateKeyPem(member) }, (socket) =>
+  expect(
+    await requestOverTls((await listenTls(files)).port, createClient({ ...options, cert: VALID_CERTIFICATE })),
+  ).toBe("member");
+  const server = createServer({ ...options, cert: VALID_CERTIFICATE, key: privateKeyPem(member) }, (socket) =>
     socket.resume().end("hello"),
   );
   expect(await requestOverTls(await listen(server), clientTls(files, silentLogger))).toBe("member");
@@ -203,7 +216,7 @@ test("rejects malformed extended key usages instead of allowing any usage", () =
 });
 
 test("a negative serial number is refused", () => {
-  const hex = Buffer.from(GOOD.replaceAll(/-.*-/g, ""), "base64").toString("hex");
+  const hex = Buffer.from(VALID_CERTIFICATE.replaceAll(/-.*-/g, ""), "base64").toString("hex");
   expect(() => readPresentedChain([Buffer.from(hex.replace("a003020102020105", "a003020102020185"), "hex")])).toThrow(
     "negative serial",
   );

@@ -33,10 +33,10 @@ test("a client connects only if it trusts the server's CA", async () => {
 test("the server's certificate must name the requested host", async () => {
   const { ca, server } = await createCertificates();
   const elsewhere = await ca.issue("elsewhere", ["example.org"]);
-  const trusting = client({ trustedCaFile: ca.caFile });
-  await expect(requestOverTls((await listenTls(elsewhere)).port, trusting)).rejects.toThrow("127.0.0.1");
-  expect(await requestOverTls((await listenTls(elsewhere)).port, trusting, "example.org")).toBe("elsewhere");
-  expect(await requestOverTls((await listenTls(server)).port, trusting, "localhost")).toBe("server");
+  const trustingClient = client({ trustedCaFile: ca.caFile });
+  await expect(requestOverTls((await listenTls(elsewhere)).port, trustingClient)).rejects.toThrow("127.0.0.1");
+  expect(await requestOverTls((await listenTls(elsewhere)).port, trustingClient, "example.org")).toBe("elsewhere");
+  expect(await requestOverTls((await listenTls(server)).port, trustingClient, "localhost")).toBe("server");
 });
 
 test("with a trusted CA, the server requires a client certificate signed by that CA", async () => {
@@ -75,28 +75,28 @@ test("rejects renegotiation, in which a client could present a different certifi
 test("versions below TLS 1.2 are refused", async () => {
   const { server } = await createCertificates();
   const { port } = await listenTls(server);
-  const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "ALL:@SECLEVEL=0" } as const;
-  const legacyClient: TlsConnect = (options) => connect({ ...options, ...old, rejectUnauthorized: false });
+  const legacyOptions = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "ALL:@SECLEVEL=0" } as const;
+  const legacyClient: TlsConnect = (options) => connect({ ...options, ...legacyOptions, rejectUnauthorized: false });
   await expect(requestOverTls(port, legacyClient)).rejects.toThrow(/protocol version/);
 });
 
 test("new connections use a replaced certificate, or the last valid one if the file is broken", async () => {
   const { ca, server } = await createCertificates();
   const { port } = await listenTls(server);
-  const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile }, silentLogger);
-  expect(await requestOverTls(port, trusting)).toBe("server");
+  const trustingClient = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: ca.caFile }, silentLogger);
+  expect(await requestOverTls(port, trustingClient)).toBe("server");
   await ca.issue("server", ["127.0.0.1"], "renewed");
-  expect(await requestOverTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trustingClient)).toBe("renewed");
   appendFileSync(server.certFile, `\n${readFileSync(ca.caFile, "latin1").slice(0, 300)}`);
-  expect(await requestOverTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trustingClient)).toBe("renewed");
   writeFileSync(server.certFile, "half a certif");
-  expect(await requestOverTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trustingClient)).toBe("renewed");
   rmSync(server.certFile);
   symlinkSync(server.certFile, server.certFile);
-  expect(await requestOverTls(port, trusting)).toBe("renewed");
+  expect(await requestOverTls(port, trustingClient)).toBe("renewed");
   rmSync(server.certFile);
   await ca.issue("server", ["127.0.0.1"], "again");
-  expect(await requestOverTls(port, trusting)).toBe("again");
+  expect(await requestOverTls(port, trustingClient)).toBe("again");
 });
 
 test("serves a replaced certificate on every port, not only on the first one that gets a connection", async () => {
@@ -115,10 +115,10 @@ test("a client's new connections use a replaced CA file", async () => {
   const other = await TestCA.make(folder, "other");
   const caFile = join(folder, "ca.pem");
   copyFileSync(other.caFile, caFile);
-  const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: caFile }, silentLogger);
-  await expect(requestOverTls(port, trusting)).rejects.toThrow();
+  const trustingClient = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: caFile }, silentLogger);
+  await expect(requestOverTls(port, trustingClient)).rejects.toThrow();
   copyFileSync(ca.caFile, caFile);
-  expect(await requestOverTls(port, trusting)).toBe("server");
+  expect(await requestOverTls(port, trustingClient)).toBe("server");
 });
 
 test.each<
@@ -150,11 +150,11 @@ test.each<
     ({ certFile, keyFile, empty }) => ({ certFile, keyFile, trustedCaFile: empty }),
     /CA file contains no PEM certificate.*empty\.pem/,
   ],
-])("throws a descriptive error if %s", async (_name, pick, message) => {
+])("throws a descriptive error if %s", async (_name, selectFiles, message) => {
   const { folder, ca, server } = await createCertificates();
   const empty = join(folder, "empty.pem");
   writeFileSync(empty, "nothing");
-  const files = pick({ ...server, empty, other: await ca.issue("other", []) });
+  const files = selectFiles({ ...server, empty, other: await ca.issue("other", []) });
   expect(() => new ServerTls(files, silentLogger)).toThrow(TlsFileError);
   expect(() => new ServerTls(files, silentLogger)).toThrow(message);
 });

@@ -38,9 +38,9 @@ test("the saved bytecode includes the functions that have run, and the next star
   const folder = programFolder();
   const savedBytes = (): number => statSync(join(folder, "main.js.compiled")).size;
   expect(evaluate(folder, "program.save(); compiled")).toBe("false,false");
-  const before = savedBytes();
+  const bytesBefore = savedBytes();
   expect(evaluate(folder, "main.sum(1); program.save(); compiled")).toBe("true,true");
-  expect(savedBytes()).toBeGreaterThan(before + 1000);
+  expect(savedBytes()).toBeGreaterThan(bytesBefore + 1000);
 });
 
 test("ignores bytecode that was saved under different V8 flags", () => {

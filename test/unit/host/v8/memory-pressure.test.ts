@@ -4,20 +4,20 @@ import { MemoryPressure } from "../../../../server/host/v8/memory-pressure.ts";
 const MIB = 2 ** 20;
 
 /** Returns the memory readings, in MiB, that trigger a collection in a process with the given limit. */
-function collections(limitMib: number, usesMib: readonly number[]): number[] {
+function triggeringReadings(limitMib: number, readingsMib: readonly number[]): number[] {
   const pressure = new MemoryPressure(limitMib * MIB);
-  return usesMib.filter((mib) => pressure.isDue(mib * MIB));
+  return readingsMib.filter((mib) => pressure.isDue(mib * MIB));
 }
 
 test("garbage is collected only near the limit", () => {
-  expect(collections(256, [100, 199, 201])).toEqual([201]);
-  expect(collections(2048, [1800, 1850])).toEqual([1850]);
+  expect(triggeringReadings(256, [100, 199, 201])).toEqual([201]);
+  expect(triggeringReadings(2048, [1800, 1850])).toEqual([1850]);
 });
 
 test("after a collection that frees nothing, the next one waits until a quarter of the remaining memory is used", () => {
-  expect(collections(256, [210, 210, 221, 222, 222, 231])).toEqual([210, 222, 231]);
+  expect(triggeringReadings(256, [210, 210, 221, 222, 222, 231])).toEqual([210, 222, 231]);
 });
 
 test("once memory is free again, the first threshold applies again", () => {
-  expect(collections(256, [240, 130, 205])).toEqual([240, 205]);
+  expect(triggeringReadings(256, [240, 130, 205])).toEqual([240, 205]);
 });

@@ -5,9 +5,9 @@ import { freePorts } from "../../../support/free-ports.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { strictGuard } from "../../../support/strict-guard.ts";
 
-let opened: PeerPort | undefined;
+let openPort: PeerPort | undefined;
 afterEach(() => {
-  opened?.stop();
+  openPort?.stop();
 });
 
 /** Binds a peer port that does not serve requests yet. */
@@ -17,7 +17,7 @@ async function bindPort(): Promise<{ readonly port: PeerPort; readonly url: stri
   const parsed = parseServerUrl(url);
   if (!parsed.ok) throw new Error("the URL should be valid");
   const port = new PeerPort({ listenPeerUrls: [parsed.value] }, silentLogger, strictGuard);
-  opened = port;
+  openPort = port;
   await port.listen(undefined);
   return { port, url };
 }

@@ -10,7 +10,7 @@ import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
 import { permitJson, type Permit } from "../../../../server/data-dir/permits/permit.ts";
 import { strictGuard } from "../../../support/strict-guard.ts";
-import { NEW, TARGET_POD } from "../../data-dir/permit-table.ts";
+import { NEW_PERMIT, TARGET_POD } from "../../data-dir/permit-table.ts";
 
 const { podName, podUid, clusterUid } = TARGET_POD;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;
@@ -44,7 +44,7 @@ async function send(url: string, method = "GET", body?: string) {
  * Returns a request body with a permit and a dummy signature. A permit is the operator's permission for a pod to start
  * a member on its volume.
  */
-const signed = (permit: unknown): string =>
+const signedPermitBody = (permit: unknown): string =>
   JSON.stringify({ payload: Buffer.from(JSON.stringify(permit)).toString("base64"), signature: "AA==" });
 
 describe("the peer port of a supervised member", () => {
@@ -61,17 +61,24 @@ describe("the peer port of a supervised member", () => {
         return undefined;
       },
     });
-    expect(await send(`${url}/kvorum/v1/permit`, "POST", signed(permitJson(NEW)))).toEqual({
+    expect(await send(`${url}/kvorum/v1/permit`, "POST", signedPermitBody(permitJson(NEW_PERMIT)))).toEqual({
       status: 200,
       text: "{}\n",
     });
-    expect(offered).toEqual([NEW]);
+    expect(offered).toEqual([NEW_PERMIT]);
   });
 
   test.each<[string, string, string, Partial<MemberEndpoints>, number, string]>([
-    ["a permit that the member declines", "POST", signed(permitJson(NEW)), { offer: async () => "no" }, 409, "no"],
-    ["an invalid signature", "POST", signed({}), { isSigned: () => false }, 403, "invalid permit signature"],
-    ["a signed payload that is not a permit", "POST", signed({}), {}, 400, "clusterUid is missing"],
+    [
+      "a permit that the member declines",
+      "POST",
+      signedPermitBody(permitJson(NEW_PERMIT)),
+      { offer: async () => "no" },
+      409,
+      "no",
+    ],
+    ["an invalid signature", "POST", signedPermitBody({}), { isSigned: () => false }, 403, "invalid permit signature"],
+    ["a signed payload that is not a permit", "POST", signedPermitBody({}), {}, 400, "clusterUid is missing"],
     ["a body that is not JSON", "POST", "permit", {}, 400, "the body is not JSON"],
     ["an unsigned payload", "POST", `{"payload":"e30="}`, {}, 400, "signature is missing"],
     ["an oversized body", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "must not exceed 65536 bytes"],
@@ -84,7 +91,7 @@ describe("the peer port of a supervised member", () => {
 
   test("does not parse a payload that the operator has not signed", async () => {
     const url = await serve({ isSigned: () => false });
-    expect((await send(`${url}/kvorum/v1/permit`, "POST", signed("no permit"))).status).toBe(403);
+    expect((await send(`${url}/kvorum/v1/permit`, "POST", signedPermitBody("no permit"))).status).toBe(403);
   });
 
   test("disconnects a client that sends an endless body", async () => {

@@ -3,10 +3,10 @@ import { identityResponse, type Phase } from "../../../../server/main/pod/phase.
 import type { Node } from "../../../../server/node/node.ts";
 import { permittedMember } from "../../../../server/data-dir/permits/permitted-member.ts";
 import { hexId } from "../../../../server/base/ids.ts";
-import { JOIN, NEW, PREVIOUS_MEMBER, TARGET_POD } from "../../data-dir/permit-table.ts";
+import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER, TARGET_POD } from "../../data-dir/permit-table.ts";
 
 const POD = { podName: "x-0", podUid: "p1", clusterUid: "u" };
-const initialMember = permittedMember(NEW);
+const initialMember = permittedMember(NEW_PERMIT);
 
 test.each<[string, Phase, object]>([
   [
@@ -21,7 +21,7 @@ test.each<[string, Phase, object]>([
   ],
   [
     "a pod with a permit to bootstrap a cluster",
-    { kind: "starting", owner: { state: "granted", permit: NEW }, message: "starts" },
+    { kind: "starting", owner: { state: "granted", permit: NEW_PERMIT }, message: "starts" },
     {
       phase: "Starting",
       volume: "Granted",
@@ -32,12 +32,12 @@ test.each<[string, Phase, object]>([
   ],
   [
     "a pod with a permit to join",
-    { kind: "starting", owner: { state: "granted", permit: JOIN }, message: "starts" },
+    { kind: "starting", owner: { state: "granted", permit: JOIN_PERMIT }, message: "starts" },
     { phase: "Starting", volume: "Granted", memberId: "b", etcdClusterId: "c", message: "starts" },
   ],
   [
     "a starting member that peers may already know",
-    { kind: "starting", owner: { state: "started", permit: JOIN, member: PREVIOUS_MEMBER }, message: "waits" },
+    { kind: "starting", owner: { state: "started", permit: JOIN_PERMIT, member: PREVIOUS_MEMBER }, message: "waits" },
     { phase: "Starting", volume: "Owned", memberId: "a", etcdClusterId: "c", message: "waits" },
   ],
   [

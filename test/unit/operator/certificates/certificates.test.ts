@@ -88,11 +88,15 @@ test("a CA is renewed before its expiry would shorten a certificate's lifetime",
 
 test("a certificate needs reissuing if it lacks a host or its Secret is damaged", async () => {
   const names = ["etcd.example.com", "2001:DB8::1", "::ffff:192.0.2.1", "db::no::address"];
-  const named = desired("Members", etcdCluster({ tls: { mode: "Optional", names } }));
-  expect(problemOf(members, named)).toBe("it does not cover all required hosts");
-  expect(problemOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
-  const fewer = desired("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
-  expect(problemOf(await issueSecret(named, { caSecret, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
+  const withExtraNames = desired("Members", etcdCluster({ tls: { mode: "Optional", names } }));
+  expect(problemOf(members, withExtraNames)).toBe("it does not cover all required hosts");
+  expect(
+    problemOf(await issueSecret(withExtraNames, { caSecret, former: members, nowMs: NOW_MS }), withExtraNames),
+  ).toBeUndefined();
+  const withFewerNames = desired("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
+  expect(
+    problemOf(await issueSecret(withExtraNames, { caSecret, former: members, nowMs: NOW_MS }), withFewerNames),
+  ).toBeUndefined();
   const problemWithOverrides = (overrides: SecretData) => problemOf({ ...members, ...overrides }, desired("Members"));
   expect(problemWithOverrides({ "tls.key": connection["tls.key"] })).toBe(
     "the private key does not match the certificate",
@@ -106,49 +110,49 @@ test("a certificate needs reissuing if it lacks a host or its Secret is damaged"
 });
 
 test("during a CA rotation, a Secret trusts both CAs before it gets a certificate from the new one", async () => {
-  const next = await issue("Authority");
-  expect(evaluate(members, desired("Members"), { by: next })).toMatchObject({
+  const nextCA = await issue("Authority");
+  expect(evaluate(members, desired("Members"), { by: nextCA })).toMatchObject({
     problem: undefined,
     hasCurrentBundle: false,
   });
-  const withBothCAs = await issue("Members", next, members);
+  const withBothCAs = await issue("Members", nextCA, members);
   expect(fingerprint(withBothCAs)).toBe(fingerprint(members));
-  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(next), fingerprint(caSecret)]);
-  const renewed = await issue("Members", next, withBothCAs, NOW_MS + 250 * DAY_MS);
-  expect(secretCertificate(renewed)?.issuer).toBe(secretCertificate(next)?.subject);
-  expect(trustedFingerprints(renewed)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
+  const renewed = await issue("Members", nextCA, withBothCAs, NOW_MS + 250 * DAY_MS);
+  expect(secretCertificate(renewed)?.issuer).toBe(secretCertificate(nextCA)?.subject);
+  expect(trustedFingerprints(renewed)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
   const reissued = await issueSecret(desired("Operator"), {
-    caSecret: next,
+    caSecret: nextCA,
     former: undefined,
     others: [withBothCAs],
     nowMs: NOW_MS,
   });
-  expect(trustedFingerprints(reissued)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  expect(trustedFingerprints(reissued)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
 });
 
 test("the previous CA stays trusted while any certificate from it is in use, however often the names change", async () => {
-  const next = await issue("Authority");
+  const nextCA = await issue("Authority");
   const others = [connection];
-  let current = await issue("Members", next, members);
+  let current = await issue("Members", nextCA, members);
   for (const name of ["a.example", "b.example", "c.example"]) {
-    const named = desired("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
-    current = await issueSecret(named, { caSecret: next, former: current, others, nowMs: NOW_MS + DAY_MS });
-    expect(secretCertificate(current)?.issuer).toBe(secretCertificate(next)?.subject);
-    expect(trustedFingerprints(current)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+    const withExtraNames = desired("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
+    current = await issueSecret(withExtraNames, { caSecret: nextCA, former: current, others, nowMs: NOW_MS + DAY_MS });
+    expect(secretCertificate(current)?.issuer).toBe(secretCertificate(nextCA)?.subject);
+    expect(trustedFingerprints(current)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
   }
-  const later = { caSecret: next, former: current, nowMs: NOW_MS + 366 * DAY_MS };
+  const later = { caSecret: nextCA, former: current, nowMs: NOW_MS + 366 * DAY_MS };
   expect(trustedFingerprints(await issueSecret(desired("Members"), { ...later, others }))).toContain(
     fingerprint(caSecret),
   );
-  expect(trustedFingerprints(await issueSecret(desired("Members"), later))).toEqual([fingerprint(next)]);
+  expect(trustedFingerprints(await issueSecret(desired("Members"), later))).toEqual([fingerprint(nextCA)]);
 });
 
 test("renewal is postponed until a new CA is three months old", async () => {
   const lateMs = NOW_MS + 240 * DAY_MS;
-  const next = await issue("Authority", undefined, undefined, lateMs);
-  const withBothCAs = await issue("Members", next, members, lateMs);
+  const nextCA = await issue("Authority", undefined, undefined, lateMs);
+  const withBothCAs = await issue("Members", nextCA, members, lateMs);
   const problemAfterDays = (days: number) =>
-    problemOf(withBothCAs, desired("Members"), { by: next, nowMs: NOW_MS + days * DAY_MS });
+    problemOf(withBothCAs, desired("Members"), { by: nextCA, nowMs: NOW_MS + days * DAY_MS });
   expect(problemAfterDays(329)).toBeUndefined();
   expect(problemAfterDays(331)).toBe("it is due for renewal");
 });
@@ -162,7 +166,7 @@ test.each([
       ? generateKeyPairSync("rsa", { modulusLength: 2048 })
       : generateKeyPairSync("ec", { namedCurve: "P-384" });
   const pem = privateKey.export({ type, format: "pem" } as never) as string;
-  const certificate = await selfSignedBy(privateKey);
+  const certificate = await createSelfSignedCA(privateKey);
   const other = {
     "tls.crt": Buffer.from(certificate).toString("base64"),
     "tls.key": Buffer.from(pem).toString("base64"),
@@ -178,7 +182,7 @@ test.each([
 /** Creates a CA Secret in cert-manager's format. Each call uses a new key and the same subject. */
 async function createProvidedCA(days = 3650): Promise<SecretData> {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-384" });
-  const certificate = await selfSignedBy(privateKey, { days, hasKeyId: true });
+  const certificate = await createSelfSignedCA(privateKey, { days, hasKeyId: true });
   return secretData({
     "tls.crt": certificate,
     "tls.key": privateKey.export({ type: "sec1", format: "pem" }),
@@ -189,18 +193,18 @@ test("a user-provided CA is rotated in like a generated one, regardless of its a
   const laterMs = NOW_MS + 300 * DAY_MS;
   const provided = await createProvidedCA();
   expect(validateProvidedCA(provided, desired("Authority"), laterMs)).toBeUndefined();
-  const next = await copyProvidedCA(provided, laterMs);
-  expect(isCopyOfProvidedCA(next, provided)).toBe(true);
+  const nextCA = await copyProvidedCA(provided, laterMs);
+  expect(isCopyOfProvidedCA(nextCA, provided)).toBe(true);
   const current = await issue("Members", caSecret, undefined, laterMs - DAY_MS);
-  expect(evaluate(current, desired("Members"), { by: next, nowMs: laterMs })).toMatchObject({
+  expect(evaluate(current, desired("Members"), { by: nextCA, nowMs: laterMs })).toMatchObject({
     problem: undefined,
     hasCurrentBundle: false,
   });
-  const withBothCAs = await issue("Members", next, current, laterMs);
+  const withBothCAs = await issue("Members", nextCA, current, laterMs);
   expect(fingerprint(withBothCAs)).toBe(fingerprint(current));
-  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(next), fingerprint(caSecret)]);
+  expect(trustedFingerprints(withBothCAs)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
   // Even a certificate that is due for renewal is not reissued by the new CA yet.
-  const due = await issue("Members", next, members, laterMs);
+  const due = await issue("Members", nextCA, members, laterMs);
   expect(fingerprint(due)).toBe(fingerprint(members));
 });
 
@@ -245,7 +249,7 @@ test("an unusable user-provided CA is rejected with an explanation", async () =>
 });
 
 /** Creates a self-signed CA certificate for an existing key. */
-async function selfSignedBy(key: KeyObject, { days = 3650, hasKeyId = false } = {}): Promise<string> {
+async function createSelfSignedCA(key: KeyObject, { days = 3650, hasKeyId = false } = {}): Promise<string> {
   const pkcs8 = key.export({ type: "pkcs8", format: "der" });
   const spki = createPublicKey(key).export({ type: "spki", format: "der" });
   const isRsa = key.asymmetricKeyType === "rsa";
@@ -326,11 +330,11 @@ test("a certificate copies its issuer's name byte for byte", async () => {
   // Encodes the name as a UTF8String, as OpenSSL does. By default, the library would choose PrintableString.
   const name = `CN=#0c0d${Buffer.from("own authority").toString("hex")}`;
   const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" };
-  const own = await X509CertificateGenerator.createSelfSigned({ keys, name, signingAlgorithm });
+  const caCertificate = await X509CertificateGenerator.createSelfSigned({ keys, name, signingAlgorithm });
   const pkcs8 = await crypto.subtle.exportKey("pkcs8", keys.privateKey);
-  const issuer = { certificate: own.toString("pem"), key: PemConverter.encode(pkcs8, "PRIVATE KEY") };
+  const issuer = { certificate: caCertificate.toString("pem"), key: PemConverter.encode(pkcs8, "PRIVATE KEY") };
   const range = { notBefore: new Date(NOW_MS), notAfter: new Date(NOW_MS + DAY_MS) };
   const { certificate } = await issueCertificate({ subject: "CN=x", hosts: [], isCA: false, ...range, issuer });
   const issuerName = new X509Certificate(certificate).issuerName.toArrayBuffer();
-  expect(Buffer.from(issuerName)).toEqual(Buffer.from(own.subjectName.toArrayBuffer()));
+  expect(Buffer.from(issuerName)).toEqual(Buffer.from(caCertificate.subjectName.toArrayBuffer()));
 });

@@ -28,7 +28,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
  * These tests take the commands that the resource builders generate for Jobs and init containers, and run them through
  * the operator's CLI as a pod would. This catches a flag that only one of the two sides supports.
  */
-const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
+const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "uid-x", backup: "nightly" });
 const UPLOAD = {
   purpose: "upload",
@@ -41,7 +41,7 @@ const UPLOAD = {
 const cluster = { metadata: { name: "y", namespace: "ns", uid: "uid-y" } } as EtcdCluster;
 
 /** Returns a Job's store access settings. A temporary folder holds the credentials that the kubelet would mount. */
-function accessTo(fake: FakeS3): StoreAccess {
+function storeAccessFor(fake: FakeS3): StoreAccess {
   const credentialsSecretRef = { name: "keys" };
   const s3 = {
     bucket: "b",
@@ -81,7 +81,7 @@ async function startFakeMember(): Promise<string> {
     maintenance: {
       status: () => ({ header: { clusterId: 9n, memberId: 2n }, leader: 1n, version: "3.6.16", dbSize: 4096n }),
       async *snapshot() {
-        yield { blob: golden };
+        yield { blob: goldenSnapshot };
       },
     },
     kv: { range: () => ({}) },
@@ -91,7 +91,7 @@ async function startFakeMember(): Promise<string> {
 
 test("the generated commands upload, verify, restore and delete a backup", async () => {
   const fake = await fakeS3();
-  const access = accessTo(fake);
+  const access = storeAccessFor(fake);
   const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, access);
   const upload = { ...UPLOAD, endpoint: await startFakeMember() };
   const workFolderArgs = ["--work-folder", tempFolder()];
@@ -110,11 +110,11 @@ test("the generated commands upload, verify, restore and delete a backup", async
   expect(found).toMatchObject({ exitCode: 0, result: { ok: true, command: "backup-find", key, sha256, revision: 14 } });
 
   const [data, fetched] = [tempFolder(), tempFolder()];
-  const mounted = (command: readonly string[]) =>
+  const withLocalFolders = (command: readonly string[]) =>
     command.map((arg) => arg.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data));
-  const fetch = mounted(fetchCommand({ key, sha256 }, access));
+  const fetch = withLocalFolders(fetchCommand({ key, sha256 }, access));
   expect(await run(fetch)).toMatchObject({ exitCode: 0, result: { ok: true, command: "backup-verify", sha256 } });
-  const restore = mounted(restoreCommand(cluster, { key }));
+  const restore = withLocalFolders(restoreCommand(cluster, { key }));
   expect(await run(restore, ["--pod=y-1"])).toMatchObject({ exitCode: 0, result: { ok: true, outcome: "NotSeed" } });
   expect(readdirSync(data)).toEqual([]);
   expect(await run(restore)).toMatchObject({
@@ -132,7 +132,7 @@ test("the generated commands upload, verify, restore and delete a backup", async
 test("a backup from another cluster's member at the same address fails and is not retryable", async () => {
   const fake = await fakeS3();
   const foreign = { ...UPLOAD, endpoint: await startFakeMember(), clusterId: "8" };
-  const { exitCode, result } = await run(backupCommand(foreign, accessTo(fake)), ["--work-folder", tempFolder()]);
+  const { exitCode, result } = await run(backupCommand(foreign, storeAccessFor(fake)), ["--work-folder", tempFolder()]);
   expect({ exitCode, result }).toMatchObject({
     exitCode: 2,
     result: { ok: false, error: { code: "Foreign", retryable: false } },
@@ -144,7 +144,7 @@ test("a failure is printed as the last line, and the exit code shows whether it 
   const fake = await fakeS3(({ key: object }) =>
     object.includes("refused") ? [403, "InvalidAccessKeyId"] : undefined,
   );
-  const access = accessTo(fake);
+  const access = storeAccessFor(fake);
   const missing = await run(backupCommand({ purpose: "verify", key }, access), ["--work-folder", tempFolder()]);
   expect(missing).toMatchObject({
     exitCode: 2,
@@ -177,7 +177,7 @@ test.each([
 
 test("revisions do not decrease when the seed's disk is lost and the backup is from an earlier incarnation", async () => {
   const [fetched, data] = [tempFolder(), tempFolder()];
-  writeFileSync(join(fetched, "old.db"), golden);
+  writeFileSync(join(fetched, "old.db"), goldenSnapshot);
   const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };
   const restored = { ...etcdCluster(), status: { restoring, highestRevision: 1_000_000_500 } };
   const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db" }, PLATFORM);
@@ -190,7 +190,7 @@ test("revisions do not decrease when the seed's disk is lost and the backup is f
 
 test("a new EtcdBackup with the name of an old one neither reports, replaces nor deletes its snapshot", async () => {
   const fake = await fakeS3();
-  const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, accessTo(fake));
+  const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, storeAccessFor(fake));
   const upload = { ...UPLOAD, endpoint: await startFakeMember() };
   const workFolderArgs = ["--work-folder", tempFolder()];
   await run(commandFor(upload), workFolderArgs);

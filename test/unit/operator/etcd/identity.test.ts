@@ -22,19 +22,20 @@ async function startPeerServer(respond: (request: IncomingMessage, response: Ser
  * The identity that a pod reports while it waits for a permit, which is the operator's signed permission to start a
  * member.
  */
-const waiting = { podName: "x-0", podUid: "u0", clusterUid: "c", phase: "Waiting", volume: "Empty" };
-const running = { ...waiting, phase: "Running", volume: "Owned", memberId: "a0", etcdClusterId: "c1" };
+const waitingIdentity = { podName: "x-0", podUid: "u0", clusterUid: "c", phase: "Waiting", volume: "Empty" };
+const runningIdentity = { ...waitingIdentity, phase: "Running", volume: "Owned", memberId: "a0", etcdClusterId: "c1" };
 
-test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volume belongs to y-0" }])(
-  "reads an identity and ignores unknown fields: %o",
-  async (identity) => {
-    const url = await startPeerServer((request, response) => {
-      expect([request.method, request.url]).toEqual(["GET", "/kvorum/v1/identity"]);
-      response.end(JSON.stringify({ ...identity, somethingNew: 1 }));
-    });
-    expect(await fetchIdentity(url)).toEqual({ kind: "Identity", identity });
-  },
-);
+test.each([
+  waitingIdentity,
+  runningIdentity,
+  { ...waitingIdentity, volume: "Foreign", message: "the volume belongs to y-0" },
+])("reads an identity and ignores unknown fields: %o", async (identity) => {
+  const url = await startPeerServer((request, response) => {
+    expect([request.method, request.url]).toEqual(["GET", "/kvorum/v1/identity"]);
+    response.end(JSON.stringify({ ...identity, somethingNew: 1 }));
+  });
+  expect(await fetchIdentity(url)).toEqual({ kind: "Identity", identity });
+});
 
 test.each([
   ["an error status", (response: ServerResponse) => response.writeHead(404).end("404 page not found"), "status 404"],
@@ -42,12 +43,12 @@ test.each([
   ["null", (response: ServerResponse) => response.end("null"), "the response is not a member identity"],
   [
     "an unknown phase",
-    (response: ServerResponse) => response.end(JSON.stringify({ ...waiting, phase: "Dreaming" })),
+    (response: ServerResponse) => response.end(JSON.stringify({ ...waitingIdentity, phase: "Dreaming" })),
     "the response is not a member identity",
   ],
   [
     "no pod UID",
-    (response: ServerResponse) => response.end(JSON.stringify({ ...waiting, podUid: undefined })),
+    (response: ServerResponse) => response.end(JSON.stringify({ ...waitingIdentity, podUid: undefined })),
     "the response is not a member identity",
   ],
   ["an oversized body", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],

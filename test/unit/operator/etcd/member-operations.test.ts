@@ -114,8 +114,8 @@ test("removing a member succeeds even if it is already removed", async () => {
   });
   expect(await removeMember(existing.client, "8000000000000001")).toEqual({ ok: true, value: undefined });
   expect(removed).toEqual([0x8000000000000001n]);
-  const gone = await connect({ cluster: { memberRemove: refuse("member-not-found") } });
-  expect(await removeMember(gone.client, "2")).toEqual({ ok: true, value: undefined });
+  const alreadyRemoved = await connect({ cluster: { memberRemove: refuse("member-not-found") } });
+  expect(await removeMember(alreadyRemoved.client, "2")).toEqual({ ok: true, value: undefined });
 });
 
 test("transfers leadership to the given member", async () => {
@@ -190,9 +190,9 @@ test.each(kinds)("the etcd error %s maps to %s", async (fault, kind) => {
 });
 
 test("distinguishes an unreachable member, an unsupported method and a timeout", async () => {
-  const gone = await fakeEtcd({});
-  gone.stop();
-  const unreachableClient = new Client({ endpoints: [gone.endpoint] });
+  const stoppedMember = await fakeEtcd({});
+  stoppedMember.stop();
+  const unreachableClient = new Client({ endpoints: [stoppedMember.endpoint] });
   onTestFinished(() => unreachableClient.close());
   expect(await listMembers(unreachableClient)).toMatchObject({ failure: { kind: "Unreachable" } });
   const { client: clientWithoutMethod } = await connect({ cluster: { memberList: () => ({}) } });

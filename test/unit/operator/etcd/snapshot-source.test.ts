@@ -4,7 +4,7 @@ import { findSnapshotSources, readSnapshot, type SourcePreference } from "../../
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
 
-const NO_PEER = "http://127.0.0.1:1";
+const CLOSED_PORT_URL = "http://127.0.0.1:1";
 
 interface FakeMember {
   readonly id: bigint;
@@ -15,7 +15,7 @@ interface FakeMember {
   readonly isUnhealthy?: boolean;
 }
 
-function member({
+function startMember({
   id,
   leader = 1n,
   clusterId = 9n,
@@ -37,44 +37,46 @@ function member({
   return fakeEtcd(handlers);
 }
 
-async function find(members: readonly FakeMember[], preference: SourcePreference = "PreferFollower") {
-  const fakes = await Promise.all(members.map(member));
+async function findSources(members: readonly FakeMember[], preference: SourcePreference = "PreferFollower") {
+  const fakes = await Promise.all(members.map(startMember));
   return findSnapshotSources(
-    fakes.map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER })),
+    fakes.map(({ endpoint }) => ({ endpoint, peerUrl: CLOSED_PORT_URL })),
     preference,
   );
 }
 
-const ids = (sources: Awaited<ReturnType<typeof find>>) => sources.map(({ memberId }) => memberId);
+const ids = (sources: Awaited<ReturnType<typeof findSources>>) => sources.map(({ memberId }) => memberId);
 
 test("orders followers by Raft index, and puts the leader last unless it is preferred", async () => {
   const members = [{ id: 1n, raftIndex: 30n }, { id: 2n }, { id: 3n, raftIndex: 20n }];
-  expect(ids(await find(members))).toEqual(["3", "2", "1"]);
-  expect(ids(await find(members, "Leader"))).toEqual(["1", "3", "2"]);
+  expect(ids(await findSources(members))).toEqual(["3", "2", "1"]);
+  expect(ids(await findSources(members, "Leader"))).toEqual(["1", "3", "2"]);
 });
 
 test("falls back to the leader, and excludes learners and unhealthy members", async () => {
-  expect(ids(await find([{ id: 1n }, { id: 2n, isUnhealthy: true }, { id: 3n, isLearner: true }]))).toEqual(["1"]);
+  expect(ids(await findSources([{ id: 1n }, { id: 2n, isUnhealthy: true }, { id: 3n, isLearner: true }]))).toEqual([
+    "1",
+  ]);
 });
 
 test("the Alone preference accepts a member without a quorum, and a learner", async () => {
-  expect(ids(await find([{ id: 2n, leader: 0n, isUnhealthy: true }], "AllowWithoutQuorum"))).toEqual(["2"]);
-  expect(ids(await find([{ id: 3n, isLearner: true }], "AllowWithoutQuorum"))).toEqual(["3"]);
+  expect(ids(await findSources([{ id: 2n, leader: 0n, isUnhealthy: true }], "AllowWithoutQuorum"))).toEqual(["2"]);
+  expect(ids(await findSources([{ id: 3n, isLearner: true }], "AllowWithoutQuorum"))).toEqual(["3"]);
 });
 
 test("if no member can provide a snapshot, the error gives the reason for each one", async () => {
   // Uses a fixed closed port, because a stopped server's port could be reassigned to another server.
-  const unreachable = { endpoint: NO_PEER };
-  const unhealthy = await member({ id: 2n, isUnhealthy: true });
-  const learner = await member({ id: 3n, isLearner: true });
-  const endpoints = [unreachable, unhealthy, learner].map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER }));
+  const unreachable = { endpoint: CLOSED_PORT_URL };
+  const unhealthy = await startMember({ id: 2n, isUnhealthy: true });
+  const learner = await startMember({ id: 3n, isLearner: true });
+  const endpoints = [unreachable, unhealthy, learner].map(({ endpoint }) => ({ endpoint, peerUrl: CLOSED_PORT_URL }));
   const search = findSnapshotSources(endpoints, "PreferFollower");
   await expect(search).rejects.toThrow(/^no healthy member to take a snapshot from: /);
   await expect(search).rejects.toThrow(/does not respond .*; .* is not healthy .*too many requests.*; .* is a learner/);
 });
 
 test("rejects endpoints that belong to different clusters", async () => {
-  await expect(find([{ id: 1n }, { id: 2n, clusterId: 8n }])).rejects.toThrow(
+  await expect(findSources([{ id: 1n }, { id: 2n, clusterId: 8n }])).rejects.toThrow(
     "the endpoints belong to several clusters: ",
   );
 });

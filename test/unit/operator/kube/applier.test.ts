@@ -36,7 +36,7 @@ function desired(replicas: number, labels: Record<string, string> = { app: "kvor
 }
 
 const apply = (object: DesiredKubeObject) => applier.apply(statefulSetKind, object, live, cache);
-const writes = () => harness.kube.writes.length;
+const writeCount = () => harness.kube.writes.length;
 /** Updates the live object as the informer would. */
 const refresh = async () => {
   live = await client.find(statefulSetKind, db);
@@ -50,7 +50,7 @@ describe("Applier", () => {
     for (let attempt = 0; attempt < 10; attempt++) expect(await apply(desired(3))).toBe(created);
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(1);
+    expect(writeCount()).toBe(1);
   });
 
   test("with the unchanged precondition, overwrites only the observed version", async () => {
@@ -68,9 +68,9 @@ describe("Applier", () => {
     await apply(desired(3));
     await apply(desired(3, { app: "kvorum", b: "2" }));
     await apply(desired(3, { b: "2", app: "kvorum" }));
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
     await apply(desired(5));
-    expect(writes()).toBe(3);
+    expect(writeCount()).toBe(3);
     expect(live?.spec?.replicas).toBe(5);
   });
 
@@ -92,11 +92,11 @@ describe("Applier", () => {
     harness.kube.store.mergePatch(objectTarget, patch as never, otherWriter);
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
     expect(live).toMatchObject(desired(3));
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
   });
 
   test("ignores the status, defaults and fields that other managers add", async () => {
@@ -113,7 +113,7 @@ describe("Applier", () => {
     );
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(1);
+    expect(writeCount()).toBe(1);
   });
 
   test("re-creates a deleted object, and applies again if another object replaces it", async () => {
@@ -121,12 +121,12 @@ describe("Applier", () => {
     harness.kube.store.delete(objectTarget, {});
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
     harness.kube.store.delete(objectTarget, {});
     harness.kube.store.create(objectTarget, { apiVersion: "apps/v1", kind: "StatefulSet", metadata: db }, otherWriter);
     await refresh();
     await apply(desired(3));
-    expect(writes()).toBe(3);
+    expect(writeCount()).toBe(3);
     expect(live).toMatchObject(desired(3));
   });
 
@@ -136,7 +136,7 @@ describe("Applier", () => {
     await refresh();
     expect((await apply(desired(3))).metadata.resourceVersion).toBe(created.metadata.resourceVersion);
     await apply(desired(3));
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
   });
 
   test("does not record a failed apply as done", async () => {
@@ -151,8 +151,8 @@ describe("Applier", () => {
 
   test("safely repeats an apply whose response was lost", async () => {
     harness.kube.fail(({ verb }) => (verb === "apply" ? { kind: "lost-answer" } : undefined), 1);
-    await harness.pass(apply(desired(3)));
+    await harness.advanceUntilSettled(apply(desired(3)));
     expect(live?.metadata.generation).toBe(1);
-    expect(writes()).toBe(2);
+    expect(writeCount()).toBe(2);
   });
 });

@@ -38,7 +38,7 @@ const events = () =>
     series?: { count: number };
   }[];
 const eventCounts = () => events().map(({ note, series }) => `${note} ${series?.count ?? 1}`);
-const flush = () => harness.pass(recorder.flush());
+const flush = () => harness.advanceUntilSettled(recorder.flush());
 
 describe("an event", () => {
   test("has all the fields that the API server requires", async () => {
@@ -74,13 +74,13 @@ const eventName = () => (events()[0] as unknown as { metadata: { name: string } 
 describe("events that repeat", () => {
   test("form one series, which is written on the second occurrence and then once a minute", async () => {
     for (let index = 0; index < 10; index++) recorder.emit(notice("again"));
-    await harness.answered();
+    await harness.waitForResponses();
     expect(eventCounts()).toEqual(["again 2"]);
     harness.clock.advance(60_000);
-    await harness.answered();
+    await harness.waitForResponses();
     expect(eventCounts()).toEqual(["again 10"]);
     harness.clock.advance(300_000);
-    await harness.answered();
+    await harness.waitForResponses();
     expect(harness.kube.writes.length).toBe(3);
   });
 
@@ -92,7 +92,7 @@ describe("events that repeat", () => {
 
   test("start a new series after six minutes without an occurrence", async () => {
     recorder.emit(notice("again"));
-    await harness.answered();
+    await harness.waitForResponses();
     harness.clock.advance(6 * 60_000);
     recorder.emit(notice("again"));
     await flush();
@@ -104,7 +104,7 @@ describe("events that repeat", () => {
     await flush();
     harness.kube.store.delete({ ...harness.kube.writes[0]!, apiVersion: "", name: eventName() }, {});
     recorder.emit(notice("again"));
-    await harness.answered();
+    await harness.waitForResponses();
     recorder.emit(notice("again"));
     await flush();
     expect(eventCounts()).toEqual(["again 1"]);
@@ -124,7 +124,7 @@ describe("excess events", () => {
   test("are dropped beyond a burst of 60 for one object, and then limited to one every ten seconds", async () => {
     for (let index = 0; index < 100; index++) {
       recorder.emit(notice(`n${index}`));
-      await harness.answered();
+      await harness.waitForResponses();
     }
     expect(dropped.length).toBe(40);
     expect(dropped[0]).toBe("n60: too many events for one object");

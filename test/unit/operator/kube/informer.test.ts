@@ -62,7 +62,7 @@ const cachedLabel = (informer: Informer<Pod>, name: string) => informer.get(`a/$
 /** Changes a pod's label and waits until the informer has the change, which shows that the watch works. */
 async function expectWatchWorks(informer: Informer<Pod>, name: string, text: string): Promise<void> {
   setLabel(name, text);
-  await harness.untilInTime(`${name} is ${text}`, () => cachedLabel(informer, name) === text);
+  await harness.advanceUntil(`${name} is ${text}`, () => cachedLabel(informer, name) === text);
 }
 
 describe("an informer", () => {
@@ -168,7 +168,7 @@ describe("an informer with a failing API server", () => {
     await waitForWatch();
     await harness.kube.down();
     const endMs = harness.clock.nowMs + 60_000;
-    await harness.untilInTime("a minute", () => harness.clock.nowMs > endMs, 500);
+    await harness.advanceUntil("a minute", () => harness.clock.nowMs > endMs, 500);
     expect(informer.get("a/p")).toBeDefined();
     await harness.kube.up();
     await expectWatchWorks(informer, "p", "after");
@@ -182,9 +182,9 @@ describe("an informer with a failing API server", () => {
     create("p");
     await harness.kube.down();
     const { informer } = startInformer();
-    await harness.untilInTime("two failures", () => problems.length >= 2);
+    await harness.advanceUntil("two failures", () => problems.length >= 2);
     await harness.kube.up();
-    await harness.untilInTime("a list", () => informer.hasSynced);
+    await harness.advanceUntil("a list", () => informer.hasSynced);
     expect(informer.list().length).toBe(1);
   });
 
@@ -206,7 +206,7 @@ describe("an informer with a failing API server", () => {
       // Stopping the server closes the muted watch.
       await harness.kube.down();
       await harness.kube.up();
-      await harness.untilInTime("the list", () => informer.get("a/r") !== undefined);
+      await harness.advanceUntil("the list", () => informer.get("a/r") !== undefined);
       expect(informer.get("a/q")).toBeUndefined();
       expect(keys.slice(before).toSorted()).toEqual(["a/q", "a/r"]);
       expect(listCount()).toBe(2);
@@ -222,8 +222,8 @@ describe("an informer with a failing API server", () => {
     );
     harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 503 } : undefined), 3);
     const { informer } = startInformer();
-    await harness.untilInTime("the list", () => informer.hasSynced);
-    await harness.untilInTime("the watch", () => harness.kube.watches === 1);
+    await harness.advanceUntil("the list", () => informer.hasSynced);
+    await harness.advanceUntil("the watch", () => harness.kube.watches === 1);
     await expectWatchWorks(informer, "p", "after");
     expect(listCount()).toBe(8);
   });
@@ -253,7 +253,7 @@ describe("an informer with a failing API server", () => {
     const { informer } = startInformer();
     await informer.synced();
     await waitForWatch();
-    harness.kube.store.passVersions(1000);
+    harness.kube.store.advanceVersion(1000);
     harness.kube.bookmark();
     await harness.settle();
     harness.kube.store.compact();
@@ -266,18 +266,18 @@ describe("an informer with a failing API server", () => {
     const { informer } = startInformer();
     await informer.synced();
     await waitForWatch();
-    let ended = 0;
+    let closedWatches = 0;
     const endMs = harness.clock.nowMs + 60_000;
-    await harness.untilInTime(
+    await harness.advanceUntil(
       "a minute",
       () => {
-        if (harness.kube.watches > 0) ended++;
+        if (harness.kube.watches > 0) closedWatches++;
         harness.kube.endWatches();
         return harness.clock.nowMs > endMs;
       },
       250,
     );
-    expect(ended).toBeGreaterThan(3);
+    expect(closedWatches).toBeGreaterThan(3);
     expect(harness.kube.callsOf("watch").length).toBeLessThan(20);
   });
 
@@ -295,7 +295,7 @@ describe("an informer with a failing API server", () => {
     setLabel("p", "earlier");
     await harness.kube.up();
     // As on the real server, a watch from a future resource version delivers nothing.
-    await harness.untilInTime("the earlier state", () => cachedLabel(informer, "p") === "earlier", 1000);
+    await harness.advanceUntil("the earlier state", () => cachedLabel(informer, "p") === "earlier", 1000);
     expect(informer.get("a/later")).toBeUndefined();
     await expectWatchWorks(informer, "p", "on from there");
   });

@@ -24,7 +24,7 @@ const db = { namespace: "default", name: "db" };
 
 async function expectKubeError(promise: Promise<unknown>): Promise<KubeError> {
   try {
-    await harness.pass(promise, 500);
+    await harness.advanceUntilSettled(promise, 500);
   } catch (error) {
     if (error instanceof KubeError) return error;
     throw error;
@@ -112,7 +112,7 @@ describe("lists", () => {
     harness.kube.fail(({ query }) => {
       if (query.get("continue") === null) return undefined;
       // Simulates a compaction between two pages.
-      harness.kube.store.passVersions(1);
+      harness.kube.store.advanceVersion(1);
       harness.kube.store.compact();
       return undefined;
     });
@@ -196,14 +196,14 @@ describe("retries", () => {
     ["creating, which may already have taken effect,", "create", create, 1],
   ])("after a connection reset, %s (%s) is retried only if it is idempotent", async (_label, _verb, call, attempts) => {
     harness.kube.fail(() => ({ kind: "reset" }), 1);
-    await harness.pass(call()).catch(() => {});
+    await harness.advanceUntilSettled(call()).catch(() => {});
     expect(harness.kube.calls.length).toBe(attempts);
   });
 
   test("even a create is retried after 429, once the Retry-After delay has passed", async () => {
     harness.kube.fail(() => ({ kind: "status", code: 429, retryAfterSeconds: 3 }), 1);
     const startMs = harness.clock.nowMs;
-    expect(await harness.pass(create())).toMatchObject({ metadata: { name: "db" } });
+    expect(await harness.advanceUntilSettled(create())).toMatchObject({ metadata: { name: "db" } });
     expect(harness.clock.nowMs - startMs).toBeGreaterThanOrEqual(3000);
     expect(harness.kube.calls.length).toBe(2);
   });
@@ -230,7 +230,7 @@ describe("retries", () => {
     const created = create();
     await harness.until("the first attempt", () => calls.length === 1);
     await harness.kube.up();
-    expect(await harness.pass(created)).toMatchObject({ metadata: { name: "db" } });
+    expect(await harness.advanceUntilSettled(created)).toMatchObject({ metadata: { name: "db" } });
   });
 
   test("a call to an unresponsive server times out, and no attempt starts after a minute", async () => {
@@ -320,7 +320,7 @@ describe("watches", () => {
     await client.mergePatch(podKind, { namespace: "default", name: "a" }, { metadata: { labels: { x: "y" } } });
     await client.delete(podKind, { namespace: "default", name: "b" });
     await harness.until("the new events", () => events.length === 3);
-    harness.kube.store.passVersions(7);
+    harness.kube.store.advanceVersion(7);
     harness.kube.bookmark();
     await harness.until("the bookmark", () => events.length === 4);
     expect(
@@ -334,7 +334,7 @@ describe("watches", () => {
   });
 
   test("fail with Gone if their resource version was compacted", async () => {
-    harness.kube.store.passVersions(10);
+    harness.kube.store.advanceVersion(10);
     harness.kube.store.compact();
     expect((await expectKubeError(startWatch("5").ended)).fault.kind).toBe("Gone");
   });

@@ -61,7 +61,7 @@ async function advanceTime(ms: number, stepMs = 500): Promise<void> {
       if (isPaused) clock.nowMs += stepMs;
       else clock.advance(stepMs);
     }
-    await harness.answered();
+    await harness.waitForResponses();
     expect(holders().length).toBeLessThanOrEqual(1);
   }
 }

@@ -15,21 +15,21 @@ type Pod = NonNullable<(typeof podKind)["objects"]>;
 let harness: KubeHarness;
 let client: KubeClient;
 let live: EtcdCluster;
-let remembered: EtcdCluster[];
-const cache = { remember: (object: EtcdCluster): void => void remembered.push(object) };
+let cachedObjects: EtcdCluster[];
+const cache = { remember: (object: EtcdCluster): void => void cachedObjects.push(object) };
 const clusterTarget = target("kvorum.io/v1alpha1/etcdclusters", "a", "db");
 const otherWriter = { manager: "somebody", isStatus: false };
 
 beforeEach(async () => {
   harness = await KubeHarness.start();
   client = harness.client();
-  remembered = [];
+  cachedObjects = [];
   live = await client.create(clusterKind, { metadata: { namespace: "a", name: "db" } });
 });
 afterEach(() => harness.stop());
 
 /** Returns the number of API writes, excluding the one that created the cluster. */
-const writes = () => harness.kube.writes.length - 1;
+const writeCount = () => harness.kube.writes.length - 1;
 
 describe("a status", () => {
   const status = { replicas: 3, conditions: [{ type: "Available", status: "True" }], leader: "db-1" };
@@ -37,9 +37,9 @@ describe("a status", () => {
   test("is written only if it has changed", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
     expect(live.status).toEqual(status);
-    expect(remembered).toEqual([live]);
+    expect(cachedObjects).toEqual([live]);
     expect(await patchStatus(client, clusterKind, live, { clusterID: undefined, ...status }, cache)).toBe(live);
-    expect(writes()).toBe(1);
+    expect(writeCount()).toBe(1);
   });
 
   test("drops the fields that the new status omits", async () => {
@@ -54,7 +54,7 @@ describe("a status", () => {
       fault: { kind: "Conflict" },
     });
     expect(harness.kube.store.get(clusterTarget)["status"]).toBeUndefined();
-    expect(remembered).toEqual([]);
+    expect(cachedObjects).toEqual([]);
   });
 
   test("is never written to another object of the same name", async () => {
@@ -68,7 +68,7 @@ describe("a status", () => {
   test("write whose response was lost fails with a conflict, so that the caller reads the object again", async () => {
     harness.kube.fail(({ verb }) => (verb === "patch" ? { kind: "lost-answer" } : undefined), 1);
     const written = patchStatus(client, clusterKind, live, status, cache);
-    await expect(harness.pass(written)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
+    await expect(harness.advanceUntilSettled(written)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
     expect(harness.kube.store.get(clusterTarget)["status"]).toEqual(status);
   });
 });
@@ -81,7 +81,7 @@ describe("a finalizer", () => {
     live = await setFinalizer(client, clusterKind, live, finalizer, cache);
     expect(await setFinalizer(client, clusterKind, live, finalizer, cache)).toBe(live);
     expect(live.metadata.finalizers).toEqual(["theirs", "kvorum.io/cluster"]);
-    expect(writes()).toBe(1);
+    expect(writeCount()).toBe(1);
     live = await setFinalizer(client, clusterKind, live, { ...finalizer, isDesired: false }, cache);
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
@@ -91,9 +91,9 @@ describe("a finalizer", () => {
     await setFinalizer(client, clusterKind, live, finalizer, cache);
     harness.kube.store.delete(clusterTarget, {});
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
-    remembered = [];
+    cachedObjects = [];
     await setFinalizer(client, clusterKind, live, { ...finalizer, isDesired: false }, cache);
-    expect(remembered).toEqual([]);
+    expect(cachedObjects).toEqual([]);
   });
 
   test("is not added to an object that has changed since it was read", async () => {

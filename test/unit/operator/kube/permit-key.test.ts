@@ -12,7 +12,7 @@ const secretTarget = target("v1/secrets", "operator", "kvorum-permit-key");
 let generatedKeys = 0;
 const generate = () => `key ${String(++generatedKeys)}`;
 /** Reads or creates the key with which the operator signs permits. A permit allows a pod to start a member. */
-const fetchKey = () => harness.pass(permitKey(harness.client(), "operator", generate));
+const fetchKey = () => harness.advanceUntilSettled(permitKey(harness.client(), "operator", generate));
 
 test("the key is generated once and then reused", async () => {
   const key = await fetchKey();

@@ -46,10 +46,10 @@ test.each<[fault: KubeFault, idempotentDelayMs: number | undefined, nonIdempoten
 
 test("the delay doubles, and retries stop after five attempts", () => {
   const fault: KubeFault = { kind: "Timeout" };
-  const waits = [1, 2, 3, 4, 5].map((attempt) =>
+  const delaysMs = [1, 2, 3, 4, 5].map((attempt) =>
     retryDelayMs({ fault, attempt, attemptsMax: 99, isIdempotent: true }, maxRandom),
   );
-  expect(waits).toEqual([200, 400, 800, 1600, undefined]);
+  expect(delaysMs).toEqual([200, 400, 800, 1600, undefined]);
 });
 
 test("the number of attempts is limited, and every delay is at least 100 ms and bounded", () => {

@@ -131,8 +131,8 @@ describe("failures", () => {
       await tasks[index]!.fail("no");
       clock.advance(60_000);
     }
-    const waits = errors.map((line) => Number(line.split(" ").at(-1)));
-    expect(waits).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 51_200, 60_000, 60_000]);
+    const retryDelaysMs = errors.map((line) => Number(line.split(" ").at(-1)));
+    expect(retryDelaysMs).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 51_200, 60_000, 60_000]);
     expect(errors[1]).toBe("a no 2 200");
     await tasks.at(-1)!.end();
     queue.add("a");

@@ -7,7 +7,7 @@ import { NOW_MS, claim, learnerAt, observed, pod, running, unreachable, voter, w
 
 type Row = readonly [situation: string, observation: Observation, step: string, message?: string | RegExp];
 
-function inFlight(overrides: Partial<Operation>): { readonly clusterId: string; readonly operation: Operation } {
+function withOperation(overrides: Partial<Operation>): { readonly clusterId: string; readonly operation: Operation } {
   const operation = {
     type: "ScaleUp",
     phase: "GrantJoin",
@@ -42,7 +42,9 @@ function withSuccessor(overrides: Partial<Observation> = {}): Observation {
 }
 
 const DELETION = { policy: "SnapshotThenDelete", startedMs: NOW_MS - MINUTE_MS, volumeBackups: [] } as const;
-const deleting = (overrides: Partial<NonNullable<Observation["cluster"]["deletion"]>>): Observation["cluster"] => {
+const deletedCluster = (
+  overrides: Partial<NonNullable<Observation["cluster"]["deletion"]>>,
+): Observation["cluster"] => {
   return { ...observed(3).cluster, deletion: { ...DELETION, ...overrides } };
 };
 
@@ -72,14 +74,14 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     [
       [
         "Retain removes the finalizer at once",
-        observed(3, { cluster: deleting({ policy: "Retain" }) }),
+        observed(3, { cluster: deletedCluster({ policy: "Retain" }) }),
         "RemoveFinalizer",
       ],
-      ["Delete stops the pods", observed(3, { cluster: deleting({ policy: "Delete" }) }), "ScaleStatefulSet 0"],
+      ["Delete stops the pods", observed(3, { cluster: deletedCluster({ policy: "Delete" }) }), "ScaleStatefulSet 0"],
       [
         "Delete removes the claims one by one, without waiting for stuck pods",
         observed(3, {
-          cluster: deleting({ policy: "Delete" }),
+          cluster: deletedCluster({ policy: "Delete" }),
           statefulSet: { replicas: 0, templateObserved: true },
           claims: [claim(0, { terminating: true }), claim(1)],
           pods: [pod(0, { terminating: true })],
@@ -90,7 +92,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "Delete keeps a claim from an earlier cluster with the same name",
         observed(3, {
-          cluster: deleting({ policy: "Delete" }),
+          cluster: deletedCluster({ policy: "Delete" }),
           statefulSet: undefined,
           claims: [claim(0, { terminating: true }), claim(1, { isOwned: false })],
         }),
@@ -98,12 +100,12 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "SnapshotThenDelete stops the pods before its backup",
-        observed(3, { cluster: deleting({}) }),
+        observed(3, { cluster: deletedCluster({}) }),
         "ScaleStatefulSet 0",
       ],
       [
         "--cascade=orphan deletes nothing",
-        observed(3, { cluster: deleting({ policy: "Delete", isOrphaning: true }) }),
+        observed(3, { cluster: deletedCluster({ policy: "Delete", isOrphaning: true }) }),
         "RemoveFinalizer",
       ],
     ],
@@ -329,18 +331,21 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ["gets a permit if its pod is waiting", withLearner({ pods: [pod(0), waiting(1, "Empty")] }), "GrantJoin x-1"],
       [
         "gets the permit again if its pod's volume is still empty",
-        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p1" }) }),
+        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: withOperation({ memberId: "m1", podUid: "p1" }) }),
         "GrantJoin x-1",
       ],
       [
         "is removed if both the pod that got its permit and the volume are gone",
-        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
+        withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: withOperation({ memberId: "m1", podUid: "p9" }) }),
         "RemoveMember 1",
         "lost its disk before it was promoted",
       ],
       [
         "continues if the pod that got its permit is gone but the volume remains",
-        withLearner({ pods: [pod(0), waiting(1, "Granted")], recorded: inFlight({ memberId: "m1", podUid: "p9" }) }),
+        withLearner({
+          pods: [pod(0), waiting(1, "Granted")],
+          recorded: withOperation({ memberId: "m1", podUid: "p9" }),
+        }),
         "GrantJoin x-1",
       ],
       [
@@ -365,7 +370,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
             pod(0),
             pod(1, { process: { kind: "Starting", memberId: "m1" }, lastProgressMs: NOW_MS - 9 * MINUTE_MS }),
           ],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
+          recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -376,7 +381,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
             pod(0),
             pod(1, { process: { kind: "Starting", memberId: "m1" }, lastProgressMs: NOW_MS - 10 * MINUTE_MS }),
           ],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
+          recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTE_MS }),
         }),
         "RemoveMember 1",
       ],
@@ -384,26 +389,28 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "is removed if it has not caught up after 10 minutes",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
+          recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
         }),
         "RemoveMember 1",
         "has not caught up since 2026-01-02T02:54:05Z",
       ],
       [
         "gets one promotion attempt after 10 minutes if it has had none",
-        withLearner({ recorded: inFlight({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
+        withLearner({ recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "Promote 1",
       ],
       [
         "is removed after 10 minutes if its promotion was already attempted",
-        withLearner({ recorded: inFlight({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
+        withLearner({
+          recorded: withOperation({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
+        }),
         "RemoveMember 1",
       ],
       [
         "gets its own 10 minutes after an earlier learner was abandoned",
         withLearner({
           pods: [pod(0), unreachable(1)],
-          recorded: inFlight({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTE_MS }),
+          recorded: withOperation({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTE_MS }),
         }),
         "Wait LearnerCatchingUp",
       ],
@@ -412,7 +419,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         observed(2, {
           members: [voter(0), learnerAt(1)],
           pods: [pod(0), waiting(1, "Empty")],
-          recorded: inFlight({ type: "Replace", memberId: "m1", podUid: "p9" }),
+          recorded: withOperation({ type: "Replace", memberId: "m1", podUid: "p9" }),
         }),
         "RemoveMember 1",
       ],
@@ -669,7 +676,7 @@ describe("the recorded operation", () => {
   test("counts a new attempt when the next learner is added, and restarts its timer when that learner is observed", () => {
     const previous = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTE_MS };
     const retry = plan(
-      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: inFlight(previous) }),
+      observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: withOperation(previous) }),
     );
     expect(retry.operation).toEqual({
       type: "ScaleUp",
@@ -681,7 +688,7 @@ describe("the recorded operation", () => {
     const afterLearnerAdded = plan(
       withLearner({
         pods: [pod(0), waiting(1, "Empty")],
-        recorded: inFlight({ ...retry.operation }),
+        recorded: withOperation({ ...retry.operation }),
       }),
     );
     expect(afterLearnerAdded.operation).toEqual({
@@ -696,7 +703,7 @@ describe("the recorded operation", () => {
   });
 
   test("survives a lost quorum, a pause and a scale-up", () => {
-    const recorded = inFlight({ memberId: "m1", podUid: "p1" });
+    const recorded = withOperation({ memberId: "m1", podUid: "p1" });
     const situations = [
       withLearner({ recorded, members: undefined }),
       withLearner({ recorded, cluster: { ...observed(2).cluster, paused: true } }),
@@ -706,7 +713,7 @@ describe("the recorded operation", () => {
   });
 
   test("is cleared when the cluster is in the desired state", () => {
-    expect(plan(observed(3, { recorded: inFlight({}) })).operation).toBeUndefined();
+    expect(plan(observed(3, { recorded: withOperation({}) })).operation).toBeUndefined();
   });
 
   test("does not change as time passes, and neither does the message, so waiting does not rewrite the status", () => {

@@ -42,8 +42,8 @@ function cluster(size: number, leader = 0): PlanRunner {
 
 describe("scaling", () => {
   test("a new cluster of three starts with one seed, and the other two members join one at a time", () => {
-    const story = new PlanRunner(emptyWorld(3, 3));
-    expect(story.untilSettled()).toEqual([
+    const runner = new PlanRunner(emptyWorld(3, 3));
+    expect(runner.runUntilSettled()).toEqual([
       "ScaleStatefulSet 3",
       "GrantSeed x-0",
       "LatchCluster",
@@ -54,32 +54,32 @@ describe("scaling", () => {
   });
 
   test("1→3→5→3→1 changes one member at a time, and keeps the first member", () => {
-    const story = cluster(1);
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual([
+    const runner = cluster(1);
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
       "ScaleStatefulSet 3",
       ...joinSteps(1),
       ...joinSteps(2),
       DONE,
     ]);
-    expect(story.change(scaleTo(5)).untilSettled()).toEqual([
+    expect(runner.change(scaleTo(5)).runUntilSettled()).toEqual([
       "ScaleStatefulSet 5",
       ...joinSteps(3),
       ...joinSteps(4),
       DONE,
     ]);
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual([...removalSteps(4), ...removalSteps(3), DONE]);
-    expect(story.change(scaleTo(1)).untilSettled()).toEqual([...removalSteps(2), ...removalSteps(1), DONE]);
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([...removalSteps(4), ...removalSteps(3), DONE]);
+    expect(runner.change(scaleTo(1)).runUntilSettled()).toEqual([...removalSteps(2), ...removalSteps(1), DONE]);
   });
 
   test("1→7 in one edit adds six members in sequence", () => {
     const joins = [1, 2, 3, 4, 5, 6].flatMap(joinSteps);
-    expect(cluster(1).change(scaleTo(7)).untilSettled()).toEqual(["ScaleStatefulSet 7", ...joins, DONE]);
+    expect(cluster(1).change(scaleTo(7)).runUntilSettled()).toEqual(["ScaleStatefulSet 7", ...joins, DONE]);
   });
 
   test("3→5→3 while the first learner is joining removes that learner at once", () => {
-    const story = cluster(3).change(scaleTo(5));
-    story.runThrough("GrantJoin x-3");
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual([
+    const runner = cluster(3).change(scaleTo(5));
+    runner.runThrough("GrantJoin x-3");
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
       "RemoveMember 3",
       "DeleteClaim 4",
       "DeleteClaim 3",
@@ -89,9 +89,9 @@ describe("scaling", () => {
   });
 
   test("3→5→3 after the first learner's promotion removes the new voter", () => {
-    const story = cluster(3).change(scaleTo(5));
-    story.runThrough("Promote 3");
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual([
+    const runner = cluster(3).change(scaleTo(5));
+    runner.runThrough("Promote 3");
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
       "DeleteClaim 4",
       "ScaleStatefulSet 4",
       ...removalSteps(3),
@@ -100,10 +100,10 @@ describe("scaling", () => {
   });
 
   test("5→3→5 between a member's removal and its claim's deletion gives the pod a new disk before it rejoins", () => {
-    for (const removed of ["Tell", "Crash"] as const) {
-      const story = new PlanRunner(healthyWorld(11, 5, 0), removed).change(scaleTo(3));
-      story.runThrough("RemoveMember 4");
-      expect(story.change(scaleTo(5)).untilSettled()).toEqual([
+    for (const removedBehavior of ["Tell", "Crash"] as const) {
+      const runner = new PlanRunner(healthyWorld(11, 5, 0), removedBehavior).change(scaleTo(3));
+      runner.runThrough("RemoveMember 4");
+      expect(runner.change(scaleTo(5)).runUntilSettled()).toEqual([
         "DeleteClaim 4",
         "DeletePod x-4",
         ...joinSteps(4),
@@ -113,11 +113,11 @@ describe("scaling", () => {
   });
 
   test("11→9 removes ordinal 10 before ordinal 9", () => {
-    expect(cluster(11).change(scaleTo(9)).untilSettled()).toEqual([...removalSteps(10), ...removalSteps(9), DONE]);
+    expect(cluster(11).change(scaleTo(9)).runUntilSettled()).toEqual([...removalSteps(10), ...removalSteps(9), DONE]);
   });
 
   test("the leader transfers leadership to a remaining member before it is removed", () => {
-    expect(cluster(3, 2).change(scaleTo(1)).untilSettled()).toEqual([
+    expect(cluster(3, 2).change(scaleTo(1)).runUntilSettled()).toEqual([
       "MoveLeader 2 to 0",
       ...removalSteps(2),
       ...removalSteps(1),
@@ -126,20 +126,25 @@ describe("scaling", () => {
   });
 
   test("a learner that does not catch up in ten minutes is removed, and rejoins with a new disk", () => {
-    const story = cluster(1).change(scaleTo(2));
-    story.runThrough("GrantJoin x-1");
-    story.settle().change(takeDown(1)).change(passTime);
-    expect(story.runThrough("RemoveMember 1")).toEqual(["RemoveMember 1"]);
-    expect(story.lastMessage).toContain("has not caught up since");
-    expect(story.change(bringUp(1)).untilSettled()).toEqual(["DeleteClaim 1", "DeletePod x-1", ...joinSteps(1), DONE]);
+    const runner = cluster(1).change(scaleTo(2));
+    runner.runThrough("GrantJoin x-1");
+    runner.settle().change(takeDown(1)).change(passTime);
+    expect(runner.runThrough("RemoveMember 1")).toEqual(["RemoveMember 1"]);
+    expect(runner.lastMessage).toContain("has not caught up since");
+    expect(runner.change(bringUp(1)).runUntilSettled()).toEqual([
+      "DeleteClaim 1",
+      "DeletePod x-1",
+      ...joinSteps(1),
+      DONE,
+    ]);
   });
 
   test("a healthy voter is not removed while another is down, but a dead surplus voter can be removed first", () => {
-    const waiting = cluster(3).change(scaleTo(2)).change(takeDown(1));
-    expect(waiting.untilSettled()).toEqual(["Wait MembershipBlocked"]);
-    expect(waiting.change(bringUp(1)).untilSettled()).toEqual([...removalSteps(2), DONE]);
+    const withVoterDown = cluster(3).change(scaleTo(2)).change(takeDown(1));
+    expect(withVoterDown.runUntilSettled()).toEqual(["Wait MembershipBlocked"]);
+    expect(withVoterDown.change(bringUp(1)).runUntilSettled()).toEqual([...removalSteps(2), DONE]);
     const withDeadSurplusVoter = cluster(3).change(scaleTo(1)).change(takeDown(1));
-    expect(withDeadSurplusVoter.untilSettled()).toEqual([
+    expect(withDeadSurplusVoter.runUntilSettled()).toEqual([
       "RemoveMember 1",
       "DeleteClaim 1",
       "DeletePod x-1",
@@ -148,29 +153,29 @@ describe("scaling", () => {
       "ScaleStatefulSet 1",
       "Wait ScalingDown",
     ]);
-    expect(withDeadSurplusVoter.change(bringUp(1)).untilSettled()).toEqual([DONE]);
+    expect(withDeadSurplusVoter.change(bringUp(1)).runUntilSettled()).toEqual([DONE]);
   });
 
   test("no member is added while an additional voter could put the quorum at risk", () => {
-    const story = cluster(3).change(takeDown(2)).change(scaleTo(5));
-    expect(story.untilSettled()).toEqual(["ScaleStatefulSet 5", "Wait MembershipBlocked"]);
-    expect(story.change(bringUp(2)).untilSettled()).toEqual([...joinSteps(3), ...joinSteps(4), DONE]);
+    const runner = cluster(3).change(takeDown(2)).change(scaleTo(5));
+    expect(runner.runUntilSettled()).toEqual(["ScaleStatefulSet 5", "Wait MembershipBlocked"]);
+    expect(runner.change(bringUp(2)).runUntilSettled()).toEqual([...joinSteps(3), ...joinSteps(4), DONE]);
   });
 });
 
 describe("hibernation", () => {
   test("scaling to 0 and back keeps the members and disks", () => {
-    const story = cluster(3);
-    const members = story.world.members;
-    expect(story.change(scaleTo(0)).untilSettled()).toEqual(["ScaleStatefulSet 0", "None Hibernated"]);
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual(["ScaleStatefulSet 3", DONE]);
-    expect(story.world.members).toEqual(members);
+    const runner = cluster(3);
+    const members = runner.world.members;
+    expect(runner.change(scaleTo(0)).runUntilSettled()).toEqual(["ScaleStatefulSet 0", "None Hibernated"]);
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual(["ScaleStatefulSet 3", DONE]);
+    expect(runner.world.members).toEqual(members);
   });
 
   test("resuming at a smaller size starts all members before it scales down", () => {
-    const story = cluster(5).change(scaleTo(0));
-    story.untilSettled();
-    expect(story.change(scaleTo(3)).untilSettled()).toEqual([
+    const runner = cluster(5).change(scaleTo(0));
+    runner.runUntilSettled();
+    expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
       "ScaleStatefulSet 5",
       ...removalSteps(4),
       ...removalSteps(3),
@@ -179,14 +184,14 @@ describe("hibernation", () => {
   });
 
   test("a learner is removed before the cluster hibernates", () => {
-    const story = cluster(1).change(scaleTo(2));
-    story.runThrough("GrantJoin x-1");
-    expect(story.change(scaleTo(0)).untilSettled()).toEqual([
+    const runner = cluster(1).change(scaleTo(2));
+    runner.runThrough("GrantJoin x-1");
+    expect(runner.change(scaleTo(0)).runUntilSettled()).toEqual([
       "RemoveMember 1",
       "ScaleStatefulSet 0",
       "None Hibernated",
     ]);
-    expect(story.change(scaleTo(1)).untilSettled()).toEqual([
+    expect(runner.change(scaleTo(1)).runUntilSettled()).toEqual([
       "ScaleStatefulSet 2",
       "DeleteClaim 1",
       "ScaleStatefulSet 1",
@@ -197,108 +202,113 @@ describe("hibernation", () => {
 
 describe("crashes of the operator", () => {
   test("after MemberAdd, the operator continues with the same learner", () => {
-    const story = cluster(1).change(scaleTo(2));
-    story.runThrough("AddLearner 1");
-    const learner = story.world.members[1]?.id;
-    story.change((world) => (world.recorded.operation = undefined));
-    expect(story.untilSettled()).toEqual(["GrantJoin x-1", "Promote 1", DONE]);
-    expect(story.world.members[1]?.id).toBe(learner);
+    const runner = cluster(1).change(scaleTo(2));
+    runner.runThrough("AddLearner 1");
+    const learner = runner.world.members[1]?.id;
+    runner.change((world) => (world.recorded.operation = undefined));
+    expect(runner.runUntilSettled()).toEqual(["GrantJoin x-1", "Promote 1", DONE]);
+    expect(runner.world.members[1]?.id).toBe(learner);
   });
 
   test("after MemberRemove, the pod and claim are still deleted even if the recorded operation is lost", () => {
-    const story = cluster(3).change(scaleTo(2));
-    story.runThrough("RemoveMember 2");
-    story.change((world) => (world.recorded.operation = undefined));
-    expect(story.untilSettled()).toEqual(["DeleteClaim 2", "ScaleStatefulSet 2", DONE]);
+    const runner = cluster(3).change(scaleTo(2));
+    runner.runThrough("RemoveMember 2");
+    runner.change((world) => (world.recorded.operation = undefined));
+    expect(runner.runUntilSettled()).toEqual(["DeleteClaim 2", "ScaleStatefulSet 2", DONE]);
   });
 
   test.each(["GrantSeed x-0", "LatchCluster", "AddLearner 1", "GrantJoin x-1", "Promote 1"])(
     "after a crash before %s, the operator plans the same step again",
     (step) => {
-      const story = new PlanRunner(emptyWorld(2, 2));
-      story.crashBefore(step);
-      expect(story.untilSettled()[0]).toBe(step);
-      expect(story.untilSettled()).toEqual([DONE]);
+      const runner = new PlanRunner(emptyWorld(2, 2));
+      runner.crashBefore(step);
+      expect(runner.runUntilSettled()[0]).toBe(step);
+      expect(runner.runUntilSettled()).toEqual([DONE]);
     },
   );
 });
 
 describe("failures", () => {
   test("a lost pod returns as the same member", () => {
-    const story = cluster(3).change(losePod(1));
-    expect(story.untilSettled()).toEqual([DONE]);
+    const runner = cluster(3).change(losePod(1));
+    expect(runner.runUntilSettled()).toEqual([DONE]);
   });
 
   test("a member that loses its pod and disk is replaced at the same ordinal", () => {
-    const story = cluster(3).change(loseDisk(1));
-    const [first, , third] = story.world.members.map(({ id }) => id);
-    expect(story.untilSettled()).toEqual(["StartReplace 1", "GrantJoin x-1", "FinishReplace 1", DONE]);
-    expect(story.world.members.map(({ id }) => id)).toEqual([first, expect.not.stringMatching("m3"), third]);
+    const runner = cluster(3).change(loseDisk(1));
+    const [first, , third] = runner.world.members.map(({ id }) => id);
+    expect(runner.runUntilSettled()).toEqual(["StartReplace 1", "GrantJoin x-1", "FinishReplace 1", DONE]);
+    expect(runner.world.members.map(({ id }) => id)).toEqual([first, expect.not.stringMatching("m3"), third]);
   });
 
   test("the operator waits indefinitely for a member that does not respond", () => {
-    const story = cluster(3).change(takeDown(1)).change(passTime);
-    expect(story.untilSettled()).toEqual(["Wait MemberUnhealthy"]);
-    expect(story.lastMessage).toContain("x-1 does not respond, not ready since");
+    const runner = cluster(3).change(takeDown(1)).change(passTime);
+    expect(runner.runUntilSettled()).toEqual(["Wait MemberUnhealthy"]);
+    expect(runner.lastMessage).toContain("x-1 does not respond, not ready since");
   });
 
   test("losing all pods at once requires no membership change", () => {
-    const story = cluster(3).change(losePod(0)).change(losePod(1)).change(losePod(2));
-    expect(story.untilSettled()).toEqual([DONE]);
+    const runner = cluster(3).change(losePod(0)).change(losePod(1)).change(losePod(2));
+    expect(runner.runUntilSettled()).toEqual([DONE]);
   });
 
   test("the operator changes nothing if two of three disks are lost", () => {
-    const story = cluster(3).change(loseDisk(0)).change(loseDisk(1));
-    expect(story.untilSettled()).toEqual(["Wait QuorumLost"]);
-    expect(story.lastMessage).toContain("no member or PVC is removed until the quorum returns");
+    const runner = cluster(3).change(loseDisk(0)).change(loseDisk(1));
+    expect(runner.runUntilSettled()).toEqual(["Wait QuorumLost"]);
+    expect(runner.lastMessage).toContain("no member or PVC is removed until the quorum returns");
   });
 
   test("a successor that also loses its disk is removed, and the replacement starts again", () => {
-    const story = cluster(3).change(loseDisk(1));
-    story.runThrough("GrantJoin x-1");
-    story.change(loseDisk(1));
+    const runner = cluster(3).change(loseDisk(1));
+    runner.runThrough("GrantJoin x-1");
+    runner.change(loseDisk(1));
     const replacementSteps = ["StartReplace 1", "GrantJoin x-1", "FinishReplace 1"];
-    expect(story.untilSettled()).toEqual(["RemoveMember 1", ...replacementSteps, DONE]);
+    expect(runner.runUntilSettled()).toEqual(["RemoveMember 1", ...replacementSteps, DONE]);
   });
 
   test("a voter beyond the desired size that lost its disk is removed instead of replaced", () => {
-    const story = cluster(3).change(loseDisk(1)).change(scaleTo(1));
-    expect(story.untilSettled().slice(0, 2)).toEqual(["RemoveMember 1", "RemoveMember 2"]);
+    const runner = cluster(3).change(loseDisk(1)).change(scaleTo(1));
+    expect(runner.runUntilSettled().slice(0, 2)).toEqual(["RemoveMember 1", "RemoveMember 2"]);
   });
 
   test("a StatefulSet that was scaled to 0 externally is scaled back up to the existing members", () => {
-    const story = cluster(3).change((world) => (world.replicas = 0));
-    expect(story.untilSettled()).toEqual(["ScaleStatefulSet 3", DONE]);
+    const runner = cluster(3).change((world) => (world.replicas = 0));
+    expect(runner.runUntilSettled()).toEqual(["ScaleStatefulSet 3", DONE]);
   });
 
   test("an externally removed member rejoins with a new disk, whether or not its process reports the removal", () => {
-    for (const removed of ["Tell", "Crash"] as const) {
-      const story = new PlanRunner(healthyWorld(3, 3, 0), removed);
-      story.change((world) => (world.members = world.members.slice(0, 2)));
+    for (const removedBehavior of ["Tell", "Crash"] as const) {
+      const runner = new PlanRunner(healthyWorld(3, 3, 0), removedBehavior);
+      runner.change((world) => (world.members = world.members.slice(0, 2)));
       // A crashed process cannot report which member its data belongs to, so the operator waits until it has been
       // unresponsive for long enough.
-      if (removed === "Crash") expect(story.untilSettled()).toEqual(["Wait ScalingUp"]);
-      expect(story.change(passTime).untilSettled()).toEqual(["DeleteClaim 2", "DeletePod x-2", ...joinSteps(2), DONE]);
+      if (removedBehavior === "Crash") expect(runner.runUntilSettled()).toEqual(["Wait ScalingUp"]);
+      expect(runner.change(passTime).runUntilSettled()).toEqual([
+        "DeleteClaim 2",
+        "DeletePod x-2",
+        ...joinSteps(2),
+        DONE,
+      ]);
     }
   });
 
   test("the bootstrap is repeated if the seed is lost before it was observed to start", () => {
-    const story = new PlanRunner(emptyWorld(1, 1));
-    story.runThrough("GrantSeed x-0");
-    expect(story.change(loseDisk(0)).untilSettled()).toEqual(["GrantSeed x-0", "LatchCluster", DONE]);
+    const runner = new PlanRunner(emptyWorld(1, 1));
+    runner.runThrough("GrantSeed x-0");
+    expect(runner.change(loseDisk(0)).runUntilSettled()).toEqual(["GrantSeed x-0", "LatchCluster", DONE]);
   });
 
   test("the bootstrap is not repeated if the seed is lost after it was observed to start", () => {
-    const story = new PlanRunner(emptyWorld(1, 1));
-    story.runThrough("GrantSeed x-0");
-    story.change((world) => (world.recorded.seed = { podUid: "p1", started: true }));
-    expect(story.change(loseDisk(0)).untilSettled()).toEqual(["Wait BootstrapInterrupted"]);
+    const runner = new PlanRunner(emptyWorld(1, 1));
+    runner.runThrough("GrantSeed x-0");
+    runner.change((world) => (world.recorded.seed = { podUid: "p1", started: true }));
+    expect(runner.change(loseDisk(0)).runUntilSettled()).toEqual(["Wait BootstrapInterrupted"]);
   });
 });
 
 describe("rollouts", () => {
   test("followers restart one at a time, and the leader restarts last, after a transfer to an updated follower", () => {
-    expect(cluster(3, 0).change(setTemplate(TEMPLATES.next)).untilSettled()).toEqual([
+    expect(cluster(3, 0).change(setTemplate(TEMPLATES.next)).runUntilSettled()).toEqual([
       "DeletePod x-1",
       "DeletePod x-2",
       "MoveLeader 0 to 1",
@@ -308,49 +318,49 @@ describe("rollouts", () => {
   });
 
   test("the only member is restarted without a leadership transfer", () => {
-    expect(cluster(1).change(setTemplate(TEMPLATES.next)).untilSettled()).toEqual(["DeletePod x-0", DONE]);
+    expect(cluster(1).change(setTemplate(TEMPLATES.next)).runUntilSettled()).toEqual(["DeletePod x-0", DONE]);
   });
 
   test("no running member is restarted while another member is down", () => {
-    const story = cluster(3).change(setTemplate(TEMPLATES.next)).change(takeDown(2));
+    const runner = cluster(3).change(setTemplate(TEMPLATES.next)).change(takeDown(2));
     // Restarting the member that is already down does no harm.
-    expect(story.untilSettled()).toEqual(["DeletePod x-2", "Wait RolloutInProgress"]);
-    expect(story.change(bringUp(2)).untilSettled().at(-1)).toBe(DONE);
+    expect(runner.runUntilSettled()).toEqual(["DeletePod x-2", "Wait RolloutInProgress"]);
+    expect(runner.change(bringUp(2)).runUntilSettled().at(-1)).toBe(DONE);
   });
 
   test("a broken template stops the rollout at the first pod, and reverting it repairs that pod", () => {
-    const story = cluster(3).change(setTemplate(TEMPLATES.bad));
-    expect(story.untilSettled()).toEqual(["DeletePod x-1", "Wait RolloutInProgress"]);
-    story.change((world) => (world.slots[1]?.pod ? (world.slots[1].pod.isOld = true) : undefined));
-    expect(story.untilSettled()).toEqual(["Wait RolloutStalled"]);
-    expect(story.lastMessage).toContain("the rollout is stalled: x-1 does not respond");
-    expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual(["DeletePod x-1", DONE]);
+    const runner = cluster(3).change(setTemplate(TEMPLATES.bad));
+    expect(runner.runUntilSettled()).toEqual(["DeletePod x-1", "Wait RolloutInProgress"]);
+    runner.change((world) => (world.slots[1]?.pod ? (world.slots[1].pod.isOld = true) : undefined));
+    expect(runner.runUntilSettled()).toEqual(["Wait RolloutStalled"]);
+    expect(runner.lastMessage).toContain("the rollout is stalled: x-1 does not respond");
+    expect(runner.change(setTemplate(TEMPLATES.first)).runUntilSettled()).toEqual(["DeletePod x-1", DONE]);
   });
 
   test("reverting a broken template also repairs a single-member cluster", () => {
-    const story = cluster(1).change(setTemplate(TEMPLATES.bad));
-    expect(story.untilSettled()).toEqual(["DeletePod x-0", "Wait QuorumLost"]);
-    expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual(["DeletePod x-0", DONE]);
+    const runner = cluster(1).change(setTemplate(TEMPLATES.bad));
+    expect(runner.runUntilSettled()).toEqual(["DeletePod x-0", "Wait QuorumLost"]);
+    expect(runner.change(setTemplate(TEMPLATES.first)).runUntilSettled()).toEqual(["DeletePod x-0", DONE]);
   });
 
   test("after a quorum loss, only a pod that the rollout broke is restarted", () => {
-    const story = cluster(3).change(setTemplate(TEMPLATES.bad));
-    story.untilSettled();
-    story.change(takeDown(2));
-    expect(story.untilSettled()).toEqual(["Wait QuorumLost"]);
-    expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual([
+    const runner = cluster(3).change(setTemplate(TEMPLATES.bad));
+    runner.runUntilSettled();
+    runner.change(takeDown(2));
+    expect(runner.runUntilSettled()).toEqual(["Wait QuorumLost"]);
+    expect(runner.change(setTemplate(TEMPLATES.first)).runUntilSettled()).toEqual([
       "DeletePod x-1",
       "Wait RolloutInProgress",
     ]);
-    const early = cluster(3).change(setTemplate(TEMPLATES.next));
-    early.crashBefore("DeletePod x-1");
-    expect(early.change(takeDown(1)).change(takeDown(2)).untilSettled()).toEqual(["Wait QuorumLost"]);
+    const crashedBeforeRestart = cluster(3).change(setTemplate(TEMPLATES.next));
+    crashedBeforeRestart.crashBefore("DeletePod x-1");
+    expect(crashedBeforeRestart.change(takeDown(1)).change(takeDown(2)).runUntilSettled()).toEqual(["Wait QuorumLost"]);
   });
 
   test("a new cluster whose pods failed with a broken template bootstraps once the template is fixed", () => {
-    const story = new PlanRunner(emptyWorld(3, 3)).change(setTemplate(TEMPLATES.bad));
-    expect(story.untilSettled()).toEqual(["ScaleStatefulSet 3", "Wait Bootstrapping"]);
-    expect(story.change(setTemplate(TEMPLATES.first)).untilSettled()).toEqual([
+    const runner = new PlanRunner(emptyWorld(3, 3)).change(setTemplate(TEMPLATES.bad));
+    expect(runner.runUntilSettled()).toEqual(["ScaleStatefulSet 3", "Wait Bootstrapping"]);
+    expect(runner.change(setTemplate(TEMPLATES.first)).runUntilSettled()).toEqual([
       "DeletePod x-0",
       "DeletePod x-1",
       "DeletePod x-2",

@@ -28,7 +28,7 @@ const member = (name, role, raftIndex) => ({
   raftIndex,
   dbSizeBytes: 2048,
 });
-const HEALTHY = {
+const HEALTHY_STATUS = {
   observedGeneration: 1,
   clusterID: "c1",
   leader: "x-0",
@@ -52,7 +52,7 @@ beforeEach(async () => {
   vi.stubEnv("PATH", tempFolder());
   vi.stubEnv("FORCE_COLOR", undefined);
   objects.create("stores", etcdBackupStore(BUCKET));
-  create("clusters", etcdCluster({ storage: { size: "3Gi" }, service: { type: "NodePort" } }), HEALTHY);
+  create("clusters", etcdCluster({ storage: { size: "3Gi" }, service: { type: "NodePort" } }), HEALTHY_STATUS);
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
@@ -64,11 +64,11 @@ function create(kind, object, status) {
   objects.setStatus(kind, object.metadata.name, status);
 }
 
-async function run(line, input = "") {
+async function run(commandLine, input = "") {
   const printed = { stdout: "", stderr: "" };
   const captureStream = (name) =>
     new Writable({ write: (data, _encoding, done) => done(void (printed[name] += data)) });
-  const code = await pluginMain(line.split(" "), {
+  const code = await pluginMain(commandLine.split(" "), {
     stdin: Readable.from([input]),
     stdout: captureStream("stdout"),
     stderr: captureStream("stderr"),
@@ -99,8 +99,8 @@ function createVerifiedBackup(name, completedAt, spec = {}) {
 describe("kubectl's conventions", () => {
   test.each(["-n other status x", "status x -n=other", "status -nother x", "status x --namespace other"])(
     "%s",
-    async (line) => {
-      expect(await run(line)).toMatchObject({
+    async (commandLine) => {
+      expect(await run(commandLine)).toMatchObject({
         code: 1,
         stdout: "",
         stderr: expect.stringContaining("in the namespace other"),
@@ -132,7 +132,7 @@ describe("status", () => {
   test("warns of an even size, but not during a takeover", async () => {
     objects.patch("clusters", "x", { spec: { replicas: 4 } });
     expect((await run("status x")).stdout).toContain("EvenSize");
-    objects.setStatus("clusters", "x", { ...HEALTHY, takeOver: { phase: "Holding" } });
+    objects.setStatus("clusters", "x", { ...HEALTHY_STATUS, takeOver: { phase: "Holding" } });
     expect((await run("status x")).stdout).not.toContain("EvenSize");
   });
 
@@ -266,26 +266,26 @@ describe("restore", () => {
 describe("recover", () => {
   const message =
     "x-2 has revision 9, term 2; later revisions would be lost. x-1 has revision 8, term 2. If the other members cannot return";
-  const lost = {
+  const quorumLostStatus = {
     quorumLostAt: "2026-01-01T00:00:00Z",
     conditions: [{ type: "RecoveryPossible", status: "True", message }],
   };
 
   test("selects the best survivor, identifies the outage, and counts a repeat as a new attempt", async () => {
-    objects.setStatus("clusters", "x", lost);
+    objects.setStatus("clusters", "x", quorumLostStatus);
     expect((await run("recover x -y --no-wait")).stderr).toContain(
       "x-2 has revision 9, term 2; later revisions would be lost",
     );
     await run("recover x -y --no-wait --member x-1");
     expect(writes().map(({ body }) => body.spec.recovery)).toEqual([
-      { member: "x-2", quorumLostAt: lost.quorumLostAt, storeRef: { name: "s" }, attempt: 1 },
-      { member: "x-1", quorumLostAt: lost.quorumLostAt, storeRef: { name: "s" }, attempt: 2 },
+      { member: "x-2", quorumLostAt: quorumLostStatus.quorumLostAt, storeRef: { name: "s" }, attempt: 1 },
+      { member: "x-1", quorumLostAt: quorumLostStatus.quorumLostAt, storeRef: { name: "s" }, attempt: 2 },
     ]);
   });
 
   test("rejects a healthy cluster, a member that is not a survivor, and a missing confirmation", async () => {
     expect((await run("recover x -y")).stderr).toContain("cannot recover x");
-    objects.setStatus("clusters", "x", lost);
+    objects.setStatus("clusters", "x", quorumLostStatus);
     expect((await run("recover x -y --member x-0")).stderr).toContain("one of x-2, x-1");
     expect((await run("recover x")).stderr).toContain("pass --yes");
     expect(writes()).toEqual([]);
@@ -376,7 +376,7 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
     ["backup x --name b", "EtcdBackup b was deleted", recreateAction("backups", etcdBackup({}, "b"))],
     ["restore x", "was deleted", deleteAction("restores")],
     ["import y --endpoints a:1", "was deleted", deleteAction("restores")],
-  ])("%s: %s", async (line, message, withdraw) => {
+  ])("%s: %s", async (commandLine, message, withdraw) => {
     const labels = { ...memberSelector("x"), "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name: "data-x-0", labels } });
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels } });
@@ -390,7 +390,10 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
       isWithdrawn = true;
       withdraw();
     });
-    expect(await run(`${line} -y --timeout 1ms`)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
+    expect(await run(`${commandLine} -y --timeout 1ms`)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(message),
+    });
   });
 });
 

@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { renewalResult } from "../../../../operator/plugin/commands/renew.ts";
 
-const claim = (ordinal: number, age: string) => ({ metadata: { name: `data-a-${ordinal}`, uid: `${age}${ordinal}` } });
+const claim = (ordinal: number, generation: string) => ({
+  metadata: { name: `data-a-${ordinal}`, uid: `${generation}${ordinal}` },
+});
 
 test.each([
   [[claim(2, "new"), claim(3, "old")], undefined],

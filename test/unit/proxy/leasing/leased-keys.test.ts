@@ -11,12 +11,12 @@ const KEY = bytes("k");
 function setUp(maxOwned?: number) {
   const clock = { nowMs: 0 };
   const keys = new LeasedKeys(() => clock.nowMs, maxOwned);
-  const own = (key: string, revision = 5n): void => {
+  const acquire = (key: string, revision = 5n): void => {
     const acquisition = keys.beginAcquisition(bytes(key));
     acquisition.commit(revision, create(KeyValueSchema, { key: bytes(key), value: bytes("v") }));
     acquisition.finish();
   };
-  return { clock, keys, own };
+  return { clock, keys, own: acquire };
 }
 
 test("does not own a key if the ownership ended before the acquisition's response arrived", () => {
@@ -30,8 +30,8 @@ test("does not own a key if the ownership ended before the acquisition's respons
 });
 
 test("the end of an earlier ownership does not affect a later one", () => {
-  const { keys, own } = setUp();
-  own("k", 9n);
+  const { keys, own: acquire } = setUp();
+  acquire("k", 9n);
   keys.endOwnership(KEY, 8n);
   expect(keys.read(KEY)?.revision).toBe(9n);
   keys.endOwnership(KEY, 9n);
@@ -53,12 +53,12 @@ test("ignores an acquisition from a session that has ended", () => {
 });
 
 test("does not acquire a key that is owned, being acquired, being released, blocked or postponed", () => {
-  const { clock, keys, own } = setUp();
+  const { clock, keys, own: acquire } = setUp();
   const mayAcquire = () => keys.mayAcquire(KEY);
   const acquisition = keys.beginAcquisition(KEY);
   expect(mayAcquire()).toBe(false);
   acquisition.finish();
-  own("k");
+  acquire("k");
   expect(mayAcquire()).toBe(false);
   const [firstRelease, secondRelease] = [keys.beginRelease(KEY, 5n), keys.beginRelease(KEY, 5n)];
   firstRelease.finish();
@@ -76,10 +76,10 @@ test("does not acquire a key that is owned, being acquired, being released, bloc
 });
 
 test("at capacity, evicts the least recently read key once it has been idle for a minute", () => {
-  const { clock, keys, own } = setUp(2);
-  own("a");
+  const { clock, keys, own: acquire } = setUp(2);
+  acquire("a");
   expect(keys.evictionCandidate()).toBe(undefined);
-  own("b");
+  acquire("b");
   clock.nowMs = 1000;
   keys.read(bytes("a"));
   clock.nowMs = 59_999;
@@ -89,18 +89,18 @@ test("at capacity, evicts the least recently read key once it has been idle for 
 });
 
 test("too many in-flight writes to a key block the next one until they complete", async () => {
-  const { keys, own } = setUp();
-  own("k");
+  const { keys, own: acquire } = setUp();
+  acquire("k");
   const owned = keys.owned(KEY)!;
   const put = create(PutRequestSchema, { key: KEY, value: bytes("w") });
   const writes = Array.from({ length: 128 }, () => owned.beginWrite());
-  let isFree = false;
-  const free = owned.backpressure!.then(() => (isFree = true));
+  let isUnblocked = false;
+  const unblocked = owned.backpressure!.then(() => (isUnblocked = true));
   for (const [index, write] of writes.entries()) {
-    expect([owned.isSettled, isFree]).toEqual([false, false]);
+    expect([owned.isSettled, isUnblocked]).toEqual([false, false]);
     write.end([{ key: KEY, revision: 10n + BigInt(index), put }]);
   }
-  await free;
+  await unblocked;
   expect([owned.isSettled, owned.backpressure]).toEqual([true, undefined]);
   expect(owned.kv).toMatchObject({ version: 128n, modRevision: 137n, value: bytes("w") });
 });

@@ -52,13 +52,14 @@ async function run(seed: number): Promise<{ readonly calls: number; readonly rea
   const scheduler = new RandomScheduler(random);
   const cluster = new LeasedCluster();
   const partitioned = new Set<number>();
-  let losesCalls = true;
+  let isLosingMessages = true;
   const proxies = [0, 1].map((index) =>
     cluster.proxy({
       pause: scheduler.pause,
       isCut: () => partitioned.has(index),
-      breaks: () => losesCalls && random.below(25) === 0,
-      fails: () => (losesCalls && random.below(25) === 0 ? (random.below(2) === 0 ? "there" : "back") : undefined),
+      breaks: () => isLosingMessages && random.below(25) === 0,
+      fails: () =>
+        isLosingMessages && random.below(25) === 0 ? (random.below(2) === 0 ? "there" : "back") : undefined,
     }),
   );
   const inFlight = new Set<Promise<void>>();
@@ -83,7 +84,7 @@ async function run(seed: number): Promise<{ readonly calls: number; readonly rea
   for (let step = 0; started < OPERATIONS || inFlight.size > 0; step++) {
     if (step > MAX_STEPS) throw new Error(`${String(inFlight.size)} calls never completed`);
     if (started === OPERATIONS) {
-      losesCalls = false;
+      isLosingMessages = false;
       partitioned.clear();
     }
     const roll = random.below(100);
@@ -153,21 +154,21 @@ async function readInTxn(cluster: LeasedCluster, kv: UpstreamKv, random: Random)
     const shouldSucceed = (records[0]?.version ?? 0n) > targetUnion.value;
     return shouldSucceed === succeeded && records.every((record, index) => describeState(record) === observed[index]);
   };
-  const window: bigint[] = [];
-  for (let revision = startRevision; revision <= cluster.revision; revision++) window.push(revision);
+  const candidateRevisions: bigint[] = [];
+  for (let revision = startRevision; revision <= cluster.revision; revision++) candidateRevisions.push(revision);
   const description = `${keys.join(" and ")} read together as ${observed.join(" and ")}, ${String(succeeded)}`;
-  if (!window.some(matchesRevision))
+  if (!candidateRevisions.some(matchesRevision))
     throw new Error(`${description}: this matches no revision from ${String(startRevision)} on`);
   if (!matchesRevision(header!.revision))
     throw new Error(`${description}: this does not match revision ${String(header!.revision)}`);
 }
 
-let written = 0;
+let writeCount = 0;
 
 /** Performs a random write. Checks that its effect is visible at the revision in the response header. */
 async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random): Promise<void> {
   const key = KEYS[random.below(KEYS.length)]!;
-  const value = `v${String(++written)}`;
+  const value = `v${String(++writeCount)}`;
   const roll = random.below(12);
   const valueAt = (revision: bigint): string => text(cluster.keyAt(key, revision)?.value);
   if (roll < 5) {
@@ -201,8 +202,8 @@ async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random):
     const [firstResponse] = responses.map(({ response }) => response);
     // A delete that removes no keys does not create a revision.
     const changes = firstResponse?.case === "responseDeleteRange" && firstResponse.value.deleted === 0n ? 0n : 1n;
-    const before = cluster.keyAt(key, header!.revision - changes)?.version ?? 0n;
-    expect(succeeded).toBe(before === version);
+    const versionBefore = cluster.keyAt(key, header!.revision - changes)?.version ?? 0n;
+    expect(succeeded).toBe(versionBefore === version);
     const isDeleted = !succeeded && isDeleting;
     expect(text(cluster.keyAt(succeeded ? key : other, header!.revision)?.value)).toBe(isDeleted ? "" : value);
   }

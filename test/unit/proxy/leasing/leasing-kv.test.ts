@@ -176,12 +176,12 @@ test.each([
     "a range in a transaction",
     (kv: UpstreamKv) => kv.txn(create(TxnRequestSchema, { success: [deleteOp("a", "c")] }), NO_ORIGIN),
   ],
-])("deleting %s revokes the ownership of all affected keys, including nonexistent ones", async (_label, act) => {
+])("deleting %s revokes the ownership of all affected keys, including nonexistent ones", async (_label, deleteKeys) => {
   const { cluster, first, second } = await setUp();
   for (const key of ["a", "b"]) await put(first.kv, key, "1");
   for (const key of ["a", "b", "b2"]) await read(first.kv, key);
   await read(second.kv, "b3");
-  await act(second.kv);
+  await deleteKeys(second.kv);
   expect(cluster.leasingKeys()).toEqual([]);
   for (const proxy of [first, second]) {
     for (const key of ["a", "b", "b2", "b3"]) expect(await readValue(proxy.kv, key)).toBe("");
@@ -324,9 +324,9 @@ test("a partitioned owner blocks a writer until its lease expires, and serves no
   await cluster.advance(1000);
   await write;
   // This read has to wait for the cluster.
-  const late = readValue(first.kv, "k");
+  const delayedRead = readValue(first.kv, "k");
   link.cut = false;
-  expect(await late).toBe("2");
+  expect(await delayedRead).toBe("2");
 });
 
 test("stops serving from the cache once the lease may have expired, even if no timer has fired", async () => {

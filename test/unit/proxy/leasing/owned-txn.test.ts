@@ -14,9 +14,9 @@ import { bytes } from "../../../support/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leasing-fixtures.ts";
 
-type Init = MessageInitShape<typeof TxnRequestSchema>;
+type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
 
-const run = (kv: UpstreamKv, init: Init, origin = NO_ORIGIN) => kv.txn(create(TxnRequestSchema, init), origin);
+const runTxn = (kv: UpstreamKv, init: TxnInit, origin = NO_ORIGIN) => kv.txn(create(TxnRequestSchema, init), origin);
 
 /**
  * Creates two proxies. The first owns `a`, which has been modified, and `b`, which does not exist. Neither owns `c`.
@@ -28,9 +28,9 @@ async function setUp() {
   for (const key of ["a", "b"]) await read(fixture.first.kv, key);
   const { first } = fixture;
   /** Runs a transaction on the first proxy and returns the calls that it made to the cluster. */
-  const upstreamCallsFor = async (init: Init, origin = NO_ORIGIN): Promise<readonly string[]> => {
+  const upstreamCallsFor = async (init: TxnInit, origin = NO_ORIGIN): Promise<readonly string[]> => {
     const callsBefore = first.calls.length;
-    await run(first.kv, init, origin).catch(() => undefined);
+    await runTxn(first.kv, init, origin).catch(() => undefined);
     return first.calls.slice(callsBefore);
   };
   return { ...fixture, upstreamCallsFor };
@@ -41,7 +41,7 @@ const comparable = ({ header, ...rest }: TxnResponse) => ({ ...rest, revision: h
 
 const NO_CALLS: readonly string[] = [];
 
-test.each<readonly [what: string, txn: Init]>([
+test.each<readonly [what: string, txn: TxnInit]>([
   ["reads", { success: [readOp("a"), readOp("b"), readOp("a", { keysOnly: true })] }],
   ["only a true comparison", { compare: [valueIs("a", "1")] }],
   ["only a false comparison", { compare: [valueIs("a", "2")] }],
@@ -54,10 +54,10 @@ test.each<readonly [what: string, txn: Init]>([
 ])("a transaction on owned keys with %s is served from the cache and matches the cluster", async (_label, txn) => {
   const { cluster, first, upstreamCallsFor } = await setUp();
   expect(await upstreamCallsFor(txn)).toEqual(NO_CALLS);
-  expect(comparable(await run(first.kv, txn))).toEqual(comparable(await run(cluster.direct, txn)));
+  expect(comparable(await runTxn(first.kv, txn))).toEqual(comparable(await runTxn(cluster.direct, txn)));
 });
 
-test.each<readonly [what: string, txn: Init]>([
+test.each<readonly [what: string, txn: TxnInit]>([
   ["no comparisons or operations", {}],
   ["a read of a key that is not owned", { success: [readOp("a"), readOp("c")] }],
   ["a comparison of a key that is not owned", { compare: [valueIs("c", "1")], success: [readOp("a")] }],
@@ -72,7 +72,7 @@ test.each<readonly [what: string, txn: Init]>([
   expect(await upstreamCallsFor(txn)).toEqual(["txn"]);
 });
 
-test.each<readonly [what: string, txn: Init]>([
+test.each<readonly [what: string, txn: TxnInit]>([
   ["a key put twice", { success: [putOp("a", "3"), putOp("a", "4")] }],
   ["a key put and deleted", { success: [putOp("a", "3"), deleteOp("a")] }],
   ["a put without a key", { success: [putOp("", "3")] }],
@@ -100,7 +100,7 @@ test("forwards an authenticated transaction to the cluster, which checks the use
 test("a transaction sees a write that another proxy made to one of its keys", async () => {
   const { first, second } = await setUp();
   await put(second.kv, "a", "2");
-  const { succeeded, responses } = await run(first.kv, { compare: [valueIs("a", "2")], success: [readOp("b")] });
+  const { succeeded, responses } = await runTxn(first.kv, { compare: [valueIs("a", "2")], success: [readOp("b")] });
   expect([succeeded, responses.length]).toEqual([true, 1]);
 });
 
@@ -120,13 +120,13 @@ test("forwards a transaction while a write to its key is in flight, and uses the
   const write = put(proxy.kv, "a", "1");
   await cluster.advance(0);
   const callsBefore = proxy.calls.length;
-  const concurrentTxn = run(proxy.kv, { success: [readOp("a")] });
+  const concurrentTxn = runTxn(proxy.kv, { success: [readOp("a")] });
   await cluster.advance(0);
   expect(proxy.calls.slice(callsBefore)).toEqual(["txn"]);
   isHeld = false;
   for (const release of heldMessages.splice(0)) release();
   await Promise.all([write, concurrentTxn]);
-  await run(proxy.kv, { compare: [valueIs("a", "1")], success: [readOp("a")] });
+  await runTxn(proxy.kv, { compare: [valueIs("a", "1")], success: [readOp("a")] });
   expect(proxy.calls).toHaveLength(callsBefore + 1);
 });
 
@@ -154,9 +154,9 @@ test("cached transactions match the cluster for arbitrary comparisons and read o
   const txn = fc.record({ compare: fc.array(compare, { minLength: 1, maxLength: 3 }), success: reads, failure: reads });
   await fc.assert(
     fc.asyncProperty(txn, async (generated) => {
-      const request = generated as Init;
+      const request = generated as TxnInit;
       expect(await upstreamCallsFor(request)).toEqual(NO_CALLS);
-      expect(comparable(await run(first.kv, request))).toEqual(comparable(await run(cluster.direct, request)));
+      expect(comparable(await runTxn(first.kv, request))).toEqual(comparable(await runTxn(cluster.direct, request)));
     }),
     { numRuns: 500 },
   );

@@ -92,9 +92,9 @@ test("a transaction invalidates the keys that it compares or may write", async (
 
 test("after a compaction, rejects older revisions without calling the cluster", async () => {
   const { service, counts } = setUp();
-  const old = create(RangeRequestSchema, { key: KEY, serializable: true, revision: 3n });
-  await service.range(old, CALL);
+  const oldRevisionRead = create(RangeRequestSchema, { key: KEY, serializable: true, revision: 3n });
+  await service.range(oldRevisionRead, CALL);
   await service.compact(create(CompactionRequestSchema, { revision: 5n }), CALL);
-  await expect(service.range(old, CALL)).rejects.toMatchObject({ fault: "compacted" });
+  await expect(service.range(oldRevisionRead, CALL)).rejects.toMatchObject({ fault: "compacted" });
   expect([counts.hits, counts.misses]).toEqual([1, 1]);
 });

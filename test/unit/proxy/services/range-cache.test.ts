@@ -48,14 +48,14 @@ test.each([
 });
 
 test("keeps a read at a fixed revision despite writes, until that revision is compacted", () => {
-  const old = rangeRequest("a", "", { revision: 5n });
-  const cache = cacheWith(old);
+  const fixedRevisionRead = rangeRequest("a", "", { revision: 5n });
+  const cache = cacheWith(fixedRevisionRead);
   cache.invalidate(keys("a"));
-  expect(cache.get(old, "")?.count).toBe(1n);
+  expect(cache.get(fixedRevisionRead, "")?.count).toBe(1n);
   cache.compact(5n);
-  expect(cache.get(old, "")?.count).toBe(1n);
+  expect(cache.get(fixedRevisionRead, "")?.count).toBe(1n);
   cache.compact(6n);
-  expect(() => cache.get(old, "")).toThrow(expect.objectContaining({ fault: "compacted" }));
+  expect(() => cache.get(fixedRevisionRead, "")).toThrow(expect.objectContaining({ fault: "compacted" }));
   expect(cache.size).toBe(0);
 });
 

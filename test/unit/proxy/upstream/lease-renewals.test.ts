@@ -51,10 +51,10 @@ test("concurrent renewals of a lease share one request, and a later renewal send
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, undefined);
   renewals.join();
-  const both = [renewals.renew(7n), renewals.renew(7n)];
+  const pendingRenewals = [renewals.renew(7n), renewals.renew(7n)];
   expect(streams.map(({ sent }) => sent)).toEqual([[7n]]);
   streams[0]!.respond(7n, 60n);
-  expect((await Promise.all(both)).map(({ TTL }) => TTL)).toEqual([60n, 60n]);
+  expect((await Promise.all(pendingRenewals)).map(({ TTL }) => TTL)).toEqual([60n, 60n]);
   void renewals.renew(7n);
   expect(streams.map(({ sent }) => sent)).toEqual([[7n, 7n]]);
 });
@@ -75,9 +75,9 @@ test("rejects all pending renewals when the cluster denies permission", async ()
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, "token");
   renewals.join();
-  const all = [renewals.renew(1n), renewals.renew(2n)];
+  const pendingRenewals = [renewals.renew(1n), renewals.renew(2n)];
   streams[0]!.fail(new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied"));
-  for (const renewal of all) await expect(renewal).rejects.toMatchObject({ code: Code.PERMISSION_DENIED });
+  for (const renewal of pendingRenewals) await expect(renewal).rejects.toMatchObject({ code: Code.PERMISSION_DENIED });
 });
 
 test("cancels the stream when its last user leaves", () => {

@@ -16,7 +16,7 @@ function createUpstream(...endpoints: string[]): Upstream {
   return upstream;
 }
 
-const member = (count: bigint) => fakeEtcd({ kv: { range: () => ({ count }), put: () => ({}) } });
+const startMember = (count: bigint) => fakeEtcd({ kv: { range: () => ({ count }), put: () => ({}) } });
 const unavailable = (): never => {
   throw new RpcError(Code.UNAVAILABLE, "etcdserver: request timed out");
 };
@@ -28,7 +28,7 @@ async function unreachableEndpoint(): Promise<string> {
 }
 
 test("distributes calls across the connected endpoints", async () => {
-  const upstream = createUpstream((await member(1n)).endpoint, (await member(2n)).endpoint);
+  const upstream = createUpstream((await startMember(1n)).endpoint, (await startMember(2n)).endpoint);
   const responders = new Set<bigint>();
   await waitUntil("both members have responded", async () => {
     responders.add((await upstream.unary(range, RANGE)).count);
@@ -37,32 +37,32 @@ test("distributes calls across the connected endpoints", async () => {
 });
 
 test("an unreachable endpoint causes no read or write to fail", async () => {
-  const good = await member(1n);
-  const upstream = createUpstream(await unreachableEndpoint(), good.endpoint);
+  const healthyMember = await startMember(1n);
+  const upstream = createUpstream(await unreachableEndpoint(), healthyMember.endpoint);
   for (let round = 0; round < 3; round++) {
     await upstream.unary(range, RANGE);
     await upstream.unary(put, PUT);
   }
-  expect(good.calls).toEqual(["Range", "Put", "Range", "Put", "Range", "Put"]);
+  expect(healthyMember.calls).toEqual(["Range", "Put", "Range", "Put", "Range", "Put"]);
 });
 
 test("retries a failed read on the next member, but does not retry a write, which may have been applied", async () => {
-  const bad = await fakeEtcd({ kv: { range: unavailable, put: unavailable } });
-  const good = await member(1n);
-  const both = createUpstream(bad.endpoint, good.endpoint);
-  for (let round = 0; round < 4; round++) expect((await both.unary(range, RANGE)).count).toBe(1n);
-  const alone = createUpstream(bad.endpoint);
-  const before = bad.calls.length;
-  await expect(alone.unary(put, PUT)).rejects.toMatchObject({ code: Code.UNAVAILABLE });
-  expect(bad.calls.slice(before)).toEqual(["Put"]);
+  const failingMember = await fakeEtcd({ kv: { range: unavailable, put: unavailable } });
+  const healthyMember = await startMember(1n);
+  const upstreamWithBothMembers = createUpstream(failingMember.endpoint, healthyMember.endpoint);
+  for (let round = 0; round < 4; round++) expect((await upstreamWithBothMembers.unary(range, RANGE)).count).toBe(1n);
+  const upstreamWithFailingMember = createUpstream(failingMember.endpoint);
+  const callsBefore = failingMember.calls.length;
+  await expect(upstreamWithFailingMember.unary(put, PUT)).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+  expect(failingMember.calls.slice(callsBefore)).toEqual(["Put"]);
 });
 
-const refuse = (): never => {
+const denyPermission = (): never => {
   throw new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");
 };
 
 test("passes a permission error through unchanged", async () => {
-  const upstream = createUpstream((await fakeEtcd({ kv: { range: refuse } })).endpoint);
+  const upstream = createUpstream((await fakeEtcd({ kv: { range: denyPermission } })).endpoint);
   await expect(upstream.unary(range, RANGE)).rejects.toMatchObject({
     code: Code.PERMISSION_DENIED,
     message: "etcdserver: permission denied",
@@ -80,11 +80,11 @@ test("cancels the upstream call when the caller cancels", async () => {
 });
 
 test("uses only the new endpoints after they are replaced", async () => {
-  const [old, fresh] = [await member(1n), await member(2n)];
-  const upstream = createUpstream(old.endpoint);
+  const [oldMember, newMember] = [await startMember(1n), await startMember(2n)];
+  const upstream = createUpstream(oldMember.endpoint);
   await upstream.unary(range, RANGE);
-  upstream.replaceEndpoints([fresh.endpoint]);
-  expect(upstream.endpoints).toEqual([fresh.endpoint]);
+  upstream.replaceEndpoints([newMember.endpoint]);
+  expect(upstream.endpoints).toEqual([newMember.endpoint]);
   expect((await upstream.unary(range, RANGE)).count).toBe(2n);
-  expect(old.calls).toEqual(["Range"]);
+  expect(oldMember.calls).toEqual(["Range"]);
 });

@@ -73,20 +73,20 @@ const put = (...revisions: bigint[]) => ({
 
 test("a watcher continues on a new watch when the watcher that it joined is canceled by compaction", () => {
   const { ranges, watches } = fakeCluster();
-  const [old, recent] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
-  ranges.add(KEYS, old.receiver, "old");
-  ranges.add(KEYS, recent.receiver, "recent");
+  const [historicalWatcher, recentWatcher] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
+  ranges.add(KEYS, historicalWatcher.receiver, "old");
+  ranges.add(KEYS, recentWatcher.receiver, "recent");
   watches[0]!.send(created(10n));
   watches[0]!.send({ canceled: true, compactRevision: 5n });
-  expect(old.notifications.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
+  expect(historicalWatcher.notifications.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
   expect(watches[1]).toMatchObject({ token: "recent", sink: { nextRevision: 5n } });
   watches[1]!.send(created(10n));
   watches[1]!.send(put(5n));
-  expect(recent.notifications.map((notification) => [notification.created, notification.canceled])).toEqual([
+  expect(recentWatcher.notifications.map((notification) => [notification.created, notification.canceled])).toEqual([
     [true, false],
     [false, false],
   ]);
-  expect(recent.revisions()).toEqual([5n]);
+  expect(recentWatcher.revisions()).toEqual([5n]);
 });
 
 test("a watcher continues with its own token when the token of the watcher that it joined is rejected", () => {
@@ -145,10 +145,10 @@ test("a watcher with a future start revision joins immediately and gets a creati
 
 test("a watcher that replays history is merged only after its events have caught up", () => {
   const { ranges, watches } = fakeCluster();
-  const [now, old] = [watcher(), watcher({ startRevision: 2n })];
-  ranges.add(KEYS, now.receiver, undefined);
+  const [liveWatcher, historicalWatcher] = [watcher(), watcher({ startRevision: 2n })];
+  ranges.add(KEYS, liveWatcher.receiver, undefined);
   watches[0]!.send(created(10n));
-  ranges.add(KEYS, old.receiver, undefined);
+  ranges.add(KEYS, historicalWatcher.receiver, undefined);
   watches[1]!.send(created(10n));
   // The header has the store's revision, which is far ahead of the events.
   watches[1]!.send({ ...put(2n, 3n), header: { revision: 10n } });
@@ -156,8 +156,8 @@ test("a watcher that replays history is merged only after its events have caught
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, true]);
   watches[1]!.send(put(4n, 11n));
   expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, false]);
-  expect(old.revisions()).toEqual([2n, 3n, 4n, 11n]);
-  expect(now.revisions()).toEqual([11n]);
+  expect(historicalWatcher.revisions()).toEqual([2n, 3n, 4n, 11n]);
+  expect(liveWatcher.revisions()).toEqual([11n]);
 });
 
 test("applies each watcher's own options for filters, previous values and progress notifications", () => {
@@ -209,15 +209,15 @@ test("reports an upstream cancellation to all watchers, and opens a new watch fo
 
 test("a watcher does not join a watch that starts at a later revision, regardless of that watch's progress notifications", () => {
   const { ranges, watches } = fakeCluster();
-  const [future, present] = [watcher({ startRevision: 7n }), watcher({ startRevision: 6n })];
-  ranges.add(KEYS, future.receiver, undefined);
+  const [futureWatcher, currentWatcher] = [watcher({ startRevision: 7n }), watcher({ startRevision: 6n })];
+  ranges.add(KEYS, futureWatcher.receiver, undefined);
   watches[0]!.send(created(5n));
   watches[0]!.send({ header: { revision: 5n } });
-  ranges.add(KEYS, present.receiver, undefined);
+  ranges.add(KEYS, currentWatcher.receiver, undefined);
   expect(watches).toHaveLength(2);
   watches[1]!.send(created(5n));
   watches[1]!.send(put(6n));
-  expect([future.revisions(), present.revisions()]).toEqual([[], [6n]]);
+  expect([futureWatcher.revisions(), currentWatcher.revisions()]).toEqual([[], [6n]]);
 });
 
 test("different ranges get separate watches, even if their key and range end concatenate to the same bytes", () => {

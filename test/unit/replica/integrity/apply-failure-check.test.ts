@@ -9,21 +9,24 @@ import { MemoryStore } from "../../../support/memory-store.ts";
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** Sets up the check on member 1. Each argument adds a peer and lists its successive responses. */
-function setUp(...others: readonly (readonly EntryOutcome[])[]) {
+function setUp(...peerResponses: readonly (readonly EntryOutcome[])[]) {
   const machine = new TestMachine();
   const failures: unknown[] = [];
-  const voters = [1n, ...others.map((_, peerIndex) => BigInt(peerIndex + 2))];
-  const requestCounts = others.map(() => 0);
+  const voters = [1n, ...peerResponses.map((_, peerIndex) => BigInt(peerIndex + 2))];
+  const requestCounts = peerResponses.map(() => 0);
   const calls = {
     entryOutcome: async ([url = ""]: readonly string[]) => {
       const peerIndex = Number(url);
-      return others[peerIndex]?.[Math.min(requestCounts[peerIndex]!++, others[peerIndex].length - 1)] ?? "pending";
+      return (
+        peerResponses[peerIndex]?.[Math.min(requestCounts[peerIndex]!++, peerResponses[peerIndex].length - 1)] ??
+        "pending"
+      );
     },
   } as unknown as PeerCalls;
   const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const replica = { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState } as Replica;
   replica.machine.membership.member = (id) => ({ peerUrls: [String(id - 2n)] }) as never;
-  const subject = new ApplyFailureCheck({
+  const failureCheck = new ApplyFailureCheck({
     selfId: 1n,
     replica,
     logger,
@@ -33,7 +36,7 @@ function setUp(...others: readonly (readonly EntryOutcome[])[]) {
     clock: { after: (_: number, task: () => void) => void setImmediate(task) } as never,
     onFailure: (error) => failures.push(error),
   });
-  return { subject, machine, failures };
+  return { subject: failureCheck, machine, failures };
 }
 
 test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]>([
@@ -47,27 +50,27 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]
     [["applied"], ["pending", "failed"]],
     "skipped",
   ],
-])("an entry that fails to apply: %s", async (_, others, expected) => {
-  const { subject } = setUp(...others);
-  const confirmation = subject.confirmSkip(7, new Error("a bug"));
+])("an entry that fails to apply: %s", async (_, peerResponses, expected) => {
+  const { subject: failureCheck } = setUp(...peerResponses);
+  const confirmation = failureCheck.confirmSkip(7, new Error("a bug"));
   if (expected === "diverged") await expect(confirmation).rejects.toThrow(DivergenceError);
   else await confirmation;
 });
 
 test("a member that applied an entry that failed on the majority exits, and records the divergence for its next start", async () => {
-  const { subject, machine, failures } = setUp(["failed"], ["failed"]);
+  const { subject: failureCheck, machine, failures } = setUp(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
-  expect(subject.reportOutcome(3)).toBe("pending");
-  expect(subject.reportOutcome(2)).toBe("applied");
+  expect(failureCheck.reportOutcome(3)).toBe("pending");
+  expect(failureCheck.reportOutcome(2)).toBe("applied");
   await expect.poll(() => failures).toHaveLength(1);
   expect(failures[0]).toBeInstanceOf(DivergenceError);
   expect(machine.restarted().machine.failedEntries.divergedAt).toBe(2);
 });
 
 test("a member keeps running if the entry failed only on a minority", async () => {
-  const { subject, machine, failures } = setUp(["failed"], ["applied"]);
+  const { subject: failureCheck, machine, failures } = setUp(["failed"], ["applied"]);
   machine.put("a", "1");
-  expect(subject.reportOutcome(1)).toBe("applied");
+  expect(failureCheck.reportOutcome(1)).toBe("applied");
   await new Promise((resolve) => {
     setTimeout(resolve, 20);
   });

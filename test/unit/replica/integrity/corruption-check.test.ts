@@ -87,13 +87,13 @@ function setUp(
   return { check, clock, proposed, requests, runInterval };
 }
 
-const down: Peer = () => new PeerCallError("connection refused");
+const unreachablePeer: Peer = () => new PeerCallError("connection refused");
 const behindRevision30: Peer = (revision) => (revision === 30 ? new DomainError("future-revision") : hash(revision, 6));
 const compactedFurther: Peer = () => new DomainError("compacted");
 
-const same: Peer = (revision) => ({ ...hash(revision, 5), revision });
+const matchingPeer: Peer = (revision) => ({ ...hash(revision, 5), revision });
 const differentHash: Peer = (revision) => ({ ...hash(revision, 6), revision });
-const ahead: Peer = (revision) => ({ ...hash(revision, 5), revision: revision + 1 });
+const aheadOfLeader: Peer = (revision) => ({ ...hash(revision, 5), revision: revision + 1 });
 const otherRange: Peer = (revision) => ({ ...hash(revision, 6, revision - 1), revision });
 const compactedAheadOfLeader: Peer = (revision) => ({ ...hash(revision, 5, revision + 1), revision });
 
@@ -104,7 +104,7 @@ const corruptAlarm = (memberID: bigint): Command => ({
 describe("in the initial check, a member", () => {
   test.each<[string, readonly Peer[]]>([
     ["whose peers have the same hash", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
-    ["whose peers return no hash", [down, compactedFurther]],
+    ["whose peers return no hash", [unreachablePeer, compactedFurther]],
     ["whose peer has hashed a different range", [(rev) => hash(rev, 6, 3)]],
     ["whose peer has hashed up to a different revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
     ["without peers", []],
@@ -183,8 +183,8 @@ describe("the periodic check of all data", () => {
   const periods = { compactHashCheckMs: undefined, corruptCheckMs: INTERVAL_MS };
 
   test.each<[string, Peer]>([
-    ["that agrees", same],
-    ["that is down", down],
+    ["that agrees", matchingPeer],
+    ["that is down", unreachablePeer],
     ["that reports a later compaction", compactedFurther],
     ["that has hashed a different range", otherRange],
   ])("raises no alarm against a peer %s", async (_, peer) => {
@@ -196,28 +196,28 @@ describe("the periodic check of all data", () => {
 
   test.each<[string, Peer]>([
     ["has a different hash", differentHash],
-    ["is ahead of a leader that has applied the whole log", ahead],
+    ["is ahead of a leader that has applied the whole log", aheadOfLeader],
     ["has compacted further than the leader", compactedAheadOfLeader],
   ])("raises one alarm against a peer that %s", async (_, peer) => {
-    const { proposed, runInterval } = setUp([[20, 5]], [same, peer, peer], { periods });
+    const { proposed, runInterval } = setUp([[20, 5]], [matchingPeer, peer, peer], { periods });
     await runInterval();
     expect(proposed).toEqual([corruptAlarm(3n)]);
   });
 
   test("raises no alarm against a peer that was ahead only before the leader caught up", async () => {
-    const { proposed, runInterval } = setUp([[20, 5]], [ahead], { periods, later: [21, 7, 20] });
+    const { proposed, runInterval } = setUp([[20, 5]], [aheadOfLeader], { periods, later: [21, 7, 20] });
     await runInterval();
     expect(proposed).toEqual([]);
   });
 
   test("raises the alarm against the leader if its own hash changes at the same revision", async () => {
-    const { proposed, runInterval } = setUp([[20, 5]], [same], { periods, later: [20, 6] });
+    const { proposed, runInterval } = setUp([[20, 5]], [matchingPeer], { periods, later: [20, 6] });
     await runInterval();
     expect(proposed).toEqual([corruptAlarm(SELF)]);
   });
 
   test("does not run on a follower", async () => {
-    const { requests, runInterval } = setUp([[20, 5]], [down], { periods, isLeader: false });
+    const { requests, runInterval } = setUp([[20, 5]], [unreachablePeer], { periods, isLeader: false });
     await runInterval();
     expect(requests).toEqual([]);
   });

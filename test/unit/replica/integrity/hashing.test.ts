@@ -66,12 +66,12 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
 });
 
 test("HashKV uses the new state's index, not the old one's, if a snapshot is installed while it waits", async () => {
-  const [before, after] = [new TestMachine(), new TestMachine()];
-  for (const member of [before, after]) for (let i = 0; i < 10; i++) member.put("k", String(i));
-  after.compact(10);
+  const [oldMember, newMember] = [new TestMachine(), new TestMachine()];
+  for (const member of [oldMember, newMember]) for (let i = 0; i < 10; i++) member.put("k", String(i));
+  newMember.compact(10);
   const clock = new ManualClock();
   const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-  const replica = { machine: before.machine, store: new MemoryStore(), storeFolder: "", confState };
+  const replica = { machine: oldMember.machine, store: new MemoryStore(), storeFolder: "", confState };
   const flusher = new StoreFlusher(replica, clock, () => undefined);
   const hashing = new Hashing({
     replica,
@@ -82,7 +82,7 @@ test("HashKV uses the new state's index, not the old one's, if a snapshot is ins
   });
   const installed = flusher.runWithoutFlushing(async () => {
     await nextIteration();
-    Object.assign(replica, { machine: after.machine, store: new MemoryStore() });
+    Object.assign(replica, { machine: newMember.machine, store: new MemoryStore() });
   });
   await expect(hashing.hashKv(5)).rejects.toThrow("compacted");
   await installed;

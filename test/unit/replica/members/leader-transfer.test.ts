@@ -103,24 +103,24 @@ test("a second transfer waits until the first has finished or Raft has aborted i
   leadership.update(2n, false, 0);
   expect(await shutdownTransfer).toBe(true);
 
-  const fast = setUp([{}, { sinceMs: 1 }, {}]);
-  const moved = fast.transfer.transferTo(3n, 1000);
-  const second = fast.transfer.transferAway(1000);
+  const fastCluster = setUp([{}, { sinceMs: 1 }, {}]);
+  const pendingTransfer = fastCluster.transfer.transferTo(3n, 1000);
+  const secondTransfer = fastCluster.transfer.transferAway(1000);
   await settle();
-  fast.leadership.update(3n, false, 0);
-  await moved;
-  expect(await second).toBe(true);
-  expect(fast.transfers).toEqual([3n]);
+  fastCluster.leadership.update(3n, false, 0);
+  await pendingTransfer;
+  expect(await secondTransfer).toBe(true);
+  expect(fastCluster.transfers).toEqual([3n]);
 });
 
 test("a transfer that takes too long fails with a timeout, and its late completion is ignored", async () => {
   const { transfer, leadership, clock } = setUp([{}, {}]);
-  const moved = transfer.transferTo(2n, 1000);
+  const pendingTransfer = transfer.transferTo(2n, 1000);
   await settle();
   clock.advance(999);
   await settle();
   clock.advance(1);
-  await expect(moved).rejects.toMatchObject({ fault: "timeout-leader-transfer" });
+  await expect(pendingTransfer).rejects.toMatchObject({ fault: "timeout-leader-transfer" });
   leadership.update(2n, false, 0);
 });
 
@@ -152,7 +152,7 @@ test.each<[string, readonly MemberSpec[], bigint]>([
 test("a follower requests leadership from a departing leader, and waits only until the timeout", async () => {
   const { transfer, transfers, clock } = setUp([{}, {}], 2n);
   let isFinished = false;
-  const moved = transfer.transferFrom(2n, 100).then(() => {
+  const pendingTransfer = transfer.transferFrom(2n, 100).then(() => {
     isFinished = true;
   });
   expect(transfers).toEqual([SELF]);
@@ -162,7 +162,7 @@ test("a follower requests leadership from a departing leader, and waits only unt
   }
   expect(isFinished).toBe(false);
   clock.advance(20);
-  await moved;
+  await pendingTransfer;
 });
 
 test("leadership is not requested by a learner, or from a member that is not the leader", async () => {

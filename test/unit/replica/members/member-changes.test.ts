@@ -148,7 +148,7 @@ describe("the strict reconfiguration check matches etcd's", () => {
   test.each<[string, boolean, string]>([
     ["a peer that responds again is healthy", true, "proposed"],
     ["a silent peer is unhealthy", false, "unhealthy"],
-  ])("after a process pause, a change waits for contact with each peer: %s", async (_, isBack, expected) => {
+  ])("after a process pause, a change waits for contact with each peer: %s", async (_, isPeerResponding, expected) => {
     const clock = new ManualClock();
     let isSeenSincePause = false;
     const clusterProgress = async (): Promise<ClusterProgress> => {
@@ -163,7 +163,7 @@ describe("the strict reconfiguration check matches etcd's", () => {
     for (let polls = 0; polls < 200; polls++) {
       await settle();
       if (polls < 5) expect(outcome).toBe("waiting");
-      else isSeenSincePause = isBack;
+      else isSeenSincePause = isPeerResponding;
       clock.advance(10);
     }
     await request;

@@ -18,31 +18,31 @@ function onFailure(error: unknown): never {
 
 describe("the local snapshotter", () => {
   let clock: ManualClock;
-  let source: TestMachine;
+  let testMachine: TestMachine;
   let log: MemoryStorage;
   let applied: AppliedIndex;
-  let journal: string[];
+  let events: string[];
   let compactor: LogCompactor;
   let snapshotter: LocalSnapshotter;
 
   beforeEach(() => {
     clock = new ManualClock();
-    source = new TestMachine();
+    testMachine = new TestMachine();
     log = new MemoryStorage();
     applied = new AppliedIndex(0);
-    journal = [];
+    events = [];
     const store = new MemoryStore();
     const write = store.write.bind(store);
     store.write = async (operations, options) => {
       await write(operations, options);
-      journal.push(`store ${options.sync ? "synced" : "written"}`);
+      events.push(`store ${options.sync ? "synced" : "written"}`);
     };
     const wal = {
       append: ({ snapshot, sync }: WalAppend) =>
-        Promise.resolve(journal.push(`marker ${String(snapshot?.index)} ${sync ? "synced" : "written"}`)),
-      releaseBelow: (index: number) => Promise.resolve(journal.push(`released below ${String(index)}`)),
+        Promise.resolve(events.push(`marker ${String(snapshot?.index)} ${sync ? "synced" : "written"}`)),
+      releaseBelow: (index: number) => Promise.resolve(events.push(`released below ${String(index)}`)),
     } as unknown as Wal;
-    const replica = { machine: source.machine, store, storeFolder: "", confState };
+    const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
     const retention = { needsEntriesUpTo: () => false, retainUpTo: () => Promise.resolve(true) };
@@ -63,7 +63,7 @@ describe("the local snapshotter", () => {
     for (let i = 0; i < count; i++) {
       const index = log.lastIndex() + 1;
       log.append([{ type: EntryType.Normal, term: 2, index, data: undefined }]);
-      source.put("a", String(index));
+      testMachine.put("a", String(index));
       applied.advanceTo(index);
     }
     snapshotter.onApplied();
@@ -72,15 +72,15 @@ describe("the local snapshotter", () => {
 
   test("releases the WAL only after it has synced the store and then a snapshot marker", async () => {
     await apply(9);
-    expect(journal).toEqual([]);
+    expect(events).toEqual([]);
     await apply(1);
-    expect(journal).toEqual(["store synced", "marker 10 synced", "released below 10"]);
+    expect(events).toEqual(["store synced", "marker 10 synced", "released below 10"]);
   });
 
   test("takes a snapshot after 32 MiB of entries regardless of their count, because a restart must read them", async () => {
     snapshotter.onCommitted([{ type: EntryType.Normal, term: 2, index: 1, data: new Uint8Array(32 * 1024 * 1024) }]);
     await apply(1);
-    expect(journal).toContain("marker 1 synced");
+    expect(events).toContain("marker 1 synced");
   });
 
   test("keeps entries for slow followers", async () => {
@@ -93,11 +93,11 @@ describe("the local snapshotter", () => {
     await apply(2);
     snapshotter.force();
     await apply(1);
-    expect(journal).toContain("marker 3 synced");
+    expect(events).toContain("marker 3 synced");
     await apply(9);
-    expect(journal).not.toContain("marker 12 synced");
+    expect(events).not.toContain("marker 12 synced");
     await apply(1);
-    expect(journal).toContain("marker 13 synced");
+    expect(events).toContain("marker 13 synced");
   });
 
   test("waits for the next entry when it is forced at the index of an existing snapshot", async () => {
@@ -105,17 +105,17 @@ describe("the local snapshotter", () => {
     snapshotter.force();
     snapshotter.onApplied();
     await apply(0);
-    expect(journal.filter((line) => line.startsWith("marker"))).toEqual(["marker 10 synced"]);
+    expect(events.filter((line) => line.startsWith("marker"))).toEqual(["marker 10 synced"]);
     await apply(1);
-    expect(journal).toContain("marker 11 synced");
+    expect(events).toContain("marker 11 synced");
   });
 
   test("counts entries from an installed snapshot", async () => {
     await apply(8);
     snapshotter.onInstalled(8);
     await apply(9);
-    expect(journal).toEqual([]);
+    expect(events).toEqual([]);
     await apply(1);
-    expect(journal).toContain("marker 18 synced");
+    expect(events).toContain("marker 18 synced");
   });
 });

@@ -154,11 +154,11 @@ describe("a received snapshot", () => {
 
   test("that is interrupted leaves no files behind", async () => {
     const [chunk] = [snapshotBytes.subarray(0, 4096)];
-    async function* broken(): AsyncGenerator<Uint8Array> {
+    async function* interruptedBody(): AsyncGenerator<Uint8Array> {
       if (chunk) yield chunk;
       throw new Error("connection reset");
     }
-    await expect(installer.receive(metadata(), broken())).rejects.toThrow("connection reset");
+    await expect(installer.receive(metadata(), interruptedBody())).rejects.toThrow("connection reset");
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
@@ -183,13 +183,13 @@ describe("a received snapshot", () => {
   });
 
   test("leaves the old store open for reads that are in progress", async () => {
-    const old = replica.store;
+    const oldStore = replica.store;
     const unpin = pins.pin();
     installer.accept(index, await installer.receive(metadata(), body()));
     await install();
-    expect(closed).not.toContain(old);
+    expect(closed).not.toContain(oldStore);
     unpin();
     await new Promise(setImmediate);
-    expect(closed).toContain(old);
+    expect(closed).toContain(oldStore);
   });
 });

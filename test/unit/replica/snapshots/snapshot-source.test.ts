@@ -19,7 +19,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;
 const newReader = () => ({ host: String(hosts++), connection: {}, onFinished: () => {} });
-const alwaysWanted = (): boolean => true;
+const alwaysNeeded = (): boolean => true;
 
 async function readAll(snapshot: TakenSnapshot): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
@@ -61,8 +61,8 @@ describe("an outgoing snapshot", () => {
     });
   });
 
-  async function sendTo(isWanted: () => boolean): Promise<void> {
-    const snapshot = await source.takeForClient(newReader(), isWanted);
+  async function sendTo(isStillNeeded: () => boolean): Promise<void> {
+    const snapshot = await source.takeForClient(newReader(), isStillNeeded);
     try {
       await readAll(snapshot);
     } finally {
@@ -98,10 +98,10 @@ describe("an outgoing snapshot", () => {
 
   test("waits while clients hold all slots, unless it is for a follower", async () => {
     const running = await Promise.all(
-      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), alwaysWanted)),
+      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), alwaysNeeded)),
     );
     let isTaken = false;
-    const next = source.takeForClient(newReader(), alwaysWanted).then((snapshot) => {
+    const next = source.takeForClient(newReader(), alwaysNeeded).then((snapshot) => {
       isTaken = true;
       return snapshot;
     });
@@ -110,7 +110,7 @@ describe("an outgoing snapshot", () => {
     await running[0]?.release();
     await (await next).release();
     for (const snapshot of running.slice(1)) await snapshot.release();
-    await (await source.takeForClient(newReader(), alwaysWanted)).release();
+    await (await source.takeForClient(newReader(), alwaysNeeded)).release();
     expect(scanPins.count).toBe(0);
   });
 
@@ -144,7 +144,7 @@ describe("an outgoing snapshot", () => {
   test("fails once if the store has records that the index does not know, and then includes them", async () => {
     const key = rowKey({ main: 1, sub: 0, isTombstone: false });
     await store.write([{ key, value: new Uint8Array(500_000) }], { sync: true });
-    await expect(sendTo(alwaysWanted)).rejects.toThrow("canceled");
+    await expect(sendTo(alwaysNeeded)).rejects.toThrow("canceled");
     expect(await countKeys(await readAll(await source.take()))).toBe(101);
   });
 });

@@ -5,7 +5,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
 
-const CLOSED = new DiskError("compact", "store", new Error("the store is closed"));
+const STORE_CLOSED_ERROR = new DiskError("compact", "store", new Error("the store is closed"));
 
 /** Runs a defragmentation in which the store calls `beforeFailure` and then fails. */
 function runFailingDefragmentation(
@@ -13,7 +13,7 @@ function runFailingDefragmentation(
 ) {
   const compact = async (): Promise<void> => {
     beforeFailure({ replica, flusher });
-    throw CLOSED;
+    throw STORE_CLOSED_ERROR;
   };
   const replica = { machine: new TestMachine().machine, store: { compact } };
   const flusher = { flush: () => Promise.resolve(), flushForRequest: () => Promise.resolve(), isStopped: false };
@@ -31,21 +31,21 @@ test("fails with the stopped fault if the member is stopping", async () => {
 });
 
 test("propagates any other store failure", async () => {
-  await expect(runFailingDefragmentation(() => undefined)).rejects.toBe(CLOSED);
+  await expect(runFailingDefragmentation(() => undefined)).rejects.toBe(STORE_CLOSED_ERROR);
 });
 
 test("reports a failure for ten minutes, or until a defragmentation succeeds", async () => {
   const clock = new ManualClock();
-  const store = { compact: (): Promise<void> => Promise.reject(CLOSED) };
+  const store = { compact: (): Promise<void> => Promise.reject(STORE_CLOSED_ERROR) };
   const replica = { machine: new TestMachine().machine, store };
   const flusher = { flush: () => Promise.resolve(), flushForRequest: () => Promise.resolve(), isStopped: false };
   const defragmenter = new Defragmenter({ replica, flusher, clock, logger: silentLogger } as never);
-  await expect(defragmenter.run()).rejects.toBe(CLOSED);
+  await expect(defragmenter.run()).rejects.toBe(STORE_CLOSED_ERROR);
   clock.advance(599_000);
   expect(defragmenter.hasFailedRecently).toBe(true);
   clock.advance(1000);
   expect(defragmenter.hasFailedRecently).toBe(false);
-  await expect(defragmenter.run()).rejects.toBe(CLOSED);
+  await expect(defragmenter.run()).rejects.toBe(STORE_CLOSED_ERROR);
   store.compact = () => Promise.resolve();
   await defragmenter.run();
   expect(defragmenter.hasFailedRecently).toBe(false);

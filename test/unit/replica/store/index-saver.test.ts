@@ -141,7 +141,7 @@ test("a restart during a large revocation finds all keys still attached, and the
   member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
   putKeys(fixture, 3000, 5n);
   await flusher.flush();
-  const finish = member.applyHalf({ leaseRevoke: { ID: 5n } });
+  const finish = member.applyUntilLeaseChanges({ leaseRevoke: { ID: 5n } });
   await runSaver(fixture);
   expect((await loadFromStore(store)).lessor.attachedKeys(5n)).toHaveLength(3000);
   finish();

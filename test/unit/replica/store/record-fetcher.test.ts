@@ -30,9 +30,9 @@ test.each([
 });
 
 test("reads of a replaced store and of its successor share no lookup", async () => {
-  const [fetcher, before, after] = [new RecordFetcher(new ManualClock()), echoStore(), echoStore()];
-  await Promise.all([before, after, after].map((store) => fetcher.fetch([revision(2)], store)));
-  expect([before.lookups, after.lookups]).toEqual([[1], [2]]);
+  const [fetcher, oldStore, newStore] = [new RecordFetcher(new ManualClock()), echoStore(), echoStore()];
+  await Promise.all([oldStore, newStore, newStore].map((store) => fetcher.fetch([revision(2)], store)));
+  expect([oldStore.lookups, newStore.lookups]).toEqual([[1], [2]]);
 });
 
 test("a failed lookup fails each of its reads", async () => {

@@ -15,7 +15,7 @@ const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("the store flusher", () => {
   let clock: ManualClock;
-  let source: TestMachine;
+  let testMachine: TestMachine;
   let store: MemoryStore;
   let writes: { readonly operations: readonly StoreOperation[]; readonly sync: boolean }[];
   let failures: unknown[];
@@ -23,7 +23,7 @@ describe("the store flusher", () => {
 
   beforeEach(() => {
     clock = new ManualClock();
-    source = new TestMachine();
+    testMachine = new TestMachine();
     store = new MemoryStore();
     writes = [];
     failures = [];
@@ -32,14 +32,14 @@ describe("the store flusher", () => {
       writes.push({ operations, sync: options.sync });
       return write(operations, options);
     };
-    const replica: Replica = { machine: source.machine, store, storeFolder: "", confState };
+    const replica: Replica = { machine: testMachine.machine, store, storeFolder: "", confState };
     flusher = new StoreFlusher(replica, clock, (error) => failures.push(error));
   });
 
   test("writes applied changes after a short delay, in one synced batch", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     flusher.onApplied();
-    source.put("b", "2");
+    testMachine.put("b", "2");
     flusher.onApplied();
     expect(writes).toHaveLength(0);
     clock.advance(100);
@@ -47,23 +47,23 @@ describe("the store flusher", () => {
     expect(writes).toHaveLength(1);
     expect(writes[0]?.sync).toBe(true);
     expect(flusher.flushedRevision).toBe(3);
-    expect(source.machine.buffer.bytes).toBe(0);
+    expect(testMachine.machine.buffer.bytes).toBe(0);
   });
 
   test("flushes immediately once enough data is buffered", async () => {
-    source.put("a", "x".repeat(600_000));
+    testMachine.put("a", "x".repeat(600_000));
     flusher.onApplied();
     await nextIteration();
     expect(writes).toHaveLength(1);
   });
 
   function flusherWithLimits(intervalMs, rows) {
-    const replica = { machine: source.machine, store, storeFolder: "", confState };
+    const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
     return new StoreFlusher(replica, clock, () => undefined, undefined, flushLimits(intervalMs, rows));
   }
 
   test("flushes after the configured interval", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     flusherWithLimits(2000, 0).onApplied();
     clock.advance(1999);
     await nextIteration();
@@ -75,11 +75,11 @@ describe("the store flusher", () => {
 
   test("flushes at the configured number of rows, even beyond the default size", async () => {
     flusher = flusherWithLimits(0, 10);
-    while (source.machine.buffer.activeRows < 10) {
+    while (testMachine.machine.buffer.activeRows < 10) {
       flusher.onApplied();
       await nextIteration();
       expect(writes).toHaveLength(0);
-      source.put("a", "x".repeat(200_000));
+      testMachine.put("a", "x".repeat(200_000));
     }
     flusher.onApplied();
     await nextIteration();
@@ -93,10 +93,10 @@ describe("the store flusher", () => {
   ])("with $mib MiB of memory (limit: $hasLimit), applying waits at $limitMib MiB", ({ mib, hasLimit, limitMib }) => {
     const { maxBufferedBytes } = storeLimits(mib * 2 ** 20, hasLimit);
     const limits = { ...flushLimits(0, 0), maxBufferedBytes };
-    const replica = { machine: source.machine, store, storeFolder: "", confState };
+    const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
     flusher = new StoreFlusher(replica, clock, () => undefined, undefined, limits);
     let puts = 0;
-    for (; !flusher.isOverfull; puts++) source.put("a", "x".repeat(2 ** 20));
+    for (; !flusher.isOverfull; puts++) testMachine.put("a", "x".repeat(2 ** 20));
     expect(puts).toBe(limitMib);
   });
 
@@ -108,14 +108,14 @@ describe("the store flusher", () => {
   });
 
   test("returns the flushed index and term, with the configuration at that index", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     expect(await flusher.flush()).toEqual({ index: 1, term: 2, confState });
   });
 
   test("writes one batch at a time, each with what was applied before it began", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     const first = flusher.flush();
-    source.put("a", "2");
+    testMachine.put("a", "2");
     const second = flusher.flush();
     expect(writes).toHaveLength(1);
     expect((await first).index).toBe(1);
@@ -124,14 +124,14 @@ describe("the store flusher", () => {
   });
 
   test("starts no flush while the store is being replaced", async () => {
-    const exchange = Promise.withResolvers<undefined>();
-    const exchanged = flusher.runWithoutFlushing(() => exchange.promise);
-    source.put("a", "1");
+    const replacement = Promise.withResolvers<undefined>();
+    const replacementFinished = flusher.runWithoutFlushing(() => replacement.promise);
+    testMachine.put("a", "1");
     const flushed = flusher.flush();
     await nextIteration();
     expect(writes).toHaveLength(0);
-    exchange.resolve(undefined);
-    await exchanged;
+    replacement.resolve(undefined);
+    await replacementFinished;
     await flushed;
     expect(writes).toHaveLength(1);
   });
@@ -143,7 +143,7 @@ describe("the store flusher", () => {
       Object.assign(new Error("full"), { code: "ENOSPC" }),
     );
     store.write = () => Promise.reject(diskFullError);
-    source.put("a", "1");
+    testMachine.put("a", "1");
     flusher.onApplied();
     clock.advance(100);
     await nextIteration();
@@ -152,7 +152,7 @@ describe("the store flusher", () => {
   });
 
   test("flushes one last time when it stops", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     flusher.onApplied();
     await flusher.stop();
     expect(writes).toHaveLength(1);

@@ -63,8 +63,8 @@ test("a read for a slow client waits for memory and survives a compaction, but a
     budget,
     new RecordFetcher(new ManualClock()),
   );
-  const holder = createConsumer(false);
-  void budget.reserve(holder, 1e6);
+  const memoryHolder = createConsumer(false);
+  void budget.reserve(memoryHolder, 1e6);
   const sliceNumbers: number[] = [];
   const read = (): Fetching<string> => slices(1, (at) => sliceNumbers.push(at));
   const waiting = reader.run(read(), { isCancelled: false, consumer: createConsumer(true) });
@@ -73,7 +73,7 @@ test("a read for a slow client waits for memory and survives a compaction, but a
   );
   expect(sliceNumbers).toEqual([1]);
   replica.machine.mvcc.compactRevision = 7;
-  holder.abort();
+  memoryHolder.abort();
   expect(await waiting).toBe("done");
 });
 

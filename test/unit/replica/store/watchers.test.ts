@@ -49,15 +49,15 @@ const runIterations = async (): Promise<void> => {
 
 describe("watchers", () => {
   let clock: ManualClock;
-  let source: TestMachine;
+  let testMachine: TestMachine;
   let replica: Replica;
   let flusher: StoreFlusher;
   let watchers: Watchers;
 
   beforeEach(() => {
     clock = new ManualClock();
-    source = new TestMachine();
-    replica = { machine: source.machine, store: new MemoryStore(), storeFolder: "", confState: EMPTY_CONF_STATE };
+    testMachine = new TestMachine();
+    replica = { machine: testMachine.machine, store: new MemoryStore(), storeFolder: "", confState: EMPTY_CONF_STATE };
     flusher = new StoreFlusher(replica, clock, rethrow);
     watchers = new Watchers({
       replica,
@@ -73,18 +73,18 @@ describe("watchers", () => {
     watchers.add({ key: bytes("a"), rangeEnd: bytes("z"), noPut: false, noDelete: false }, startRevision, sink);
 
   test("get the current revision in the header of past events, and the event's own revision for live events", async () => {
-    for (const value of ["1", "2", "3"]) source.put("a", value);
+    for (const value of ["1", "2", "3"]) testMachine.put("a", value);
     const sink = new TestSink();
     watch(2, sink);
     await runIterations();
-    source.put("a", "4");
+    testMachine.put("a", "4");
     expect(sink.received).toEqual(["2 a=1", "3 a=2", "4 a=3", "5 a=4"]);
     expect(sink.headers).toEqual([4, 4, 4, 5]);
   });
 
   test("that read slowly get history in chunks, without repeated scans to its end", async () => {
     const [rows, value] = [3000, "v".repeat(1000)];
-    for (let at = 0; at < rows; at++) source.put("a", value);
+    for (let at = 0; at < rows; at++) testMachine.put("a", value);
     await flusher.flush();
     let rowsRead = 0;
     const { store } = replica;
@@ -110,20 +110,20 @@ describe("watchers", () => {
   });
 
   test("get stored, buffered and then live events, each once and in order", async () => {
-    source.put("a", "1");
-    source.put("b", "2");
+    testMachine.put("a", "1");
+    testMachine.put("b", "2");
     await flusher.flush();
-    source.put("a", "3");
+    testMachine.put("a", "3");
     const sink = new TestSink();
     const handle = watch(2, sink);
     await runIterations();
     expect(handle.isSynced).toBe(true);
-    source.put("b", "4");
+    testMachine.put("b", "4");
     expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
   test("reread history if the store is reopened during their scan", async () => {
-    for (const value of ["1", "2", "3"]) source.put("a", value);
+    for (const value of ["1", "2", "3"]) testMachine.put("a", value);
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
     replica.store.scan = (range) => {
@@ -138,7 +138,7 @@ describe("watchers", () => {
   });
 
   test("continue in a later pass if the scan is aborted too often", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
     replica.store.scan = (range) => {
@@ -156,15 +156,15 @@ describe("watchers", () => {
   });
 
   test("miss nothing if the sink fills up and is ready again before the pass ends", async () => {
-    for (let i = 0; i < 6; i++) source.put("a", String(i));
+    for (let i = 0; i < 6; i++) testMachine.put("a", String(i));
     const sink = new TestSink();
     sink.accepts = 2;
     const deliver = sink.deliver.bind(sink);
     sink.deliver = (events, revision, headerRevision) => {
-      const takesMore = deliver(events, revision, headerRevision);
+      const canAcceptMore = deliver(events, revision, headerRevision);
       // The client drains the sink in the next microtask, while the store is still being read.
-      if (!takesMore) queueMicrotask(() => Object.assign(sink, { hasRoom: true, accepts: 2 }));
-      return takesMore;
+      if (!canAcceptMore) queueMicrotask(() => Object.assign(sink, { hasRoom: true, accepts: 2 }));
+      return canAcceptMore;
     };
     watch(2, sink);
     await runIterations();
@@ -172,7 +172,7 @@ describe("watchers", () => {
   });
 
   test("that have little to read do not wait for those that read the whole history", async () => {
-    for (let i = 0; i < 1500; i++) source.put("a", String(i));
+    for (let i = 0; i < 1500; i++) testMachine.put("a", String(i));
     await flusher.flush();
     const { store } = replica;
     const scan = store.scan.bind(store);
@@ -184,23 +184,23 @@ describe("watchers", () => {
         ? originalScan
         : { ...originalScan, next: (limit) => scanReleased.promise.then(() => originalScan.next(limit)) };
     };
-    const [far, near] = [new TestSink(), new TestSink()];
-    watch(2, far);
+    const [fullHistorySink, recentHistorySink] = [new TestSink(), new TestSink()];
+    watch(2, fullHistorySink);
     await runIterations();
-    watch(1500, near);
+    watch(1500, recentHistorySink);
     await runIterations();
-    expect([far.received.length, near.received]).toEqual([0, ["1500 a=1498", "1501 a=1499"]]);
+    expect([fullHistorySink.received.length, recentHistorySink.received]).toEqual([0, ["1500 a=1498", "1501 a=1499"]]);
     scanReleased.resolve();
-    while (far.received.length < 1500) await runIterations();
+    while (fullHistorySink.received.length < 1500) await runIterations();
   });
 
   test("fall back to history when the sink is slow, and catch up when it is ready", async () => {
     const sink = new TestSink();
     const handle = watch(0, sink);
     sink.accepts = 1;
-    source.put("a", "1");
-    source.put("a", "2");
-    source.put("a", "3");
+    testMachine.put("a", "1");
+    testMachine.put("a", "2");
+    testMachine.put("a", "3");
     expect(sink.received).toEqual(["2 a=1"]);
     expect(handle.isSynced).toBe(false);
     expect(watchers.behindCount).toBe(1);
@@ -213,7 +213,7 @@ describe("watchers", () => {
   });
 
   test("keep the events of one transaction together", async () => {
-    source.apply({
+    testMachine.apply({
       txn: {
         success: ["a", "b", "c"].map((key) => ({
           request: { case: "requestPut", value: { key: bytes(key), value: bytes("1") } },
@@ -238,27 +238,27 @@ describe("watchers", () => {
       return watch(0, sink);
     });
     const puts = Array.from({ length: 3000 }, (_, i) => ({ key: bytes(`b${String(i)}`), value: bytes("1") }));
-    source.put("a", "1");
-    source.apply({ txn: { success: puts.map((value) => ({ request: { case: "requestPut", value } })) } });
-    source.put("a", "2");
+    testMachine.put("a", "1");
+    testMachine.apply({ txn: { success: puts.map((value) => ({ request: { case: "requestPut", value } })) } });
+    testMachine.put("a", "2");
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([false, false]);
     await runIterations();
-    source.put("a", "3");
+    testMachine.put("a", "3");
     for (const { received } of sinks) expect(received).toEqual(["2 1", "3 3000", "4 1", "5 1"]);
     expect(shared.size).toBe(1);
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([true, true]);
   });
 
   test("that are synced get a revision with thousands of events even if it is compacted before they read it", async () => {
-    for (let i = 0; i < 1500; i++) source.put(`k${String(i)}`, "1");
+    for (let i = 0; i < 1500; i++) testMachine.put(`k${String(i)}`, "1");
     const [quick, slow] = [new TestSink(), new TestSink()];
     watch(0, quick);
     watch(0, slow);
     await runIterations();
     slow.hasRoom = false;
-    source.delete("k", "l");
-    source.put("b", "1");
-    source.apply({ compaction: { revision: BigInt(source.machine.mvcc.currentRevision), physical: false } });
+    testMachine.delete("k", "l");
+    testMachine.put("b", "1");
+    testMachine.apply({ compaction: { revision: BigInt(testMachine.machine.mvcc.currentRevision), physical: false } });
     await runIterations();
     expect(quick.received.map((line) => line.split(" ").length - 1)).toEqual([1500, 1]);
     expect(quick.compactedAt).toBeUndefined();
@@ -269,8 +269,8 @@ describe("watchers", () => {
   });
 
   test("are notified and removed when their history is compacted", async () => {
-    for (let i = 0; i < 5; i++) source.put("a", String(i));
-    source.apply({ compaction: { revision: 4n } });
+    for (let i = 0; i < 5; i++) testMachine.put("a", String(i));
+    testMachine.apply({ compaction: { revision: 4n } });
     const sink = new TestSink();
     watch(3, sink);
     await runIterations();
@@ -281,15 +281,15 @@ describe("watchers", () => {
   test("that start at a future revision get no earlier events", async () => {
     const sink = new TestSink();
     const handle = watch(4, sink);
-    for (let i = 0; i < 4; i++) source.put("a", String(i));
+    for (let i = 0; i < 4; i++) testMachine.put("a", String(i));
     await runIterations();
     expect(sink.received).toEqual(["4 a=2", "5 a=3"]);
     expect(handle.isSynced).toBe(true);
   });
 
   test("that are removed while they receive history stay removed", async () => {
-    source.put("a", "1");
-    source.put("a", "2");
+    testMachine.put("a", "1");
+    testMachine.put("a", "2");
     const sink = new TestSink();
     const handle = watch(1, sink);
     sink.deliver = (events, revision) => {
@@ -298,17 +298,17 @@ describe("watchers", () => {
       return events.length > 0;
     };
     await runIterations();
-    source.put("a", "3");
+    testMachine.put("a", "3");
     expect(watchers.watcherCount).toBe(0);
     expect(sink.received).not.toContain("4");
   });
 
   test("that are synced are not canceled by a compaction in a snapshot that replaces the state", async () => {
-    source.put("a", "1");
+    testMachine.put("a", "1");
     const sink = new TestSink();
     watch(0, sink);
-    for (let i = 0; i < 5; i++) source.put("z", "not watched");
-    const previousRevision = source.machine.mvcc.currentRevision;
+    for (let i = 0; i < 5; i++) testMachine.put("z", "not watched");
+    const previousRevision = testMachine.machine.mvcc.currentRevision;
     const successor = new TestMachine();
     successor.put("a", "1");
     for (let i = 0; i < 5; i++) successor.put("z", "not watched");

@@ -4,8 +4,8 @@ import type { DataMismatch } from "../../../../server/ports/peer-handlers.ts";
 import { PeerDataCheck, type PeerDataCheckOptions } from "../../../../server/transport/safeguards/peer-data-check.ts";
 import { emptyLog } from "../../../support/peer-member.ts";
 
-const ONE = 1n;
-const TWO = 2n;
+const MEMBER_1 = 1n;
+const MEMBER_2 = 2n;
 
 interface MemberSpec extends Partial<Omit<PeerDataCheckOptions, "hasLeader" | "logs" | "onRejoined">> {
   /** The log IDs that this member has recorded for its peers. */
@@ -46,7 +46,7 @@ function asReceived(headers: Readonly<Record<string, string>>): Record<string, s
 }
 
 const JOINED: MemberSpec = { dataOrigin: undefined };
-const WITH_OLD_DISK: MemberSpec = { knownLogs: [[TWO, "dead"]] };
+const WITH_OLD_DISK: MemberSpec = { knownLogs: [[MEMBER_2, "dead"]] };
 
 // Each row ends with the mismatch that member 1 finds in member 2's headers, and the one that member 2 finds in member
 // 1's.
@@ -68,7 +68,13 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
     undefined,
     undefined,
   ],
-  ["members with matching log IDs", { knownLogs: [[TWO, "a2"]] }, { knownLogs: [[ONE, "a1"]] }, undefined, undefined],
+  [
+    "members with matching log IDs",
+    { knownLogs: [[MEMBER_2, "a2"]] },
+    { knownLogs: [[MEMBER_1, "a1"]] },
+    undefined,
+    undefined,
+  ],
   ["member 2 has lost its disk and bootstraps again", WITH_OLD_DISK, {}, "peer-lost-disk", "self-lost-disk"],
   [
     "member 2 bootstraps again while member 1 has a leader",
@@ -89,8 +95,8 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
     "member 2 is back on its first disk after a start without it",
     {
       knownLogs: [
-        [TWO, "a2"],
-        [TWO, "b2"],
+        [MEMBER_2, "a2"],
+        [MEMBER_2, "b2"],
       ],
       isLed: true,
     },
@@ -106,34 +112,34 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
     undefined,
   ],
 ])("%s", (_, spec1, spec2, foundByMember1, foundByMember2) => {
-  const [first, second] = [createMember(ONE, spec1).check, createMember(TWO, spec2).check];
-  expect(first.findMismatch(asReceived(second.headersFor(ONE)))).toBe(foundByMember1);
-  expect(second.findMismatch(asReceived(first.headersFor(TWO)))).toBe(foundByMember2);
+  const [first, second] = [createMember(MEMBER_1, spec1).check, createMember(MEMBER_2, spec2).check];
+  expect(first.findMismatch(asReceived(second.headersFor(MEMBER_1)))).toBe(foundByMember1);
+  expect(second.findMismatch(asReceived(first.headersFor(MEMBER_2)))).toBe(foundByMember2);
 });
 
 test("records a peer's log ID, including the new one of a peer that rejoined", () => {
-  const { check, logs, rejoined } = createMember(ONE, WITH_OLD_DISK);
-  const member2 = createMember(TWO, JOINED).check;
-  for (let i = 0; i < 2; i++) check.recordPeer(TWO, asReceived(member2.headersFor(ONE)));
-  expect([logs.get(TWO), rejoined]).toEqual(["a2", [TWO]]);
-  expect(member2.findMismatch(asReceived(check.headersFor(TWO)))).toBeUndefined();
-  check.recordPeer(3n, asReceived(createMember(3n).check.headersFor(ONE)));
-  expect([logs.get(3n), rejoined]).toEqual(["a3", [TWO]]);
+  const { check, logs, rejoined } = createMember(MEMBER_1, WITH_OLD_DISK);
+  const member2 = createMember(MEMBER_2, JOINED).check;
+  for (let i = 0; i < 2; i++) check.recordPeer(MEMBER_2, asReceived(member2.headersFor(MEMBER_1)));
+  expect([logs.get(MEMBER_2), rejoined]).toEqual(["a2", [MEMBER_2]]);
+  expect(member2.findMismatch(asReceived(check.headersFor(MEMBER_2)))).toBeUndefined();
+  check.recordPeer(3n, asReceived(createMember(3n).check.headersFor(MEMBER_1)));
+  expect([logs.get(3n), rejoined]).toEqual(["a3", [MEMBER_2]]);
 });
 
 test("does not record a log ID from a member other than the one that was dialed", () => {
-  const { check, logs } = createMember(ONE);
-  check.recordPeer(TWO, asReceived(createMember(3n).check.headersFor(ONE)));
+  const { check, logs } = createMember(MEMBER_1);
+  check.recordPeer(MEMBER_2, asReceived(createMember(3n).check.headersFor(MEMBER_1)));
   expect(logs.size).toBe(0);
 });
 
 test.each(["", " ", "2", "x a", "2 ", "2 x", "2 a b", "22222222222222222 a", "2 22222222222222222"])(
   "ignores the malformed log header %j",
   (text) => {
-    const { check, logs } = createMember(ONE, WITH_OLD_DISK);
+    const { check, logs } = createMember(MEMBER_1, WITH_OLD_DISK);
     const headers = { "x-kvorum-data-origin": "empty", "x-kvorum-log": text, "x-kvorum-known-log": text };
-    check.recordPeer(TWO, headers);
-    expect([check.findMismatch(headers), logs.get(TWO)]).toEqual([undefined, "dead"]);
+    check.recordPeer(MEMBER_2, headers);
+    expect([check.findMismatch(headers), logs.get(MEMBER_2)]).toEqual([undefined, "dead"]);
   },
 );
 
@@ -141,42 +147,48 @@ test.each([
   ["if the log IDs match", "a2", [7]],
   ["unless the log IDs differ", "dead", []],
 ])("a member learns the applied index that a peer recorded for it, %s", (_, log, expected) => {
-  const { check, recordedIndexes } = createMember(TWO);
-  check.checkPeer(ONE, asReceived(createMember(ONE, { knownLogs: [[TWO, log]] }).check.headersFor(TWO)));
+  const { check, recordedIndexes } = createMember(MEMBER_2);
+  check.checkPeer(
+    MEMBER_1,
+    asReceived(createMember(MEMBER_1, { knownLogs: [[MEMBER_2, log]] }).check.headersFor(MEMBER_2)),
+  );
   expect(recordedIndexes).toEqual(expected);
 });
 
 test("a second process is a duplicate only while the first is connected", () => {
-  const { check } = createMember(ONE);
+  const { check } = createMember(MEMBER_1);
   const [first = {}, second = {}] = ["x", "y"].map((incarnation) =>
-    asReceived(createMember(TWO, { incarnation }).check.headersFor(ONE)),
+    asReceived(createMember(MEMBER_2, { incarnation }).check.headersFor(MEMBER_1)),
   );
-  const stop = check.processes.trackResponder(TWO, first);
-  expect([check.processes.isDuplicate(TWO, first), check.processes.isDuplicate(TWO, second)]).toEqual([false, true]);
+  const stop = check.processes.trackResponder(MEMBER_2, first);
+  expect([check.processes.isDuplicate(MEMBER_2, first), check.processes.isDuplicate(MEMBER_2, second)]).toEqual([
+    false,
+    true,
+  ]);
   stop();
-  expect(check.processes.isDuplicate(TWO, second)).toBe(false);
+  expect(check.processes.isDuplicate(MEMBER_2, second)).toBe(false);
 });
 
 test("both members stay disconnected when one detects a diverged history, until the other restarts", () => {
   let isContradicted = true;
-  const member1 = createMember(ONE, { comparison: { ...emptyLog, contradicts: () => isContradicted } }).check;
+  const member1 = createMember(MEMBER_1, { comparison: { ...emptyLog, contradicts: () => isContradicted } }).check;
   const exchangeHeaders = (member2: PeerDataCheck) => [
-    member1.checkPeer(TWO, asReceived(member2.headersFor(ONE))),
-    member2.checkPeer(ONE, asReceived(member1.headersFor(TWO))),
+    member1.checkPeer(MEMBER_2, asReceived(member2.headersFor(MEMBER_1))),
+    member2.checkPeer(MEMBER_1, asReceived(member1.headersFor(MEMBER_2))),
   ];
-  expect(exchangeHeaders(createMember(TWO).check)).toEqual(["diverged", "diverged"]);
+  expect(exchangeHeaders(createMember(MEMBER_2).check)).toEqual(["diverged", "diverged"]);
   isContradicted = false;
-  expect(exchangeHeaders(createMember(TWO).check)).toEqual(["diverged", "diverged"]);
-  expect(exchangeHeaders(createMember(TWO, { incarnation: "next" }).check)).toEqual([undefined, undefined]);
+  expect(exchangeHeaders(createMember(MEMBER_2).check)).toEqual(["diverged", "diverged"]);
+  expect(exchangeHeaders(createMember(MEMBER_2, { incarnation: "next" }).check)).toEqual([undefined, undefined]);
 });
 
 test("checks the log of each peer process against its acknowledgments once", () => {
   const peersWithLostEntries: NodeId[] = [];
-  const { check } = createMember(ONE, {
+  const { check } = createMember(MEMBER_1, {
     comparison: { ...emptyLog, onFirstContact: () => true },
     onEntriesLost: (id) => void peersWithLostEntries.push(id),
   });
   for (const incarnation of ["x", "x", "y"])
-    check.checkPeer(TWO, asReceived(createMember(TWO, { incarnation }).check.headersFor(ONE)));
-  expect(peersWithLostEntries).toEqual([TWO, TWO]);
+    check.checkPeer(MEMBER_2, asReceived(createMember(MEMBER_2, { incarnation }).check.headersFor(MEMBER_1)));
+  expect(peersWithLostEntries).toEqual([MEMBER_2, MEMBER_2]);
 });

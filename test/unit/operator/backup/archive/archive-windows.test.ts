@@ -97,7 +97,7 @@ async function buildStore({ stored, untimed, bases }, lost) {
 }
 
 /** Checks whether the archive's status lists a time as recoverable. */
-function isOffered({ recoverableFrom, time, untimed = [] }, ms) {
+function isRecoverable({ recoverableFrom, time, untimed = [] }, ms) {
   const isInWindow = Date.parse(recoverableFrom) <= ms && ms <= Date.parse(time);
   return isInWindow && !untimed.some(({ from, to }) => Date.parse(from) < ms && ms < Date.parse(to));
 }
@@ -127,12 +127,12 @@ test("every point that the status offers or an error suggests resolves, and no t
     for (let ms = START_MS; ms <= simulation.nowMs + 1000; ms += ms % 1000 === 0 ? 800 : 200) {
       const outcome = await resolve({ time: new Date(ms).toISOString() }).catch((error) => error);
       if (outcome instanceof Error) {
-        expect([outcome.code, isOffered(archive, ms)], outcome.message).toEqual(["TargetNotCovered", false]);
+        expect([outcome.code, isRecoverable(archive, ms)], outcome.message).toEqual(["TargetNotCovered", false]);
         for (const target of parseSuggestedTargets(outcome)) suggestedTargets.set(JSON.stringify(target), target);
         counts.refused++;
         continue;
       }
-      counts.offered += Number(isOffered(archive, ms));
+      counts.offered += Number(isRecoverable(archive, ms));
       expect(outcome.revision).toBeLessThanOrEqual(simulation.revisionAt(ms));
       expect(outcome.revision).toBeGreaterThanOrEqual(simulation.revisionAt(ms - MAX_MARK_DISTANCE_MS));
     }

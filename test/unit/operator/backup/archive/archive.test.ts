@@ -34,11 +34,11 @@ test("detects a change to any byte of a segment, and a truncation at any offset"
       await expect(decodeSegment(damaged)).rejects.toMatchObject({ code: "Damaged" });
 });
 
-const change = (modRevision) => ({ isDeletion: true, key: Buffer.from("k"), modRevision });
+const deletionAt = (modRevision) => ({ isDeletion: true, key: Buffer.from("k"), modRevision });
 
 test("an open segment stores only complete, consecutive revisions and the time marks that they cover", () => {
   const open = new OpenSegment(4);
-  expect([open.add([change(6)], true), open.add([change(5)], true), open.add([change(6)], false)]).toEqual([
+  expect([open.add([deletionAt(6)], true), open.add([deletionAt(5)], true), open.add([deletionAt(6)], false)]).toEqual([
     false,
     true,
     true,
@@ -59,7 +59,7 @@ test("an open segment stores only complete, consecutive revisions and the time m
       [3, 5],
     ],
   });
-  open.add([change(6)], true);
+  open.add([deletionAt(6)], true);
   expect(open.seal()).toMatchObject({
     first: 6,
     last: 6,
@@ -79,7 +79,7 @@ test("the time marks of a segment without rows carry over to the next segment", 
 const HOUR = 3_600_000;
 const segment = (first, last, hour) => ({ first, last, timeMs: hour * HOUR, key: `/c1/${first}-${last}-${hour}` });
 /** Returns a base backup, which is a snapshot from which a restore replays the archived changes. */
-const base = (revision, hour) => {
+const baseBackup = (revision, hour) => {
   const time = new Date(hour * HOUR).toISOString();
   return { revision, startedAt: time, completedAt: time };
 };
@@ -99,7 +99,9 @@ const catalog = (overrides) => ({
 });
 
 test("a window runs from a backup to the next gap", () => {
-  const windows = restorableWindows(catalog({ bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] }));
+  const windows = restorableWindows(
+    catalog({ bases: [baseBackup(5, 0), baseBackup(30, 4), baseBackup(35, 6), baseBackup(40, 6)] }),
+  );
   expect(windows.map(({ first, last }) => [first, last])).toEqual([
     [5, 30],
     [35, 35],
@@ -125,11 +127,23 @@ test("an unreadable segment is a gap, unless another archiver stored its revisio
 });
 
 test.each([
-  ["the newest backup that is older than the retention period", [base(10, 1.5), base(30, 4)], [], 3, [10, 20, 30]],
-  ["the oldest backup, if all backups are within the retention period", [base(10, 1.5), base(30, 4)], [], 100, [10]],
-  ["age, if a skipped backup may be the oldest one", [base(30, 4)], ["archived"], 6.5, [10]],
+  [
+    "the newest backup that is older than the retention period",
+    [baseBackup(10, 1.5), baseBackup(30, 4)],
+    [],
+    3,
+    [10, 20, 30],
+  ],
+  [
+    "the oldest backup, if all backups are within the retention period",
+    [baseBackup(10, 1.5), baseBackup(30, 4)],
+    [],
+    100,
+    [10],
+  ],
+  ["age, if a skipped backup may be the oldest one", [baseBackup(30, 4)], ["archived"], 6.5, [10]],
   ["age, if there is no backup", [], [], 5.5, [10, 20]],
-  ["age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
+  ["age, once the timeline has ended", [baseBackup(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
 ])("segments expire by %s", (_label, bases, skipped, keepHours, expectedLastRevisions) => {
   const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
   expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(expectedLastRevisions);
@@ -150,7 +164,7 @@ test("a time between distant marks is restored only if nothing was written betwe
   const bytes = await encodeSegment({ ...HEADER, marks }, [encodeRows(ROWS)]);
   const from = { store: { read: async () => bytes } };
   const segments = [{ ...segment(5, 6, 2), timeMs: 2 * HOUR + 4000, size: bytes.length }];
-  const catalogs = [catalog({ segments, bases: [base(4, 0)] })];
+  const catalogs = [catalog({ segments, bases: [baseBackup(4, 0)] })];
   expect((await pointAtTime(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
   await expect(pointAtTime(from, catalogs, 2 * HOUR + 3000)).rejects.toThrow(
     "are 1970-01-01T02:00:00.000Z and 1970-01-01T02:00:04.000Z",
@@ -158,7 +172,7 @@ test("a time between distant marks is restored only if nothing was written betwe
 });
 
 test("rejects a target that matches several EtcdClusters with the same name", async () => {
-  const catalogs = ["a", "b"].map((clusterUid) => catalog({ timeline: { clusterUid }, bases: [base(5, 0)] }));
+  const catalogs = ["a", "b"].map((clusterUid) => catalog({ timeline: { clusterUid }, bases: [baseBackup(5, 0)] }));
   for (const target of [{}, { time: new Date(2 * HOUR).toISOString() }])
     await expect(resolveTarget({}, catalogs, target)).rejects.toThrow(
       /several EtcdClusters .* \(UID a until .*, UID b until /,
@@ -167,18 +181,25 @@ test("rejects a target that matches several EtcdClusters with the same name", as
 
 test("a gap in one cluster's archive does not select the same revision of another cluster", async () => {
   const catalogs = [
-    catalog({ timeline: { clusterUid: "a", clusterId: "1" }, bases: [base(5, 0)] }),
-    catalog({ timeline: { clusterUid: "b", clusterId: "2" }, segments: [segment(2, 99, 9)], bases: [base(5, 8)] }),
+    catalog({ timeline: { clusterUid: "a", clusterId: "1" }, bases: [baseBackup(5, 0)] }),
+    catalog({
+      timeline: { clusterUid: "b", clusterId: "2" },
+      segments: [segment(2, 99, 9)],
+      bases: [baseBackup(5, 8)],
+    }),
   ];
   await expect(resolveTarget({}, catalogs, { revision: 35 })).rejects.toThrow("several clusters of this name had");
   expect((await resolveTarget({}, catalogs, { revision: 60 })).catalog).toBe(catalogs[1]);
 });
 
-const timesAfter = (hour) =>
-  restorableWindows(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
+const windowTimesForBackupAt = (hour) =>
+  restorableWindows(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [baseBackup(5, hour)] }))[0].times;
 
 test("a window includes only times at which the archiver was running", () => {
-  expect([timesAfter(1), timesAfter(4)]).toEqual([{ fromMs: 3 * HOUR, toMs: 3 * HOUR }, undefined]);
+  expect([windowTimesForBackupAt(1), windowTimesForBackupAt(4)]).toEqual([
+    { fromMs: 3 * HOUR, toMs: 3 * HOUR },
+    undefined,
+  ]);
 });
 
 test("the status starts the recoverable window after the untimed spans that exceed its list limit", () => {
@@ -186,7 +207,7 @@ test("the status starts the recoverable window after the untimed spans that exce
     fromMs: HOUR + at * 10_000,
     toMs: HOUR + at * 10_000 + 5000,
   }));
-  const { archive } = archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases: [base(5, 0)], untimed }), 1);
+  const { archive } = archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases: [baseBackup(5, 0)], untimed }), 1);
   expect([archive.untimed.length, Date.parse(archive.recoverableFrom), Date.parse(archive.untimed[0].from)]).toEqual([
     32,
     untimed[7].toMs,
@@ -200,18 +221,18 @@ test.each([
   ["not if the manifest has no auth revision and no user was ever added", undefined, 1, undefined],
   ["yes if the manifest has no auth revision and users exist", undefined, 2, expect.stringContaining("users or roles")],
 ])("decides from the auth revisions whether a new backup is needed: %s", (_label, stored, current, cause) => {
-  const bases = [{ ...base(5, 0), authRevision: stored }];
+  const bases = [{ ...baseBackup(5, 0), authRevision: stored }];
   expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
 });
 
 test("a target time selects the backup before it, for its users, even if a later backup has the same revision", () => {
-  const idle = catalog({ bases: [base(5, 1), base(5, 3)] });
+  const idle = catalog({ bases: [baseBackup(5, 1), baseBackup(5, 3)] });
   expect([0, 2, 4].map((hour) => idle.bases.indexOf(findBaseBackup(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
 });
 
 test("the error for a time after the archive's end names the last revision of the current data, in any listing order", async () => {
-  const replaced = catalog({ segments: [segment(6, 9, 1)], bases: [base(5, 0)] });
-  const current = catalog({ segments: [segment(106, 109, 3)], bases: [base(105, 2)] });
+  const replaced = catalog({ segments: [segment(6, 9, 1)], bases: [baseBackup(5, 0)] });
+  const current = catalog({ segments: [segment(106, 109, 3)], bases: [baseBackup(105, 2)] });
   for (const catalogs of [
     [replaced, current],
     [current, replaced],
@@ -220,6 +241,6 @@ test("the error for a time after the archive's end names the last revision of th
 });
 
 test("the segments of a deleted cluster without backups do not make a revision ambiguous", async () => {
-  const catalogs = [catalog({ bases: [] }), catalog({ segments: [segment(2, 99, 9)], bases: [base(5, 8)] })];
+  const catalogs = [catalog({ bases: [] }), catalog({ segments: [segment(2, 99, 9)], bases: [baseBackup(5, 8)] })];
   expect((await resolveTarget({}, catalogs, { revision: 12 })).catalog).toBe(catalogs[1]);
 });

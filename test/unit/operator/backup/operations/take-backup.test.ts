@@ -15,7 +15,7 @@ import { testJobDependencies } from "../../../../support/test-job-dependencies.t
 import { snapshotMember as member } from "../../../../support/snapshot-member.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
-const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
+const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
 const key = snapshotKey(location);
 
@@ -55,14 +55,14 @@ test("stores the snapshot exactly as the member sent it, with a manifest that de
     etcdVersion: "3.6.16",
     serverVersion: "",
     key,
-    sizeBytes: golden.length,
+    sizeBytes: goldenSnapshot.length,
     sha256: expect.stringMatching(/^[0-9a-f]{64}$/) as string,
     parts: 1,
     startedAt: "2026-01-02T03:04:00.000Z",
     completedAt: "2026-01-02T03:04:01.000Z",
     verifiedAt: "2026-01-02T03:04:02.000Z",
   });
-  expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
+  expect(readFileSync(join(root, key)).equals(goldenSnapshot)).toBe(true);
   expect(parseManifest(readFileSync(join(root, manifestKey(key)), "utf8"))).toEqual({ kind: "Manifest", manifest });
   expect(listFiles(workFolder)).toEqual([]);
 });
@@ -99,24 +99,28 @@ test("replaces a snapshot that a killed Job left without a manifest", async () =
   writeFileSync(join(root, key), "left by a killed Job");
   const { source } = await member();
   await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
-  expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
+  expect(readFileSync(join(root, key)).equals(goldenSnapshot)).toBe(true);
 });
 
 test("tries the next member if the preferred one disconnects or sends damaged data", async () => {
   const { root, workFolder, store, dependencies } = fixture();
-  const flipped = Buffer.from(golden);
+  const flipped = Buffer.from(goldenSnapshot);
   flipped[20_000]! ^= 1;
-  const members = [await member(golden, true, 4n), await member(flipped, false, 3n), await member(golden, false, 2n)];
+  const members = [
+    await member(goldenSnapshot, true, 4n),
+    await member(flipped, false, 3n),
+    await member(goldenSnapshot, false, 2n),
+  ];
   const endpoints = members.map(({ source }) => source);
   const manifest = await takeBackup({ location, endpoints, store, workFolder, dependencies });
   expect(manifest.memberID).toBe("2");
   expect(members.map(({ calls }) => calls.includes("Snapshot"))).toEqual([true, true, true]);
-  expect(readFileSync(join(root, key)).equals(golden)).toBe(true);
+  expect(readFileSync(join(root, key)).equals(goldenSnapshot)).toBe(true);
 });
 
 test("stores nothing if no member can send a complete snapshot", async () => {
   const { root, workFolder, store, dependencies } = fixture();
-  const members = [await member(golden, true), await member(golden.subarray(0, 30_000), false)];
+  const members = [await member(goldenSnapshot, true), await member(goldenSnapshot.subarray(0, 30_000), false)];
   const backupPromise = takeBackup({
     location,
     endpoints: members.map(({ source }) => source),
@@ -134,7 +138,7 @@ test("stores nothing if no member can send a complete snapshot", async () => {
 test("does not store a snapshot that has a valid hash but corrupt pages", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const { createHash } = await import("node:crypto");
-  const database = Buffer.from(golden.subarray(0, -32));
+  const database = Buffer.from(goldenSnapshot.subarray(0, -32));
   database.fill(0, 8192, 24_576);
   const { source } = await member(Buffer.concat([database, createHash("sha256").update(database).digest()]));
   await expect(takeBackup({ location, endpoints: [source], store, workFolder, dependencies })).rejects.toMatchObject({
@@ -220,7 +224,7 @@ test.each([
   ["a truncated snapshot", undefined, "Damaged", "its SHA-256 is"],
 ] as const)("verification fails for a backup with %s", async (_label, damage, code, reason) => {
   const { root, workFolder, store, dependencies } = await storedBackup();
-  const bytes = Buffer.from(golden);
+  const bytes = Buffer.from(goldenSnapshot);
   damage?.(bytes);
   writeFileSync(join(root, key), damage ? bytes : bytes.subarray(0, 40_000));
   await expect(verifyBackup({ store, key, workFolder, dependencies })).rejects.toMatchObject({

@@ -18,12 +18,12 @@ import { goldenFile } from "../../../../support/golden.ts";
 import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/temp-folder.ts";
 
-const golden = Buffer.from(goldenFile("snapshots/keys100.db"));
+const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const key = "ns/x/uid/nightly/snapshot.db";
 const member = { name: "y-0", peerUrl: "http://y-0.y-peers.ns.svc:2380" };
 const pod = { clusterUid: "new-uid", podName: "y-0", podUid: "p" };
 
-function fixture(content: Buffer | undefined = golden) {
+function fixture(content: Buffer | undefined = goldenSnapshot) {
   const [root, data] = [tempFolder(), tempFolder()];
   let opened = 0;
   const put = (name: string, bytes: Buffer | string): void => {
@@ -54,7 +54,7 @@ const expectedMarker = {
   clusterUid: "new-uid",
   key,
   memberName: "y-0",
-  sizeBytes: golden.length,
+  sizeBytes: goldenSnapshot.length,
   revision: 14,
   compactRevision: -1,
   hashKV: 1_487_948_429,
@@ -97,7 +97,7 @@ test("restores into a volume that contains only lost+found, and into a folder th
   expect(await other.restore()).toMatchObject({ kind: "Restored" });
 });
 
-interface Refusal {
+interface RefusalCase {
   readonly what: string;
   readonly content?: Buffer | undefined;
   readonly manifest?: string;
@@ -107,33 +107,35 @@ interface Refusal {
   readonly messagePattern: RegExp;
 }
 
-const flipped = Buffer.from(golden);
+const flipped = Buffer.from(goldenSnapshot);
 flipped[30_000]! ^= 1;
-const name = "ns/x/uid/nightly/snapshot.db in volume at .*";
+const snapshotNamePattern = "ns/x/uid/nightly/snapshot.db in volume at .*";
 
-const refusals: readonly Refusal[] = [
+const refusals: readonly RefusalCase[] = [
   {
     what: "with one byte flipped",
     content: flipped,
     code: "Damaged",
-    messagePattern: new RegExp(`^${name} is corrupt: its hash does not match its content; use another backup$`),
+    messagePattern: new RegExp(
+      `^${snapshotNamePattern} is corrupt: its hash does not match its content; use another backup$`,
+    ),
   },
   {
     what: "that is truncated",
-    content: golden.subarray(0, 30_000),
+    content: goldenSnapshot.subarray(0, 30_000),
     code: "Damaged",
     messagePattern:
       /is corrupt: it has 30000 bytes and no trailing hash; either it is truncated .*; use another backup$/,
   },
   {
     what: "that is truncated at a page boundary and ends in bytes that resemble a hash",
-    content: Buffer.concat([golden.subarray(0, 8192), golden.subarray(-32)]),
+    content: Buffer.concat([goldenSnapshot.subarray(0, 8192), goldenSnapshot.subarray(-32)]),
     code: "Damaged",
     messagePattern: /is corrupt: its hash does not match its content/,
   },
   {
     what: "without its hash",
-    content: golden.subarray(0, -32),
+    content: goldenSnapshot.subarray(0, -32),
     code: "Damaged",
     messagePattern: /no trailing hash/,
   },
@@ -148,7 +150,7 @@ const refusals: readonly Refusal[] = [
     what: "that is a text file",
     content: Buffer.from("not a database at all\n".repeat(4000)),
     code: "Foreign",
-    messagePattern: new RegExp(`^${name} is not an etcd or Kvorum snapshot; correct the key$`),
+    messagePattern: new RegExp(`^${snapshotNamePattern} is not an etcd or Kvorum snapshot; correct the key$`),
   },
   {
     what: "that is empty",
@@ -239,7 +241,7 @@ test("rejects a volume that was restored for another cluster or from another sna
   const { data, put, restore } = fixture();
   await restore();
   const before = readdirSync(data, { recursive: true });
-  put("other.db", golden);
+  put("other.db", goldenSnapshot);
   for (const overrides of [{ clusterUid: "third-uid" }, { key: "other.db" }]) {
     await expect(restore(testJobDependencies(), overrides)).rejects.toMatchObject({
       code: "VolumeOccupied",

@@ -13,7 +13,7 @@ import { ETCD_BUCKETS, metaRows, slicesOf } from "../../../../support/snapshot-r
 import { tempFolder } from "../../../../support/temp-folder.ts";
 import { writeDatabase } from "../../../../support/write-database.ts";
 
-interface Golden {
+interface GoldenMetadata {
   readonly etcdHashKV: { readonly hash: number; readonly compact_revision: number; readonly hash_revision: number };
   readonly etcdutlStatus: { readonly hash: number; readonly totalSize: number; readonly version: string };
 }
@@ -21,7 +21,7 @@ interface Golden {
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
   "the facts read from etcd's snapshot %s match what etcd and etcdutl reported",
   async (name) => {
-    const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as Golden;
+    const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as GoldenMetadata;
     const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");
     const { etcdHashKV, etcdutlStatus } = golden;
     const facts = await readSnapshotSummary(file);
@@ -103,16 +103,16 @@ const histories = fc.record({
 test("a snapshot's HashKV matches the naive computation with a finished, an unfinished or no compaction", async () => {
   const folder = tempFolder();
   let run = 0;
-  let unfinished = 0;
+  let unfinishedCompactions = 0;
   await fc.assert(
     fc.asyncProperty(histories, async ({ changes, finishedAt, scheduledAt, rowsDone }) => {
-      const all = buildRows(changes);
-      const last = all.at(-1)?.main ?? 1;
+      const allRows = buildRows(changes);
+      const last = allRows.at(-1)?.main ?? 1;
       const finished = finishedAt > last ? -1 : finishedAt;
       const scheduled = scheduledAt > last || scheduledAt < finished ? finished : scheduledAt;
-      if (scheduled > finished) unfinished++;
+      if (scheduled > finished) unfinishedCompactions++;
       const remainingRows = compactRows(
-        finished < 0 ? all : compactRows(all, finished),
+        finished < 0 ? allRows : compactRows(allRows, finished),
         scheduled,
         scheduled > finished ? rowsDone : 0,
       );
@@ -135,7 +135,7 @@ test("a snapshot's HashKV matches the naive computation with a finished, an unfi
     }),
     { numRuns: 300 },
   );
-  expect(unfinished).toBeGreaterThan(20);
+  expect(unfinishedCompactions).toBeGreaterThan(20);
 });
 
 /** Converts transactions to rows. As in etcd, deleting a key that does not exist changes nothing. */

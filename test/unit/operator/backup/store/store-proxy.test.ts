@@ -16,13 +16,13 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 const PROXY_ONLY_HOST = "behind-the-proxy.invalid";
 const PASSWORD = "p@ss:w%rd/";
 /** Large enough to trigger a multipart upload and the SDK's `Expect: 100-continue`. */
-const LARGE = Buffer.alloc(9 << 20, 7);
+const LARGE_OBJECT = Buffer.alloc(9 << 20, 7);
 
 afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const isLoggedIn = ({ headers }: IncomingMessage): boolean =>
+const hasProxyCredentials = ({ headers }: IncomingMessage): boolean =>
   headers["proxy-authorization"] === `Basic ${btoa(`backup:${PASSWORD}`)}`;
 const withProxyOnlyHost = (url: string): string => url.replace("127.0.0.1", PROXY_ONLY_HOST);
 
@@ -32,7 +32,7 @@ async function startProxy(): Promise<{ readonly url: string; readonly targets: r
   const server = createServer((incoming, response) => {
     const { port, pathname, search, host } = new URL(incoming.url ?? "");
     targets.push(host);
-    if (!isLoggedIn(incoming)) return void response.writeHead(407).end();
+    if (!hasProxyCredentials(incoming)) return void response.writeHead(407).end();
     const options = {
       host: "127.0.0.1",
       port,
@@ -46,7 +46,7 @@ async function startProxy(): Promise<{ readonly url: string; readonly targets: r
   });
   server.on("connect", (incoming, socket) => {
     targets.push(incoming.url ?? "");
-    if (!isLoggedIn(incoming)) return void socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
+    if (!hasProxyCredentials(incoming)) return void socket.end("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n");
     socket.write("HTTP/1.1 200 Connection established\r\n\r\n");
     pipeline(socket, connect(Number(incoming.url?.split(":")[1]), "127.0.0.1"), socket, () => {});
   });
@@ -82,14 +82,14 @@ async function put(flags: StoreFlags, bytes = Buffer.from("hello")): Promise<voi
 
 test.each([true, false])("a large upload goes through the proxy (TLS: %s)", async (hasTls) => {
   const { s3, flags } = await fixture({ hasTls });
-  await put(flags, LARGE);
-  expect(s3.objects.get("k")?.equals(LARGE)).toBe(true);
+  await put(flags, LARGE_OBJECT);
+  expect(s3.objects.get("k")?.equals(LARGE_OBJECT)).toBe(true);
 });
 
 test("a large upload to a host in noProxy bypasses the proxy and trusts the private CA", async () => {
   const { s3, proxy, flags } = await fixture();
-  await put({ ...flags, s3Endpoint: s3.endpoint, s3NoProxy: ".example.com,127.0.0.1" }, LARGE);
-  expect(s3.objects.get("k")?.equals(LARGE)).toBe(true);
+  await put({ ...flags, s3Endpoint: s3.endpoint, s3NoProxy: ".example.com,127.0.0.1" }, LARGE_OBJECT);
+  expect(s3.objects.get("k")?.equals(LARGE_OBJECT)).toBe(true);
   expect(proxy.targets).toEqual([]);
 });
 
@@ -121,7 +121,7 @@ test("uploads to Google Cloud Storage carry no If-None-Match, which it defines o
   // The proxy routes this host name to the mock.
   const { s3, flags } = await fixture({ hasTls: false });
   const s3Endpoint = s3.endpoint.replace("127.0.0.1", "storage.googleapis.com");
-  await put({ ...flags, s3Endpoint }, LARGE);
+  await put({ ...flags, s3Endpoint }, LARGE_OBJECT);
   await put({ ...flags, s3Endpoint, store: "s3://b/small" });
   expect([...s3.objects.keys()]).toEqual(["k", "small/k"]);
   expect(s3.requests.filter(({ ifNoneMatch }) => ifNoneMatch !== undefined)).toEqual([]);

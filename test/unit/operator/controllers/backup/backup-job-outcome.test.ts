@@ -34,12 +34,12 @@ function pod(name: string, status: JsonObject, seconds = 60, owner = "job"): Sto
   } as unknown as StoredPod;
 }
 
-const state = (container: JsonObject, extraStatus: JsonObject = {}): JsonObject => ({
+const podStatus = (container: JsonObject, extraStatus: JsonObject = {}): JsonObject => ({
   ...extraStatus,
   containerStatuses: [{ name: "upload", state: container }],
 });
 const failedWith = (code: "StoreUnreachable" | "StoreRefused", text: string): JsonObject =>
-  state({
+  podStatus({
     terminated: { exitCode: 1, message: `a line of a log\n${JSON.stringify(failedResult(new JobError(code, text)))}` },
   });
 /** Turns a pod's container status into that of the init container that downloads the snapshot for a restore. */
@@ -49,10 +49,10 @@ const asFetchContainer = ({ containerStatuses }: JsonObject): JsonObject => ({
     name: "fetch",
   })),
 });
-const deleteSucceeded = state({
+const deleteSucceeded = podStatus({
   terminated: { exitCode: 0, message: '{"ok":true,"command":"backup-delete","key":"k"}' },
 });
-const failed = { type: "Failed", reason: "BackoffLimitExceeded", message: "too often" };
+const failedCondition = { type: "Failed", reason: "BackoffLimitExceeded", message: "too often" };
 
 /** Adds an injected sidecar to a pod's status. kubelet lists the sidecar first. */
 const withSidecar = (status: JsonObject, proxy: JsonObject = { running: {} }): JsonObject => ({
@@ -71,12 +71,12 @@ describe("a Job whose pods have an injected sidecar", () => {
 
   test("succeeds although the sidecar fails the Job", () => {
     const crashed = pod("p", withSidecar(deleteSucceeded, { terminated: { exitCode: 1 } }));
-    expect(jobOutcome(job([failed]), [crashed], NOW)).toEqual({ kind: "Succeeded", result });
+    expect(jobOutcome(job([failedCondition]), [crashed], NOW)).toEqual({ kind: "Succeeded", result });
   });
 
   test("runs while its own container does, whatever the sidecar reports", () => {
-    const working = pod("p", withSidecar(state({ running: {} }), { terminated: { exitCode: 2 } }));
-    expect(jobOutcome(job(), [working], NOW)).toEqual({ kind: "Running" });
+    const runningPod = pod("p", withSidecar(podStatus({ running: {} }), { terminated: { exitCode: 2 } }));
+    expect(jobOutcome(job(), [runningPod], NOW)).toEqual({ kind: "Running" });
   });
 
   test("fails when its own container does, because Kubernetes would never retry it", () => {
@@ -123,13 +123,13 @@ describe("the outcome of a Job", () => {
     [
       "is Running while its pod is starting",
       job(),
-      [pod("p", state({ waiting: { reason: "ContainerCreating" } }))],
+      [pod("p", podStatus({ waiting: { reason: "ContainerCreating" } }))],
       { kind: "Running" },
     ],
     [
       "reports a pod that cannot pull its image",
       job(),
-      [pod("p", state({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }))],
+      [pod("p", podStatus({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }))],
       { kind: "Running", problem: { reason: "ImagePullBackOff", message: "the pod p cannot start: no such image" } },
     ],
     [
@@ -148,7 +148,7 @@ describe("the outcome of a Job", () => {
       [
         pod(
           "p",
-          state({ waiting: { reason: "CreateContainerConfigError", message: 'secret "keys" not found' } }),
+          podStatus({ waiting: { reason: "CreateContainerConfigError", message: 'secret "keys" not found' } }),
           1800,
         ),
       ],
@@ -164,13 +164,13 @@ describe("the outcome of a Job", () => {
     [
       "is Running if its pod is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
-      [pod("p", state({ running: {} }))],
+      [pod("p", podStatus({ running: {} }))],
       { kind: "Running" },
     ],
     [
       "is Running during the retry after a transient failure",
       job(),
-      [pod("q", state({ running: {} }), 10), pod("p", failedWith("StoreUnreachable", "no answer"))],
+      [pod("q", podStatus({ running: {} }), 10), pod("p", failedWith("StoreUnreachable", "no answer"))],
       { kind: "Running", isRetrying: true, problem: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
@@ -185,7 +185,7 @@ describe("the outcome of a Job", () => {
       [
         pod(
           "p",
-          state({
+          podStatus({
             terminated: {
               exitCode: 2,
               reason: "Error",
@@ -208,7 +208,7 @@ describe("the outcome of a Job", () => {
       [
         pod("p", {
           ...asFetchContainer(failedWith("StoreRefused", "wrong key")),
-          ...state({ waiting: { reason: "PodInitializing" } }),
+          ...podStatus({ waiting: { reason: "PodInitializing" } }),
         }),
       ],
       { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "wrong key" },
@@ -216,7 +216,12 @@ describe("the outcome of a Job", () => {
     [
       "is Running if the init container is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
-      [pod("p", { ...asFetchContainer(state({ running: {} })), ...state({ waiting: { reason: "PodInitializing" } }) })],
+      [
+        pod("p", {
+          ...asFetchContainer(podStatus({ running: {} })),
+          ...podStatus({ waiting: { reason: "PodInitializing" } }),
+        }),
+      ],
       { kind: "Running" },
     ],
     [
@@ -227,7 +232,7 @@ describe("the outcome of a Job", () => {
     ],
     [
       "reports the error of the last attempt",
-      job([failed], {}, { failed: 2 }),
+      job([failedCondition], {}, { failed: 2 }),
       [pod("q", failedWith("StoreUnreachable", "second"), 10), pod("p", failedWith("StoreUnreachable", "first"))],
       {
         kind: "Failed",
@@ -239,8 +244,8 @@ describe("the outcome of a Job", () => {
     ],
     [
       "reports a pod that was OOM-killed",
-      job([failed]),
-      [pod("p", state({ terminated: { exitCode: 137, reason: "OOMKilled", message: "reading\nreading on\n" } }))],
+      job([failedCondition]),
+      [pod("p", podStatus({ terminated: { exitCode: 137, reason: "OOMKilled", message: "reading\nreading on\n" } }))],
       {
         kind: "Failed",
         endedMs: NOW - 1000,
@@ -251,13 +256,13 @@ describe("the outcome of a Job", () => {
     ],
     [
       "is Running if the Job has just failed and its pod's termination message has not arrived yet",
-      job([failed]),
+      job([failedCondition]),
       [],
       { kind: "Running" },
     ],
     [
       "is Failed if the Job failed and no termination message arrives",
-      job([{ ...failed, lastTransitionTime: ago(10) }]),
+      job([{ ...failedCondition, lastTransitionTime: ago(10) }]),
       [],
       {
         kind: "Failed",
@@ -309,29 +314,29 @@ describe("the outcome of a Job", () => {
 });
 
 describe("a Job that is hours old", () => {
-  const old = job([], { creationTimestamp: ago(36_000) });
-  const first = pod("first", failedWith("StoreUnreachable", "no answer"), 36_000);
+  const oldJob = job([], { creationTimestamp: ago(36_000) });
+  const failedPod = pod("first", failedWith("StoreUnreachable", "no answer"), 36_000);
 
   test("continues when its download has just finished and its next container starts", () => {
-    const fetched = asFetchContainer(state({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
-    const between = pod("p", state({ waiting: { reason: "PodInitializing" } }, fetched), 36_000);
-    expect(jobOutcome(old, [between], NOW)).toEqual({ kind: "Running" });
+    const fetched = asFetchContainer(podStatus({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
+    const initializingPod = pod("p", podStatus({ waiting: { reason: "PodInitializing" } }, fetched), 36_000);
+    expect(jobOutcome(oldJob, [initializingPod], NOW)).toEqual({ kind: "Running" });
   });
 
   test("continues between the eviction of its pod and the replacement", () => {
-    expect(jobOutcome(old, [], NOW).kind).toBe("Running");
-    expect(jobOutcome(old, [first], NOW).kind).toBe("Running");
-    expect(jobOutcome(old, [first], NOW, "exceeded quota").kind).toBe("Failed");
+    expect(jobOutcome(oldJob, [], NOW).kind).toBe("Running");
+    expect(jobOutcome(oldJob, [failedPod], NOW).kind).toBe("Running");
+    expect(jobOutcome(oldJob, [failedPod], NOW, "exceeded quota").kind).toBe("Failed");
   });
 
   test("continues while a retry runs", () => {
-    const outcome = jobOutcome(old, [first, pod("second", state({ running: {} }), 30_000)], NOW);
+    const outcome = jobOutcome(oldJob, [failedPod, pod("second", podStatus({ running: {} }), 30_000)], NOW);
     expect(outcome).toMatchObject({ kind: "Running", isRetrying: true });
   });
 
   test("fails when a retry has not started for 30 minutes", () => {
-    expect(jobOutcome(old, [first, pod("second", {}, 1799)], NOW).kind).toBe("Running");
-    expect(jobOutcome(old, [first, pod("second", {}, 1800)], NOW)).toMatchObject({
+    expect(jobOutcome(oldJob, [failedPod, pod("second", {}, 1799)], NOW).kind).toBe("Running");
+    expect(jobOutcome(oldJob, [failedPod, pod("second", {}, 1800)], NOW)).toMatchObject({
       kind: "Failed",
       reason: "StoreUnreachable",
     });

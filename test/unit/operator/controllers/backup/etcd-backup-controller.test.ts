@@ -15,9 +15,9 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 const createController = (dependencies: ControllerDependencies) => new EtcdBackupController(dependencies);
-const drive = () => fixture.drive(createController(fixture.dependencies), "ns/b");
+const reconcileUntilSettled = () => fixture.drive(createController(fixture.dependencies), "ns/b");
 const status = () => fixture.status("backups", "b");
-const isGone = () => fixture.find("backups", "b") === undefined;
+const isBackupDeleted = () => fixture.find("backups", "b") === undefined;
 const jobFailure = (code: "StoreRefused" | "StoreUnreachable", text: string) => failedResult(new JobError(code, text));
 const condition = (type: string) => fixture.condition("backups", "b", type);
 
@@ -40,7 +40,7 @@ describe("a backup", () => {
   test("is taken by a Job from the most up-to-date healthy follower, and its status describes the snapshot", async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Running", member: "x-2", clusterUID: clusterUid, observedGeneration: 1 });
     const job = JSON.stringify(fixture.get("jobs", "b-upload"));
     const urls = ["x-2", "x-0", "x-1"].map((pod) => `http://${pod}.x-peers.ns.svc:2379`).join(",");
@@ -50,7 +50,7 @@ describe("a backup", () => {
     expect(fixture.get("backups", "b").metadata.finalizers ?? []).toEqual([]);
 
     await completeUpload();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({
       phase: "Verified",
       member: "x-2",
@@ -76,11 +76,11 @@ describe("a backup", () => {
   test("causes no API writes once it is complete", async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     await completeUpload();
-    await drive();
+    await reconcileUntilSettled();
     const before = fixture.writes;
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.writes).toBe(before);
   });
 
@@ -116,21 +116,21 @@ describe("a backup", () => {
     async (_label, reason, arrange) => {
       await arrange();
       await createBackup();
-      const { result } = await drive();
+      const { result } = await reconcileUntilSettled();
       expect(condition("Complete")).toBe(`False ${reason}`);
       expect(status()).toMatchObject({ phase: "Pending", message: expect.stringMatching(/since \d{4}-/) });
       expect(result?.requeueAfterMs).toBeGreaterThan(0);
       expect(fixture.names("jobs")).toEqual([]);
       const { message } = status();
       fixture.harness.clock.advance(60_000);
-      await drive();
+      await reconcileUntilSettled();
       expect(status()["message"]).toBe(message);
 
       if (!fixture.find("stores", "s")) await fixture.put("stores", etcdBackupStore(BUCKET));
       if (!fixture.find("clusters", "x")) await fixture.put("clusters", etcdCluster());
       fixture.setStatus("clusters", "x", healthyStatus());
       await fixture.waitForCaches();
-      await drive();
+      await reconcileUntilSettled();
       expect(status()["phase"]).toBe("Running");
     },
   );
@@ -145,7 +145,7 @@ describe("a backup", () => {
     fixture.setStatus("clusters", "x", onlyLeaderHealthy);
     await fixture.waitForCaches();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["member"]).toBe("x-1");
   });
 
@@ -157,9 +157,9 @@ describe("a backup", () => {
     expect(status()).toMatchObject({ phase: "Pending", clusterUID: clusterUid });
     await fixture.waitForCaches();
     await fixture.delete("clusters", "x");
-    const next = await fixture.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
-    await drive();
-    expect(status()["key"]).toBe(`ns/x/${next.metadata.uid}/b/snapshot.db`);
+    const recreatedCluster = await fixture.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
+    await reconcileUntilSettled();
+    expect(status()["key"]).toBe(`ns/x/${recreatedCluster.metadata.uid}/b/snapshot.db`);
   });
 });
 
@@ -167,7 +167,7 @@ describe("a backup whose Job has a problem", () => {
   beforeEach(async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
   });
 
   test("fails at once on a permanent error, and its Job is deleted", async () => {
@@ -175,7 +175,7 @@ describe("a backup whose Job has a problem", () => {
       "b-upload",
       jobFailure("StoreRefused", "s3://backups refuses the access key: correct the Secret"),
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({
       phase: "Failed",
       message: "s3://backups refuses the access key: correct the Secret",
@@ -188,14 +188,14 @@ describe("a backup whose Job has a problem", () => {
 
   test("keeps running and reports a transient error, and fails once the retries are exhausted", async () => {
     await fixture.addFinishedJobPod("b-upload", jobFailure("StoreUnreachable", "s3://backups does not respond"));
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({
       phase: "Running",
       message: expect.stringContaining("retrying after a failed attempt: s3://backups does not respond"),
     });
     expect(condition("Failed")).toBe("False StoreUnreachable");
     await fixture.finishJob("b-upload", "Failed", "BackoffLimitExceeded", 4);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Failed", message: "s3://backups does not respond (tried 4 times)" });
     expect(condition("Failed")).toBe("True StoreUnreachable");
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
@@ -208,17 +208,17 @@ describe("a backup whose Job has a problem", () => {
       { phase: "Failed", reason: "Evicted", message: "The node was low on resource" },
     );
     await fixture.finishJob("b-upload", "Failed", "BackoffLimitExceeded", 1);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["message"]).toMatch(/^the pod b-upload-\S+: The node was low on resource$/);
     expect(condition("Failed")).toBe("True Evicted");
   });
 
   test("truncates a very long message to fit the status", async () => {
     await fixture.addFinishedJobPod("b-upload", "x".repeat(4096));
-    await drive();
+    await reconcileUntilSettled();
     expect(String(status()["message"]).length).toBeLessThan(2100);
     await fixture.finishJob("b-upload", "Failed", "BackoffLimitExceeded", 4);
-    await drive();
+    await reconcileUntilSettled();
     expect(String(status()["message"]).length).toBeLessThan(2100);
     expect(JSON.stringify(status()["conditions"])).not.toContain("x".repeat(2100));
   });
@@ -226,19 +226,19 @@ describe("a backup whose Job has a problem", () => {
   test("fails if the Job exceeds its deadline", async () => {
     await fixture.finishJob("b-upload", "Failed", "DeadlineExceeded");
     fixture.harness.clock.advance(20_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["message"]).toBe("the Job b-upload did not finish within 604800 seconds");
     expect(condition("Failed")).toBe("True DeadlineExceeded");
   });
 
   test("re-creates a deleted Job once, and fails if it is deleted again", async () => {
     await fixture.delete("jobs", "b-upload");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
     expect(status()["phase"]).toBe("Running");
     expect(condition("Failed")).toBe("False JobLost");
     await fixture.delete("jobs", "b-upload");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Failed");
     expect(condition("Failed")).toBe("True JobLost");
     expect(fixture.names("jobs")).toEqual([]);
@@ -246,13 +246,13 @@ describe("a backup whose Job has a problem", () => {
 
   test("does not fail if only the result is lost, because another Job finds the stored backup", async () => {
     await fixture.finishJob("b-upload", "Complete");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
     fixture.harness.clock.advance(20_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
     await completeUpload();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Verified", revision: 900 });
   });
 });
@@ -261,15 +261,15 @@ describe("old Jobs", () => {
   test("are deleted an hour after the backup succeeded", async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     const now = new Date(fixture.nowMs).toISOString();
     await fixture.addFinishedJobPod("b-upload", successfulUpload("b", clusterUid, { completedAt: now }));
     await fixture.finishJob("b-upload", "Complete");
-    const { result } = await drive();
+    const { result } = await reconcileUntilSettled();
     expect(result?.requeueAfterMs).toBeGreaterThan(3_500_000);
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
     fixture.harness.clock.advance(3_601_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual([]);
     expect(status()["phase"]).toBe("Verified");
   });
@@ -279,66 +279,66 @@ describe("the deletion of a backup", () => {
   test("leaves the snapshot if the policy is Retain", async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("backups", "b");
-    expect(isGone()).toBe(true);
+    expect(isBackupDeleted()).toBe(true);
     expect(fixture.names("jobs")).toEqual([]);
   });
 
   test("stops the upload, then deletes the stored files, then removes the finalizer", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("backups", "b").metadata.finalizers).toEqual(["kvorum.io/backup"]);
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual(["b-delete"]);
     expect(JSON.stringify(fixture.get("jobs", "b-delete"))).toContain(`--key=ns/x/${clusterUid}/b/snapshot.db`);
-    expect(isGone()).toBe(false);
+    expect(isBackupDeleted()).toBe(false);
     await fixture.finishJob("b-delete", "Complete");
     fixture.harness.clock.advance(15_000);
-    await drive();
-    expect(isGone()).toBe(true);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(true);
     expect(await fixture.reasons()).toEqual(["BackupStarted"]);
   });
 
   test("waits for a pod that may still be writing", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     const pod = await fixture.addJobPod("b-upload", { running: {} }, { phase: "Running" });
     // The garbage collector is slow.
     await fixture.patch("pods", pod, { metadata: { finalizers: ["slow"] } });
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual([]);
     expect(status()["message"]).toContain("stopping the upload");
     await fixture.patch("pods", pod, { metadata: { finalizers: [] } });
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual(["b-delete"]);
   });
 
   test("completes at once if the backup never started", async () => {
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("backups", "b");
-    await drive();
-    expect(isGone()).toBe(true);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(true);
   });
 
   test("retries after the delete Job fails", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     const { uid } = fixture.get("jobs", "b-delete").metadata;
     await fixture.addFinishedJobPod("b-delete", jobFailure("StoreUnreachable", "s3://backups does not respond"));
     await fixture.finishJob("b-delete", "Failed", "BackoffLimitExceeded", 4);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["message"]).toContain("s3://backups does not respond");
     fixture.harness.clock.advance(61_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("jobs", "b-delete").metadata.uid).not.toBe(uid);
   });
 
@@ -348,19 +348,19 @@ describe("the deletion of a backup", () => {
   ])("waits a minute for a deleted store before it proceeds, for a backup %s", async (_label, isStored) => {
     await createClusterAndStore();
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     if (isStored) await completeUpload();
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("stores", "s");
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["message"]).toContain("EtcdBackupStore s no longer exists");
     fixture.harness.clock.advance(50_000);
-    await drive();
-    expect(isGone()).toBe(false);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(false);
     fixture.harness.clock.advance(11_000);
-    await drive();
-    expect(isGone()).toBe(true);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(true);
     const blocked = (await fixture.events()).find((event) => event.startsWith("DeletionBlocked"));
     expect(blocked).toContain("may remain in EtcdBackupStore s and must be deleted manually");
   });
@@ -368,7 +368,7 @@ describe("the deletion of a backup", () => {
   test("does not block the deletion of its namespace", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("backups", "b");
     const body = JSON.stringify({
       kind: "Status",
@@ -379,8 +379,8 @@ describe("the deletion of a backup", () => {
     fixture.harness.kube.fail(({ verb, resource }) =>
       verb === "create" && resource === "batch/v1/jobs" ? { kind: "status", code: 403, body } : undefined,
     );
-    await drive();
-    expect(isGone()).toBe(true);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(true);
   });
 });
 
@@ -399,7 +399,7 @@ describe("crashes, API errors and name collisions", () => {
   test("a crash after recording the result does not lose it", async () => {
     await createClusterAndStore();
     await createBackup();
-    await drive();
+    await reconcileUntilSettled();
     await completeUpload();
     await fixture.crashAt("after-record-backup", createController, "ns/b");
     expect(status()).toMatchObject({ phase: "Verified", revision: 900 });
@@ -415,7 +415,7 @@ describe("crashes, API errors and name collisions", () => {
     const reconciling = fixture.drive(createController(fixture.dependencies), "ns/b");
     await expect(reconciling).rejects.toThrow();
     await fixture.restart();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
   });
@@ -424,9 +424,11 @@ describe("crashes, API errors and name collisions", () => {
     await createClusterAndStore();
     await fixture.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata: { name: "b-upload" } } as never);
     await createBackup();
-    await expect(drive()).rejects.toThrow("a Job b-upload already exists and does not belong to this backup");
+    await expect(reconcileUntilSettled()).rejects.toThrow(
+      "a Job b-upload already exists and does not belong to this backup",
+    );
     await fixture.delete("jobs", "b-upload");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
   });
 
@@ -438,10 +440,10 @@ describe("crashes, API errors and name collisions", () => {
     await fixture.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata } as never);
     await completeUpload();
     await createBackup();
-    await expect(drive()).rejects.toThrow("does not belong to this backup");
+    await expect(reconcileUntilSettled()).rejects.toThrow("does not belong to this backup");
     expect(status()["phase"]).toBe("Pending");
     await fixture.delete("jobs", "b-upload");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
   });
 
@@ -451,10 +453,10 @@ describe("crashes, API errors and name collisions", () => {
     fixture.harness.kube.fail(({ verb }) =>
       verb === "create" ? { kind: "status", code: 403, reason: "Forbidden" } : undefined,
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Complete")).toBe("False JobRefused");
     fixture.harness.kube.heal();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
   });
 
@@ -462,16 +464,16 @@ describe("crashes, API errors and name collisions", () => {
     fixture.conflictOnce();
     await createClusterAndStore();
     await createBackup("Delete");
-    const { conflicts } = await drive();
+    const { conflicts } = await reconcileUntilSettled();
     expect(conflicts).toBeGreaterThan(2);
     await completeUpload();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Verified", revision: 900 });
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     await fixture.finishJob("b-delete", "Complete");
     fixture.harness.clock.advance(15_000);
-    await drive();
-    expect(isGone()).toBe(true);
+    await reconcileUntilSettled();
+    expect(isBackupDeleted()).toBe(true);
   });
 });

@@ -26,7 +26,7 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 const createController = (dependencies: ControllerDependencies) => new EtcdBackupScheduleController(dependencies);
-const drive = () => fixture.drive(createController(fixture.dependencies), "ns/h");
+const reconcileUntilSettled = () => fixture.drive(createController(fixture.dependencies), "ns/h");
 const status = () => fixture.status("schedules", "h");
 const readyCondition = () => fixture.condition("schedules", "h", "Ready");
 const backupNames = () => fixture.names("backups");
@@ -87,7 +87,7 @@ async function createOldBackup(
 describe("a schedule", () => {
   test("starts a backup at each scheduled time and reports the next time", async () => {
     await createSchedule();
-    const { result } = await drive();
+    const { result } = await reconcileUntilSettled();
     expect(backupNames()).toEqual([]);
     const first = Math.ceil(fixture.nowMs / HOUR) * HOUR;
     expect(status()).toMatchObject({ nextScheduleTime: timestamp(first), skippedRuns: 0, active: [] });
@@ -95,7 +95,7 @@ describe("a schedule", () => {
     expect(fixture.nowMs + (result?.requeueAfterMs ?? 0)).toBeGreaterThanOrEqual(first);
 
     fixture.harness.clock.advance(result?.requeueAfterMs ?? 0);
-    await drive();
+    await reconcileUntilSettled();
     const name = backupNameAt(first);
     expect(backupNames()).toEqual([name]);
     expect(fixture.get("backups", name)).toMatchObject({
@@ -112,19 +112,19 @@ describe("a schedule", () => {
     });
 
     await finishBackup(name, "Verified");
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ lastSuccessfulTime: timestamp(fixture.nowMs), active: [] });
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([name, backupNameAt(first + HOUR)]);
   });
 
   test("causes no API writes while no backup is due", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     const before = fixture.writes;
     fixture.harness.clock.advance(1000);
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.writes).toBe(before);
   });
 
@@ -141,38 +141,38 @@ describe("a schedule", () => {
 
   test("skips runs while a backup is running, and counts and reports them", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     const [first = ""] = backupNames();
     advanceToHour(1, 5);
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1, 5);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([first]);
     expect(status()).toMatchObject({ skippedRuns: 2, active: [{ name: first }] });
     const skipped = (await fixture.events()).filter((event) => event.startsWith("BackupSkipped"));
     expect(skipped).toHaveLength(2);
     expect(skipped[0]).toContain(`${first} is still running, and concurrencyPolicy is Forbid`);
     await finishBackup(first, "Verified");
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([first]);
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toHaveLength(2);
     expect(status()).toMatchObject({ skippedRuns: 2 });
   });
 
   test("starts only the newest of several missed runs, unless its starting deadline has passed", async () => {
     await createSchedule({ startingDeadlineSeconds: 600 });
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(3, 9);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([backupNameAt(fixture.nowMs - 9 * MINUTE)]);
     expect(status()["skippedRuns"]).toBe(2);
     await finishBackup(backupNames()[0] ?? "", "Verified");
     advanceToHour(1, 11);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toHaveLength(1);
     expect(status()["skippedRuns"]).toBe(3);
     expect((await fixture.events()).at(-1)).toContain("startingDeadlineSeconds allows 600 seconds");
@@ -180,59 +180,59 @@ describe("a schedule", () => {
 
   test("starts exactly one backup at once if immediate is set", async () => {
     await createSchedule({ immediate: true });
-    await drive();
+    await reconcileUntilSettled();
     const created = Date.parse(String(fixture.get("schedules", "h").metadata["creationTimestamp"]));
     expect(backupNames()).toEqual([backupNameAt(created)]);
     await finishBackup(backupNames()[0] ?? "", "Verified");
     await fixture.delete("backups", backupNames()[0] ?? "");
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([]);
   });
 
   test("starts the immediate backup even if the cluster does not exist yet", async () => {
     await fixture.delete("clusters", "x");
     await createSchedule({ immediate: true });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toHaveLength(1);
     expect(readyCondition()).toBe("False ClusterNotFound");
   });
 
   test("skips a scheduled run if the cluster does not exist", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     await fixture.delete("clusters", "x");
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([]);
     expect(readyCondition()).toBe("False ClusterNotFound");
     expect(status()["skippedRuns"]).toBe(1);
     await fixture.put("clusters", { ...etcdCluster(), status: healthyStatus() } as never);
-    await drive();
+    await reconcileUntilSettled();
     expect(readyCondition()).toBe("True Scheduled");
   });
 
   test("starts no backups while suspended, and neither runs nor counts the missed ones after it resumes", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     await fixture.patch("schedules", "h", { spec: { suspend: true } });
-    await drive();
+    await reconcileUntilSettled();
     expect(readyCondition()).toBe("False Suspended");
     expect(status()["nextScheduleTime"]).toBeUndefined();
     advanceToHour(5);
-    await drive();
+    await reconcileUntilSettled();
     await fixture.patch("schedules", "h", { spec: { suspend: false } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([]);
     expect(status()).toMatchObject({ skippedRuns: 0, nextScheduleTime: timestamp(fixture.nowMs + HOUR) });
   });
 
   test("follows a change of its cron expression", async () => {
     await createSchedule({ schedule: "0 0 1 1 *" });
-    await drive();
+    await reconcileUntilSettled();
     await fixture.patch("schedules", "h", { spec: { schedule: "30 * * * *" } });
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1, 31);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([backupNameAt(fixture.nowMs - MINUTE)]);
     expect(status()["skippedRuns"]).toBeLessThanOrEqual(1);
   });
@@ -245,27 +245,27 @@ describe("a schedule", () => {
     "that is invalid (%s in %s) reports the problem without failing the reconcile",
     async (text, timeZone, problem) => {
       await createSchedule({ schedule: text, timeZone });
-      await drive();
+      await reconcileUntilSettled();
       expect(readyCondition()).toBe("False InvalidSchedule");
       expect(JSON.stringify(status())).toContain(problem);
       await fixture.patch("schedules", "h", { spec: { schedule: "0 * * * *", timeZone: "UTC" } });
-      await drive();
+      await reconcileUntilSettled();
       expect(readyCondition()).toBe("True Scheduled");
     },
   );
 
   test("is not ready after a failed backup, until a backup succeeds", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     await finishBackup(backupNames()[0] ?? "", "Failed");
-    await drive();
+    await reconcileUntilSettled();
     expect(readyCondition()).toBe("False LastBackupFailed");
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     await finishBackup(backupNames()[1] ?? "", "Verified");
-    await drive();
+    await reconcileUntilSettled();
     expect(readyCondition()).toBe("True Scheduled");
   });
 });
@@ -279,7 +279,7 @@ describe("the retention of a schedule", () => {
     await createOldBackup("elsewhere", 900);
     await fixture.patch("backups", "elsewhere", { spec: { clusterRef: { name: "y" } } });
     await createSchedule({ retention: { keepLast: 2 } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b1", "b2", "by-hand", "elsewhere", "other"]);
     expect((await fixture.events()).filter((event) => event.startsWith("BackupDeleted"))).toHaveLength(2);
   });
@@ -289,7 +289,7 @@ describe("the retention of a schedule", () => {
     for (const name of ["before-30", "before-40"]) fixture.setStatus("backups", name, { clusterUID: "former" });
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ retention: { keepLast: 2 } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b1", "b2", "before-30", "before-40"]);
     expect(status()["retained"]).toEqual([
       { name: "before-30", reason: "EarlierData" },
@@ -305,7 +305,7 @@ describe("the retention of a schedule", () => {
       status: { phase: "Fetching" },
     } as never);
     await createSchedule({ retention: { maxAge: "10h" } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b30", "b50"]);
     expect(status()["retained"]).toEqual([
       { name: "b30", reason: "LastVerified" },
@@ -313,7 +313,7 @@ describe("the retention of a schedule", () => {
     ]);
     fixture.setStatus("restores", "r", { phase: "Completed" });
     await fixture.waitForCaches();
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b30"]);
   });
 
@@ -335,11 +335,11 @@ describe("the retention of a schedule", () => {
       status: { phase: "Fetching", snapshot },
     } as never);
     await createSchedule({ retention: { keepLast: 1 } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b1", "b3"]);
     fixture.setStatus("restores", "r", { phase: "Failed" });
     await fixture.waitForCaches();
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b1"]);
   });
 
@@ -348,7 +348,7 @@ describe("the retention of a schedule", () => {
     await fixture.patch("backups", "b1", { metadata: { finalizers: ["kvorum.io/backup"] } });
     await fixture.delete("backups", "b1");
     await createSchedule({ retention: { keepLast: 1 } });
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual(["b1", "b2"]);
     expect(status()["retained"]).toEqual([{ name: "b1", reason: "Deleting" }]);
   });
@@ -356,7 +356,7 @@ describe("the retention of a schedule", () => {
   test("requeues the schedule for the time when the next backup reaches maxAge", async () => {
     for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ schedule: "0 0 1 1 *", retention: { maxAge: "150m" } });
-    const { result } = await drive();
+    const { result } = await reconcileUntilSettled();
     expect(result?.requeueAfterMs).toBeGreaterThan(29 * MINUTE);
     expect(result?.requeueAfterMs).toBeLessThan(31 * MINUTE);
   });
@@ -365,7 +365,7 @@ describe("the retention of a schedule", () => {
 describe("crashes, concurrent operators and conflicts", () => {
   test("a crash after creating a backup neither creates a second one nor counts a skipped run", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1);
     await fixture.crashAt("after-create-backup", createController, "ns/h");
     expect(backupNames()).toEqual([backupNameAt(fixture.nowMs)]);
@@ -374,10 +374,10 @@ describe("crashes, concurrent operators and conflicts", () => {
 
   test("a backup is deleted after the restart if the operator crashes before deleting it", async () => {
     await createSchedule({ retention: { keepLast: 1 } });
-    await drive();
+    await reconcileUntilSettled();
     for (let hour = 0; hour < 2; hour++) {
       advanceToHour(1);
-      await drive();
+      await reconcileUntilSettled();
       if (hour === 0) await finishBackup(backupNames()[0] ?? "", "Verified");
     }
     await finishBackup(backupNames()[1] ?? "", "Verified");
@@ -388,12 +388,12 @@ describe("crashes, concurrent operators and conflicts", () => {
 
   test("two concurrent operators create only one backup", async () => {
     await createSchedule();
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1);
     const first = fixture.dependencies;
     const second = await fixture.startOperator();
     await Promise.allSettled([createController(first).reconcile("ns/h"), createController(second).reconcile("ns/h")]);
-    await drive();
+    await reconcileUntilSettled();
     expect(backupNames()).toEqual([backupNameAt(fixture.nowMs)]);
     expect(status()).toMatchObject({ lastScheduleTime: timestamp(fixture.nowMs), skippedRuns: 0 });
   });
@@ -401,15 +401,15 @@ describe("crashes, concurrent operators and conflicts", () => {
   test("a conflict on every write does not change the outcome", async () => {
     fixture.conflictOnce();
     await createSchedule({ retention: { keepLast: 1 } });
-    await drive();
+    await reconcileUntilSettled();
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     await finishBackup(backupNames()[0] ?? "", "Verified");
     advanceToHour(1);
-    await drive();
+    await reconcileUntilSettled();
     const [, newest = ""] = backupNames();
     await finishBackup(newest, "Verified");
-    const { conflicts } = await drive();
+    const { conflicts } = await reconcileUntilSettled();
     expect(conflicts).toBeGreaterThan(0);
     expect(backupNames()).toEqual([newest]);
     expect(status()).toMatchObject({ skippedRuns: 0, lastScheduleTime: timestamp(fixture.nowMs) });

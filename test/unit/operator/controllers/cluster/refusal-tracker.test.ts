@@ -10,14 +10,14 @@ const neverResolved = (): boolean => false;
 
 test("the retry delay doubles up to 40 seconds", () => {
   const tracker = new RefusalTracker();
-  const waits: number[] = [];
-  for (let nowMs = 0; waits.length < 7;) {
+  const retryDelaysMs: number[] = [];
+  for (let nowMs = 0; retryDelaysMs.length < 7;) {
     tracker.record(cluster, STEP, REFUSAL, nowMs);
     const [refusal] = tracker.current(cluster, nowMs, neverResolved);
-    waits.push((refusal?.retryAtMs ?? 0) - nowMs);
+    retryDelaysMs.push((refusal?.retryAtMs ?? 0) - nowMs);
     nowMs = refusal?.retryAtMs ?? 0;
   }
-  expect(waits).toEqual([2000, 4000, 8000, 16_000, 32_000, 40_000, 40_000]);
+  expect(retryDelaysMs).toEqual([2000, 4000, 8000, 16_000, 32_000, 40_000, 40_000]);
 });
 
 test("a refusal counts as new only the first time or when its message changes", () => {

@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 const createController = (dependencies: ControllerDependencies) => new EtcdRestoreController(dependencies);
-const drive = () => fixture.drive(createController(fixture.dependencies), "ns/r");
+const reconcileUntilSettled = () => fixture.drive(createController(fixture.dependencies), "ns/r");
 const status = () => fixture.status("restores", "r");
 /** Returns the API writes to objects other than EtcdRestores and events. */
 const otherWrites = () => fixture.harness.kube.writes.filter(({ resource }) => !/etcdrestores|events/.test(resource));
@@ -28,8 +28,8 @@ const condition = (type: string) => fixture.condition("restores", "r", type);
 
 async function createStoredBackup(overrides: JsonObject = {}): Promise<void> {
   await fixture.put("stores", etcdBackupStore(BUCKET));
-  const done = { phase: "Verified", key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8", ...overrides };
-  await fixture.put("backups", { ...etcdBackup(), status: done } as never);
+  const backupStatus = { phase: "Verified", key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8", ...overrides };
+  await fixture.put("backups", { ...etcdBackup(), status: backupStatus } as never);
 }
 
 async function createRestore(spec: Partial<EtcdRestoreSpecInput> = {}): Promise<void> {
@@ -99,7 +99,7 @@ describe("a restore", () => {
   test("creates the cluster from the backup and tracks it until all members are ready", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 3, storage: { size: "2Gi" } } });
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("clusters", "y")).toMatchObject({
       metadata: {
         labels: { "kvorum.io/restore": "r" },
@@ -117,23 +117,23 @@ describe("a restore", () => {
       snapshot: { storeRef: { name: "s" }, key: KEY, sha256: SHA256, revision: 900, clusterID: "cdf8" },
     });
     await addRestorePod({ running: {} });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Fetching");
     await createRestoredClaim(900);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Seeding", restoredRevision: 900 });
     await setClusterStatus(
       { clusterID: "aa", readyReplicas: 1, voters: 1 },
       { Available: "True ClusterAvailable", Progressing: "True ScalingUp y-1 joins" },
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({
       phase: "Joining",
       message: expect.stringContaining("y: 1 of 3 members are ready (y-1 joins) (since "),
     });
     expect(condition("Complete")).toBe("False Joining");
     await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({
       phase: "Completed",
       restoredRevision: 900,
@@ -142,23 +142,23 @@ describe("a restore", () => {
     expect(condition("Complete")).toBe("True RestoreCompleted");
     expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
     const before = fixture.writes;
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.writes).toBe(before);
   });
 
   test("accepts any snapshot in a store, and reads its revision from the restored claim", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { snapshot: { storeRef: { name: "s" }, key: "from-etcd.db" } } });
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("clusters", "y")["spec"]).toMatchObject({
       bootstrap: { restore: { storeRef: { name: "s" }, key: "from-etcd.db" } },
     });
     await createRestoredClaim(4711);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["restoredRevision"]).toBe(4711);
     await fixture.delete("claims", "data-y-0");
     await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 4711 });
   });
 
@@ -166,7 +166,7 @@ describe("a restore", () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     const latest = { storeRef: { name: "s" }, clusterName: "old", namespace: "prod" };
     await createRestore({ source: { latest } });
-    await drive();
+    await reconcileUntilSettled();
     const [job = ""] = fixture.names("jobs");
     expect(job).toMatch(/^r-find-/);
     expect(JSON.stringify(fixture.get("jobs", job)["spec"])).toContain('"--namespace=prod","--cluster=old"');
@@ -183,7 +183,7 @@ describe("a restore", () => {
     };
     await fixture.addFinishedJobPod(job, { ok: true, command: "backup-find", ...found });
     await fixture.finishJob(job, "Complete");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("clusters", "y")["spec"]).toMatchObject({
       bootstrap: { restore: { key: KEY, sha256: SHA256 } },
     });
@@ -198,18 +198,18 @@ describe("a restore", () => {
   test("repeats the search if its Job's result is lost, and fails with the Job's message if there is no backup", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { latest: { storeRef: { name: "s" } } } });
-    await drive();
+    await reconcileUntilSettled();
     const [job = ""] = fixture.names("jobs");
     const { uid } = fixture.get("jobs", job).metadata;
     await fixture.finishJob(job, "Complete");
     fixture.harness.clock.advance(11_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("jobs", job).metadata.uid).not.toBe(uid);
     await fixture.addFinishedJobPod(
       job,
       failedResult(new JobError("BackupNotFound", "there is no backup of EtcdCluster y")),
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True BackupNotFound");
     expect(message()).toContain("there is no backup of EtcdCluster y");
   });
@@ -217,22 +217,22 @@ describe("a restore", () => {
   test("waits for a backup that is still running, and reports that it is waiting", async () => {
     await createStoredBackup({ phase: "Running", message: "the Job runs" });
     await createRestore();
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Complete")).toBe("False BackupNotComplete");
     expect(message()).toContain("EtcdBackup b is not complete yet: the Job runs (since ");
     fixture.setStatus("backups", "b", { phase: "Verified", key: KEY });
     await fixture.waitForCaches();
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.names("clusters")).toEqual(["y"]);
   });
 
   test("waits briefly for a backup and a store that are applied together with it", async () => {
     await createRestore();
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Complete")).toBe("False BackupNotFound");
     fixture.harness.clock.advance(20_000);
     await createStoredBackup();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Fetching");
   });
 
@@ -242,7 +242,7 @@ describe("a restore", () => {
     const controller = createController(fixture.dependencies);
     for (let step = 0; step < 2; step++) await controller.reconcile("ns/r");
     await fixture.delete("backups", "b");
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.get("clusters", "y")["spec"]).toMatchObject({ bootstrap: { restore: { key: KEY } } });
   });
 });
@@ -300,9 +300,9 @@ describe("a restore that cannot create its cluster", () => {
     await arrange();
     await createRestore();
     const before = otherWrites().length;
-    await drive();
+    await reconcileUntilSettled();
     fixture.harness.clock.advance(31_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Failed");
     expect(condition("Failed")).toBe(`True ${reason}`);
     expect(condition("Complete")).toBe("False RestoreFailed");
@@ -314,7 +314,7 @@ describe("a restore that cannot create its cluster", () => {
   test("fails without side effects if the template has no members", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 0 } });
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True NoMembers");
     expect(otherWrites()).toEqual([]);
   });
@@ -326,7 +326,7 @@ describe("a restore that cannot create its cluster", () => {
     fixture.harness.kube.fail(({ verb, resource }) =>
       verb === "create" && resource.endsWith("etcdclusters") ? { kind: "status", code: 422, body } : undefined,
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True ClusterRefused");
     expect(message()).toContain("spec.storage.size: no");
   });
@@ -339,10 +339,10 @@ describe("a restore that cannot create its cluster", () => {
         ? { kind: "status", code: 403, reason: "Forbidden" }
         : undefined,
     );
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Complete")).toBe("False ClusterRefused");
     fixture.harness.kube.heal();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Fetching");
   });
 });
@@ -351,7 +351,7 @@ describe("a restore whose cluster has been created", () => {
   beforeEach(async () => {
     await createStoredBackup();
     await createRestore();
-    await drive();
+    await reconcileUntilSettled();
   });
 
   test.each<readonly [code: JobErrorCode, jobMessage: string]>([
@@ -361,7 +361,7 @@ describe("a restore whose cluster has been created", () => {
     ["StoreRefused", "s3://backups refuses the access key"],
   ])("fails with the message of the download Job: %s", async (code, jobMessage) => {
     await addRestorePod(failedContainer(code, jobMessage));
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe(`True ${code}`);
     expect(message()).toBe(
       `${jobMessage}. EtcdCluster y was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`,
@@ -372,12 +372,12 @@ describe("a restore whose cluster has been created", () => {
 
   test("keeps retrying for an hour while the store does not respond", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "s3://backups does not respond"));
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Fetching" });
     expect(condition("Complete")).toBe("False StoreUnreachable");
     expect(message()).toContain("the Job y-restore is retrying the snapshot download: s3://backups does not respond");
     fixture.harness.clock.advance(3_600_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True StoreUnreachable");
   });
 
@@ -391,24 +391,24 @@ describe("a restore whose cluster has been created", () => {
     ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "terminated with OOMKilled (exit code 137)"],
   ])("reports what the Job lacks: %s", async (_label, container, expectedMessage) => {
     await addRestorePod(container);
-    await drive();
+    await reconcileUntilSettled();
     expect(message()).toContain(expectedMessage);
     expect(status()["phase"]).toBe("Fetching");
   });
 
   test("truncates a very long message and does not write it again", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "x".repeat(4000)));
-    await drive();
+    await reconcileUntilSettled();
     const before = fixture.writes;
     fixture.harness.clock.advance(60_000);
-    await drive();
+    await reconcileUntilSettled();
     expect(fixture.writes).toBe(before);
     expect(message().length).toBeLessThan(2100);
   });
 
   test("fails if the seed has a foreign volume", async () => {
     await setClusterStatus({}, { Degraded: "True ForeignVolume y-0 has a volume of cluster u" });
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True VolumeOccupied");
     expect(message()).toContain("y-0 has a volume of cluster u");
   });
@@ -416,7 +416,7 @@ describe("a restore whose cluster has been created", () => {
   test("fails if its cluster is deleted, and does not modify a new cluster with the same name", async () => {
     await fixture.delete("clusters", "y");
     await fixture.put("clusters", etcdCluster({}, "y"));
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True ClusterDeleted");
     expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
@@ -424,13 +424,13 @@ describe("a restore whose cluster has been created", () => {
   test("is not complete until the cluster's status is current and shows it available with all voters", async () => {
     const allReady = { clusterID: "aa", readyReplicas: 3, voters: 3 };
     await setClusterStatus({ ...allReady, observedGeneration: 0 }, { Available: "True ClusterAvailable" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Joining");
     await setClusterStatus(allReady, { Available: "False QuorumLost" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Joining");
     await setClusterStatus({ ...allReady, voters: 2 }, { Available: "True ClusterAvailable" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Joining");
   });
 });
@@ -450,7 +450,7 @@ describe("crashes, conflicts and name collisions", () => {
     await fixture.addJobPod("y-restore", failedContainer("Damaged", "of long ago"));
     await createStoredBackup();
     await createRestore();
-    await drive();
+    await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Fetching");
     expect(message()).not.toContain("of long ago");
   });
@@ -474,7 +474,7 @@ describe("crashes, conflicts and name collisions", () => {
       isStatus: false,
     });
     await controller.reconcile("ns/r");
-    await drive();
+    await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True ClusterExists");
     expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
@@ -483,11 +483,11 @@ describe("crashes, conflicts and name collisions", () => {
     fixture.conflictOnce();
     await createStoredBackup();
     await createRestore();
-    const { conflicts } = await drive();
+    const { conflicts } = await reconcileUntilSettled();
     expect(conflicts).toBeGreaterThan(1);
     await createRestoredClaim(900);
     await setClusterStatus({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
-    await drive();
+    await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 900 });
     expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreCompleted"]);
   });

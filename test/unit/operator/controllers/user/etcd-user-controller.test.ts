@@ -26,7 +26,7 @@ afterEach(() => fixture.stop());
 
 let controller: EtcdUserController;
 /** Reconciles until the user settles. A reconcile that changes only etcd requests another one within a second. */
-async function drive(name = "shop"): Promise<void> {
+async function reconcileUntilSettled(name = "shop"): Promise<void> {
   const reconcileAndGetDelayMs = async () =>
     (await fixture.drive(controller, `ns/${name}`)).result?.requeueAfterMs ?? Infinity;
   while ((await reconcileAndGetDelayMs()) < 1000);
@@ -64,7 +64,7 @@ test("on a real member, the certificate in a user's Secret has the permissions o
   await enableAuth(root);
   await createCluster(member);
   await fixture.put("users", etcdUser({ name: USER, permissions: [{ access: "ReadWrite", prefix: "/shop/" }] }));
-  await drive();
+  await reconcileUntilSettled();
   expect(readyCondition()).toBe("True UserReady");
   expect(fixture.status("users", "shop")).toMatchObject({ user: USER, observedGeneration: 1 });
   expect(await fixture.reasons()).toEqual(["UserReady"]);
@@ -82,10 +82,10 @@ test("on a real member, the certificate in a user's Secret has the permissions o
 
   // The next periodic check of etcd reverts a manual change to match the spec.
   await root.auth.roleGrantPermission({ name: ROLE, perm: { permType: 2, key: bytes("/other") } });
-  await drive();
+  await reconcileUntilSettled();
   expect(await put("/other")).toBe("done");
   fixture.harness.clock.advance(300_000);
-  await drive();
+  await reconcileUntilSettled();
   expect(await put("/other")).toBe("etcdserver: permission denied");
   expect(await fixture.reasons()).toEqual(["UserReady", "UserRepaired"]);
 
@@ -93,17 +93,17 @@ test("on a real member, the certificate in a user's Secret has the permissions o
   await root.auth.userAdd({ name: "alice", password: "secret" });
   await fixture.put("users", etcdUser({}, "alice"));
   await fixture.put("users", etcdUser({ name: USER }, "other"));
-  await drive("alice");
-  await drive("other");
+  await reconcileUntilSettled("alice");
+  await reconcileUntilSettled("other");
   expect([readyCondition("alice"), readyCondition("other")]).toEqual(["False UserExists", "False NameTaken"]);
   for (const name of ["alice", "other"]) {
     await fixture.delete("users", name);
-    await drive(name);
+    await reconcileUntilSettled(name);
   }
   expect((await root.auth.userList({})).users).toEqual(["alice", USER, "root"]);
 
   await fixture.delete("users", "shop");
-  await drive();
+  await reconcileUntilSettled();
   expect(fixture.find("users", "shop")).toBeUndefined();
   expect((await root.auth.userList({})).users).toEqual(["alice", "root"]);
   expect((await root.auth.roleList({})).roles).toEqual([]);
@@ -116,7 +116,7 @@ test("a password user logs in through the JSON gateway, and gets a new password 
   const member = await securedMember();
   await createCluster(member);
   await fixture.put("users", etcdUser({ login: "Password", permissions: [{ access: "ReadWrite", everything: true }] }));
-  await drive();
+  await reconcileUntilSettled();
   expect(readyCondition()).toBe("True UserReady");
   const root = clientWith(member.endpoint, member.secrets.Operator);
   await enableAuth(root);
@@ -134,28 +134,28 @@ test("a password user logs in through the JSON gateway, and gets a new password 
   // A check that finds nothing to repair must not invalidate the user's tokens.
   const { authRevision } = await root.auth.authStatus({});
   fixture.harness.clock.advance(300_000);
-  await drive();
+  await reconcileUntilSettled();
   expect(await root.auth.authStatus({})).toMatchObject({ authRevision });
 
   await fixture.delete("secrets", "shop");
-  await drive();
+  await reconcileUntilSettled();
   expect([await logIn(first), await logIn(secret())]).toEqual([400, 200]);
 });
 
 test.each(["root", "member of x"])("no certificate is issued for the reserved name %s", async (name) => {
   await createCluster({ endpoint: "https://127.0.0.1:1", secrets: {} as never });
   await fixture.put("users", etcdUser({ name }));
-  await drive();
+  await reconcileUntilSettled();
   expect([readyCondition(), fixture.names("secrets")]).toEqual(["False NameReserved", []]);
 });
 
 test("a user waits for its cluster, and can be deleted while the cluster does not exist", async () => {
   controller = new EtcdUserController(fixture.dependencies);
   await fixture.put("users", etcdUser());
-  await drive();
+  await reconcileUntilSettled();
   expect(readyCondition()).toBe("False ClusterNotFound");
   await fixture.delete("users", "shop");
-  await drive();
+  await reconcileUntilSettled();
   expect(fixture.find("users", "shop")).toBeUndefined();
 });
 
@@ -172,21 +172,21 @@ test("a foreign Secret is left unchanged", async () => {
   await fixture.put("secrets", secret);
   const { Authority, Members } = await clusterSecrets();
   await createExistingUser({ Authority, Members });
-  await drive();
+  await reconcileUntilSettled();
   expect(readyCondition()).toBe("False SecretExists");
   expect(fixture.get("secrets", "shop")["data"] as JsonObject).toEqual(secret.data);
 });
 
 test("no certificate is issued while the cluster has no CA", async () => {
   await createExistingUser({});
-  await drive();
+  await reconcileUntilSettled();
   expect([readyCondition(), fixture.names("secrets")]).toEqual(["False MakingUser", []]);
 });
 
 test("no certificate is issued until the members trust the CA", async () => {
   const [{ Authority }, { Members }] = [await clusterSecrets(), await clusterSecrets()];
   await createExistingUser({ Authority, Members });
-  await drive();
+  await reconcileUntilSettled();
   expect([readyCondition(), fixture.names("secrets")]).toEqual([
     "False MakingUser",
     ["x-kvorum-authority", "x-kvorum-members"],

@@ -3,27 +3,33 @@ import { backupReadiness, type ClusterBackups } from "../../../../../operator/pl
 import type { EtcdBackup, EtcdBackupStatus } from "../../../../../operator/types/backup/etcd-backup.ts";
 import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator-objects.ts";
 
-const at = (hour: number): string => `2026-11-01T${String(hour).padStart(2, "0")}:00:00Z`;
+const atHour = (hour: number): string => `2026-11-01T${String(hour).padStart(2, "0")}:00:00Z`;
 
 function backup(name: string, status: EtcdBackupStatus): EtcdBackup {
   return { ...etcdBackup({}, name), status: { clusterUID: "u", ...status } };
 }
 
-function stored(name: string, hour: number, revision = hour * 100): EtcdBackup {
-  return backup(name, { phase: "Verified", revision, completedAt: at(hour) });
+function verifiedBackup(name: string, hour: number, revision = hour * 100): EtcdBackup {
+  return backup(name, { phase: "Verified", revision, completedAt: atHour(hour) });
 }
 
-function failed(name: string, hour: number, reason: string, isOver = true): EtcdBackup {
+function failedBackup(name: string, hour: number, reason: string, isFinal = true): EtcdBackup {
   return backup(name, {
-    phase: isOver ? "Failed" : "Running",
+    phase: isFinal ? "Failed" : "Running",
     conditions: [
-      { type: "Failed", status: isOver ? "True" : "False", reason, message: "because", lastTransitionTime: at(hour) },
+      {
+        type: "Failed",
+        status: isFinal ? "True" : "False",
+        reason,
+        message: "because",
+        lastTransitionTime: atHour(hour),
+      },
     ],
   });
 }
 
-const scheduled = { ...etcdBackupSchedule(), status: { nextScheduleTime: at(15) } };
-const broken = {
+const pendingSchedule = { ...etcdBackupSchedule(), status: { nextScheduleTime: atHour(15) } };
+const invalidSchedule = {
   ...etcdBackupSchedule({}, "ill"),
   status: {
     conditions: [
@@ -32,7 +38,7 @@ const broken = {
         status: "False" as const,
         reason: "InvalidSchedule",
         message: "cannot be read",
-        lastTransitionTime: at(1),
+        lastTransitionTime: atHour(1),
       },
     ],
   },
@@ -57,14 +63,14 @@ describe("a cluster's backup readiness", () => {
     ],
     [
       "is false until the first scheduled backup",
-      { schedules: [scheduled] },
+      { schedules: [pendingSchedule] },
       "False NoBackupYet",
       "EtcdBackupSchedule h takes the first one at 2026-11-01T15:00:00Z",
       undefined,
     ],
     [
       "is false and names a schedule that cannot start a backup",
-      { schedules: [scheduled, broken] },
+      { schedules: [pendingSchedule, invalidSchedule] },
       "False NoBackupYet",
       "EtcdBackupSchedule ill: cannot be read",
       undefined,
@@ -78,56 +84,56 @@ describe("a cluster's backup readiness", () => {
     ],
     [
       "is true after a successful backup",
-      { backups: [stored("a", 9)] },
+      { backups: [verifiedBackup("a", 9)] },
       "True BackupSucceeded",
       "a holds revision 900",
       "a",
     ],
     [
       "reports the newest backup",
-      { backups: [stored("b", 10), stored("a", 9)] },
+      { backups: [verifiedBackup("b", 10), verifiedBackup("a", 9)] },
       "True BackupSucceeded",
       "b holds",
       "b",
     ],
     [
       "is false if the last backup failed",
-      { backups: [stored("a", 9), failed("b", 10, "Evicted")] },
+      { backups: [verifiedBackup("a", 9), failedBackup("b", 10, "Evicted")] },
       "False BackupFailed",
       "b failed: because",
       "a",
     ],
     [
       "is true if a success follows a failure",
-      { backups: [failed("b", 10, "Evicted"), stored("c", 11)] },
+      { backups: [failedBackup("b", 10, "Evicted"), verifiedBackup("c", 11)] },
       "True BackupSucceeded",
       "c holds",
       "c",
     ],
     [
       "is false if the store rejects the credentials",
-      { backups: [failed("b", 10, "StoreRefused")] },
+      { backups: [failedBackup("b", 10, "StoreRefused")] },
       "False StoreRefused",
       "because",
       undefined,
     ],
     [
       "is false if the store is unreachable",
-      { backups: [stored("a", 9), failed("b", 10, "StoreUnreachable")] },
+      { backups: [verifiedBackup("a", 9), failedBackup("b", 10, "StoreUnreachable")] },
       "False StoreUnreachable",
       "b failed: because",
       "a",
     ],
     [
       "is false while a backup is retried against an unreachable store",
-      { backups: [stored("a", 9), failed("b", 8, "StoreUnreachable", false)] },
+      { backups: [verifiedBackup("a", 9), failedBackup("b", 8, "StoreUnreachable", false)] },
       "False StoreUnreachable",
       "b is being retried: because",
       "a",
     ],
     [
       "stays true while a running backup has a problem unrelated to the store",
-      { backups: [stored("a", 9), failed("b", 10, "OOMKilled", false)] },
+      { backups: [verifiedBackup("a", 9), failedBackup("b", 10, "OOMKilled", false)] },
       "True BackupSucceeded",
       "a holds",
       "a",
@@ -135,7 +141,7 @@ describe("a cluster's backup readiness", () => {
     [
       "ignores the backups of an earlier cluster with the same name",
       {
-        backups: [stored("a", 9), failed("b", 10, "Evicted")].map((oldBackup) => ({
+        backups: [verifiedBackup("a", 9), failedBackup("b", 10, "Evicted")].map((oldBackup) => ({
           ...oldBackup,
           status: { ...oldBackup.status, clusterUID: "v" },
         })),
@@ -146,14 +152,14 @@ describe("a cluster's backup readiness", () => {
     ],
     [
       "stays true after the last EtcdBackup is deleted",
-      { lastBackup: { name: "old", revision: 5, time: at(7) } },
+      { lastBackup: { name: "old", revision: 5, time: atHour(7) } },
       "True BackupSucceeded",
       "old holds revision 5",
       "old",
     ],
     [
       "prefers a backup that is newer than the one in the status",
-      { lastBackup: { name: "old", revision: 5, time: at(7) }, backups: [stored("a", 9)] },
+      { lastBackup: { name: "old", revision: 5, time: atHour(7) }, backups: [verifiedBackup("a", 9)] },
       "True BackupSucceeded",
       "a holds",
       "a",
@@ -174,10 +180,10 @@ describe("a cluster's backup readiness", () => {
   test("reports the revision and time of the last backup", () => {
     const { lastBackup } = backupReadiness({
       clusterUid: "u",
-      backups: [stored("a", 9, 4711)],
+      backups: [verifiedBackup("a", 9, 4711)],
       schedules: [],
       lastBackup: undefined,
     });
-    expect(lastBackup).toEqual({ name: "a", revision: 4711, time: at(9) });
+    expect(lastBackup).toEqual({ name: "a", revision: 4711, time: atHour(9) });
   });
 });

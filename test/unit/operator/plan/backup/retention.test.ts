@@ -8,8 +8,8 @@ import {
   type Retention,
 } from "../../../../../operator/plan/backup/retention.ts";
 
-const HOUR = 3_600_000;
-const NOW = 1000 * HOUR;
+const HOUR_MS = 3_600_000;
+const NOW_MS = 1000 * HOUR_MS;
 
 /**
  * Parses a list of backups from a short notation. `v9` is a verified backup from nine hours ago, `c9` a completed one,
@@ -27,7 +27,7 @@ function parseBackups(text: string): readonly FinishedBackup[] {
         name: word,
         incarnation,
         outcome: outcomes[rest[0] as "v" | "c" | "f"],
-        endedMs: NOW - Number(rest.slice(1).replace("!", "")) * HOUR,
+        endedMs: NOW_MS - Number(rest.slice(1).replace("!", "")) * HOUR_MS,
         isInUse: rest.endsWith("!"),
       };
     });
@@ -39,16 +39,16 @@ const isSuccessful = ({ outcome }: FinishedBackup): boolean => outcome !== "Fail
 
 describe("a schedule's retention", () => {
   test.each<readonly [what: string, existing: string, retention: Retention, expired: string]>([
-    ["keeps backups that are within both limits", "v1 v2 v3", { keepLast: 3, maxAgeMs: 4 * HOUR }, ""],
+    ["keeps backups that are within both limits", "v1 v2 v3", { keepLast: 3, maxAgeMs: 4 * HOUR_MS }, ""],
     ["keeps all backups if no limit is set", "v1 v2 v900", {}, ""],
     ["expires the oldest backups beyond the count", "v1 v2 v3 v4", { keepLast: 2 }, "v4 v3"],
-    ["expires backups that are too old", "v1 v2 v3 v4", { maxAgeMs: 3 * HOUR }, "v4 v3"],
-    ["expires backups that exceed either limit", "v1 v2 v3 v4", { keepLast: 3, maxAgeMs: 3 * HOUR }, "v4 v3"],
-    ["keeps the newest verified backup regardless of its age", "v50 v60", { maxAgeMs: HOUR }, "v60"],
+    ["expires backups that are too old", "v1 v2 v3 v4", { maxAgeMs: 3 * HOUR_MS }, "v4 v3"],
+    ["expires backups that exceed either limit", "v1 v2 v3 v4", { keepLast: 3, maxAgeMs: 3 * HOUR_MS }, "v4 v3"],
+    ["keeps the newest verified backup regardless of its age", "v50 v60", { maxAgeMs: HOUR_MS }, "v60"],
     ["keeps the newest verified backup even if newer unverified ones exist", "c1 c2 v3 v4", { keepLast: 1 }, "v4 c2"],
-    ["keeps the newest completed backup while none is verified", "c50 c60", { maxAgeMs: HOUR }, "c60"],
+    ["keeps the newest completed backup while none is verified", "c50 c60", { maxAgeMs: HOUR_MS }, "c60"],
     ["applies the same limits to failed backups, and counts them separately", "f1 f2 f3 v4 v5", { keepLast: 2 }, "f3"],
-    ["expires every failed backup that is too old", "f50 f60", { maxAgeMs: HOUR }, "f60 f50"],
+    ["expires every failed backup that is too old", "f50 f60", { maxAgeMs: HOUR_MS }, "f60 f50"],
     ["keeps a backup that is being restored", "v1 v2! v3", { keepLast: 1 }, "v3"],
     [
       "does not count the current incarnation's backups against an earlier incarnation",
@@ -65,13 +65,13 @@ describe("a schedule's retention", () => {
     [
       "keeps each incarnation's newest verified backup regardless of its age",
       "v1 old:v70 old:v80 older:v90",
-      { maxAgeMs: HOUR },
+      { maxAgeMs: HOUR_MS },
       "old:v80",
     ],
     ["counts failed backups per incarnation", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
-    ["expires nothing if there are no backups", "", { keepLast: 1, maxAgeMs: HOUR }, ""],
+    ["expires nothing if there are no backups", "", { keepLast: 1, maxAgeMs: HOUR_MS }, ""],
   ])("%s", (_name, existing, retention, expired) => {
-    const names = expiredBackups(parseBackups(existing), retention, NOW).map(({ name }) => name);
+    const names = expiredBackups(parseBackups(existing), retention, NOW_MS).map(({ name }) => name);
     expect(names.join(" ")).toBe(expired);
   });
 
@@ -79,13 +79,13 @@ describe("a schedule's retention", () => {
     fc.record({
       incarnation: fc.constantFrom("now", "old", "older"),
       outcome: fc.constantFrom("Verified" as const, "Completed" as const, "Failed" as const),
-      endedMs: fc.integer({ min: 0, max: NOW }),
+      endedMs: fc.integer({ min: 0, max: NOW_MS }),
       isInUse: fc.boolean(),
     }),
     { maxLength: 20 },
   );
   const anyRetention = fc.record(
-    { keepLast: fc.integer({ min: 1, max: 10 }), maxAgeMs: fc.integer({ min: 60_000, max: NOW }) },
+    { keepLast: fc.integer({ min: 1, max: 10 }), maxAgeMs: fc.integer({ min: 60_000, max: NOW_MS }) },
     { requiredKeys: [] },
   );
 
@@ -93,12 +93,14 @@ describe("a schedule's retention", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
-        const expired = expiredBackups(all, retention, NOW).map(({ name }) => name);
-        const exceptions = retainedExceptions(all, retention, NOW).map(({ name }) => name);
+        const expired = expiredBackups(all, retention, NOW_MS).map(({ name }) => name);
+        const exceptions = retainedExceptions(all, retention, NOW_MS).map(({ name }) => name);
         const others = all.filter(({ name }) => !expired.includes(name) && !exceptions.includes(name));
         expect(others.length).toBeLessThanOrEqual(retention.keepLast ?? Infinity);
         expect(
-          others.filter((backup) => !isSuccessful(backup) || NOW - backup.endedMs >= (retention.maxAgeMs ?? Infinity)),
+          others.filter(
+            (backup) => !isSuccessful(backup) || NOW_MS - backup.endedMs >= (retention.maxAgeMs ?? Infinity),
+          ),
         ).toEqual([]);
         expect(exceptions.filter((name) => expired.includes(name))).toEqual([]);
       }),
@@ -109,7 +111,7 @@ describe("a schedule's retention", () => {
     fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
-        const expired = new Set(expiredBackups(all, retention, NOW));
+        const expired = new Set(expiredBackups(all, retention, NOW_MS));
         const remaining = all.filter((backup) => !expired.has(backup));
         for (const incarnation of ["now", "old", "older"]) {
           const inIncarnation = (backups: readonly FinishedBackup[]) =>
@@ -122,13 +124,13 @@ describe("a schedule's retention", () => {
               newestEndMs(inIncarnation(all).filter(isSuccessful)),
             );
           // The newest verified backup and those in use are kept in addition to the count.
-          const spared = inIncarnation(remaining).filter(({ isInUse }) => isInUse).length + 1;
+          const exemptCount = inIncarnation(remaining).filter(({ isInUse }) => isInUse).length + 1;
           expect(inIncarnation(remaining).filter(isSuccessful).length).toBeLessThanOrEqual(
-            (retention.keepLast ?? Infinity) + spared,
+            (retention.keepLast ?? Infinity) + exemptCount,
           );
         }
         expect([...expired].some(({ isInUse }) => isInUse)).toBe(false);
-        expect(expiredBackups(remaining, retention, NOW)).toEqual([]);
+        expect(expiredBackups(remaining, retention, NOW_MS)).toEqual([]);
       }),
     );
   });
@@ -141,8 +143,8 @@ describe("the next expiry time", () => {
     ["is undefined without an age limit", "v1", undefined, undefined],
     ["is undefined if all backups are too old", "v11", 10, undefined],
   ])("%s", (_name, existing, maxAgeHours, atHours) => {
-    const maxAgeMs = maxAgeHours === undefined ? undefined : maxAgeHours * HOUR;
-    const expiryMs = nextExpiryMs(parseBackups(existing), { maxAgeMs }, NOW);
-    expect(expiryMs).toBe(atHours === undefined ? undefined : NOW + atHours * HOUR);
+    const maxAgeMs = maxAgeHours === undefined ? undefined : maxAgeHours * HOUR_MS;
+    const expiryMs = nextExpiryMs(parseBackups(existing), { maxAgeMs }, NOW_MS);
+    expect(expiryMs).toBe(atHours === undefined ? undefined : NOW_MS + atHours * HOUR_MS);
   });
 });

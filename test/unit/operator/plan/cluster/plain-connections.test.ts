@@ -10,14 +10,14 @@ test.each([
   ["are not rewritten on every change of the count", "Optional", [1, 0, 2], 5, 5],
   ["are unknown while a member is unreachable", "Optional", [0, undefined, 0], 0, undefined],
   ["are not counted without TLS", "Disabled", [0, 0, 0], 0, undefined],
-] as const)("plaintext connections %s", (_, mode, counts, before, expected) => {
+] as const)("plaintext connections %s", (_, mode, counts, previousCount, expected) => {
   const pods = counts.map((plainConnections, ordinal) =>
     plainConnections === undefined
       ? unreachable(ordinal)
       : pod(ordinal, { process: running(ordinal, { plainConnections }) }),
   );
   const observation = observed(3, { pods, cluster: { tls: { mode } } });
-  const cluster = { ...etcdCluster(), status: { tls: { mode, plainConnections: before } } };
+  const cluster = { ...etcdCluster(), status: { tls: { mode, plainConnections: previousCount } } };
   const backups = backupReadiness({ clusterUid: "", backups: [], schedules: [], lastBackup: undefined });
   expect(
     clusterStatus(observation, plan(observation), cluster, { shouldRefreshStats: false, backups }).tls

@@ -11,9 +11,9 @@ import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
 import { NOW_MS } from "../observed.ts";
 
 const ROLE = "kvorum.io/etcduser/shop";
-const SHOP: KeyPermission = { access: "ReadWrite", key: "2f61", rangeEnd: "2f62" };
-const MOTD: KeyPermission = { access: "Read", key: "6d", rangeEnd: "" };
-const DESIRED = { permissions: [SHOP, MOTD], roles: [ROLE] };
+const SHOP_PERMISSION: KeyPermission = { access: "ReadWrite", key: "2f61", rangeEnd: "2f62" };
+const MOTD_PERMISSION: KeyPermission = { access: "Read", key: "6d", rangeEnd: "" };
+const DESIRED = { permissions: [SHOP_PERMISSION, MOTD_PERMISSION], roles: [ROLE] };
 const NO_ACCOUNT: UserAccount = { permissions: undefined, roles: undefined };
 const COMPLETE_ACCOUNT: UserAccount = DESIRED;
 
@@ -58,12 +58,12 @@ describe("an EtcdUser", () => {
     ["creates its role and user", observe({ account: NO_ACCOUNT }), "Change AddRole Grant Grant AddUser GrantRole"],
     [
       "resumes after a crash between two calls",
-      observe({ account: { permissions: [SHOP], roles: [ROLE] } }),
+      observe({ account: { permissions: [SHOP_PERMISSION], roles: [ROLE] } }),
       "Change Grant",
     ],
     [
       "re-creates its role before granting permissions, because a restored snapshot may have given the role to another user",
-      observe({ account: { permissions: [SHOP], roles: [] } }),
+      observe({ account: { permissions: [SHOP_PERMISSION], roles: [] } }),
       "Change DeleteRole AddRole Grant Grant GrantRole",
     ],
     [
@@ -80,7 +80,7 @@ describe("an EtcdUser", () => {
     ["needs no step once the account and the Secret exist", observe(), "None"],
     [
       "is repaired after it was ready",
-      observe({ user: managedUser(true), account: { ...COMPLETE_ACCOUNT, permissions: [MOTD] } }),
+      observe({ user: managedUser(true), account: { ...COMPLETE_ACCOUNT, permissions: [MOTD_PERMISSION] } }),
       "Repair Grant",
     ],
     [
@@ -148,26 +148,26 @@ describe("an EtcdUser", () => {
 });
 
 describe("the changes to an account", () => {
-  const narrow: KeyPermission = { ...SHOP, access: "Read" };
+  const readOnlyShop: KeyPermission = { ...SHOP_PERMISSION, access: "Read" };
 
   test.each<readonly [situation: string, desired: typeof DESIRED, account: UserAccount, changes: string]>([
-    ["nothing", DESIRED, { permissions: [MOTD, SHOP], roles: [ROLE] }, ""],
+    ["nothing", DESIRED, { permissions: [MOTD_PERMISSION, SHOP_PERMISSION], roles: [ROLE] }, ""],
     [
       "a different access to the same keys takes one grant",
-      { ...DESIRED, permissions: [narrow] },
-      { ...COMPLETE_ACCOUNT, permissions: [SHOP] },
+      { ...DESIRED, permissions: [readOnlyShop] },
+      { ...COMPLETE_ACCOUNT, permissions: [SHOP_PERMISSION] },
       "Grant",
     ],
     [
       "two permissions for the same keys are reduced to one",
-      { ...DESIRED, permissions: [narrow] },
-      { ...COMPLETE_ACCOUNT, permissions: [narrow, SHOP] },
+      { ...DESIRED, permissions: [readOnlyShop] },
+      { ...COMPLETE_ACCOUNT, permissions: [readOnlyShop, SHOP_PERMISSION] },
       "Revoke Grant",
     ],
     [
       "grants come before revocations",
-      { ...DESIRED, permissions: [MOTD] },
-      { ...COMPLETE_ACCOUNT, permissions: [SHOP] },
+      { ...DESIRED, permissions: [MOTD_PERMISSION] },
+      { ...COMPLETE_ACCOUNT, permissions: [SHOP_PERMISSION] },
       "Grant Revoke",
     ],
     [
@@ -228,7 +228,7 @@ test("if several EtcdUsers name the same user, the one that created it wins, or 
 
 test("with drift set to Report, drift stays until the spec changes, and certificates are still renewed", () => {
   const ready: EtcdUser = { ...managedUser(true), spec: { ...managedUser().spec, drift: "Report" } };
-  const account = { ...COMPLETE_ACCOUNT, permissions: [SHOP] };
+  const account = { ...COMPLETE_ACCOUNT, permissions: [SHOP_PERMISSION] };
   const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };
   for (const candidate of [ready, user])
     expect(describeStep(observe({ user: candidate, account }))).toBe("Wait Drifted");

@@ -4,14 +4,14 @@ import { memberSelector } from "../../../../../operator/types/names.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
 test("unhealthy pods can always be evicted if no pod has to stay ready", () => {
-  const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
-  expect(podDisruptionBudget(careful, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
+  const strictCluster = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
+  expect(podDisruptionBudget(strictCluster, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
 });
 
 test("a pod that is not ready may be evicted, unless the spec says otherwise", () => {
-  const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
+  const strictCluster = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
   expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
-  expect(podDisruptionBudget(careful, "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("IfHealthyBudget");
+  expect(podDisruptionBudget(strictCluster, "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("IfHealthyBudget");
 });
 
 test("the budget selects only the cluster's members", () => {

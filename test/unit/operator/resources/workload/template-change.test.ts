@@ -21,11 +21,11 @@ function withSpec(spec: EtcdClusterSpecInput) {
 }
 
 const existing: ExistingStatefulSet = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3 });
-const disk = (gibibytes: number) => gibibytes * GiB;
+const gibibytesToBytes = (gibibytes: number) => gibibytes * GiB;
 
 test("a larger volume does not change the template, whether or not it has been expanded yet", () => {
   for (const size of [2, 8]) {
-    const change = templateChange(withSpec(LARGE), PLATFORM, existing, { diskBytes: disk(size) });
+    const change = templateChange(withSpec(LARGE), PLATFORM, existing, { diskBytes: gibibytesToBytes(size) });
     expect(change).toEqual({
       cause: "None",
       lastCause: "Spec",
@@ -36,12 +36,14 @@ test("a larger volume does not change the template, whether or not it has been e
 
 test("if the template changes for another reason, the quota follows the actual disk size, not the requested one", () => {
   const spec = { ...LARGE, resources: { limits: { memory: "1Gi" } } };
-  expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
+  expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: gibibytesToBytes(2) })).toEqual({
     cause: "Spec",
     lastCause: "Spec",
     preserved: { quota: { diskBytes: 2 * GiB }, serviceAccountName: "x-kvorum", release: "v3.6" },
   });
-  expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, existing, { diskBytes: disk(8) })).toMatchObject({
+  expect(
+    templateChange(withSpec(LARGE), UPGRADED_PLATFORM, existing, { diskBytes: gibibytesToBytes(8) }),
+  ).toMatchObject({
     cause: "Operator",
     preserved: { quota: { diskBytes: 8 * GiB } },
   });
@@ -54,7 +56,7 @@ test("a template that was built for a larger disk does not change again", () => 
     cause: "Operator",
   });
   expect(quotaFromCommand(grown.spec.template.spec.containers[0]?.command ?? [])).toBe(4 * GiB);
-  expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, grown, { diskBytes: disk(8) })).toMatchObject({
+  expect(templateChange(withSpec(LARGE), UPGRADED_PLATFORM, grown, { diskBytes: gibibytesToBytes(8) })).toMatchObject({
     cause: "None",
     lastCause: "Operator",
   });
@@ -64,7 +66,9 @@ test("removing the quota from the spec resets it to follow the disk size", () =>
   const withExplicitQuota = statefulSet(etcdCluster({ ...LARGE, server: { quotaBackendBytes: "1Gi" } }), PLATFORM, {
     replicas: 3,
   });
-  expect(templateChange(withSpec(LARGE), PLATFORM, withExplicitQuota, { diskBytes: disk(8) })).toMatchObject({
+  expect(
+    templateChange(withSpec(LARGE), PLATFORM, withExplicitQuota, { diskBytes: gibibytesToBytes(8) }),
+  ).toMatchObject({
     cause: "Spec",
     preserved: { quota: { diskBytes: 8 * GiB } },
   });
@@ -72,11 +76,13 @@ test("removing the quota from the spec resets it to follow the disk size", () =>
 
 test("a cluster keeps the name of its ServiceAccount", () => {
   const former = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3, preserved: { serviceAccountName: "x" } });
-  expect(templateChange(etcdCluster(SMALL), PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
+  expect(templateChange(etcdCluster(SMALL), PLATFORM, former, { diskBytes: gibibytesToBytes(2) })).toMatchObject({
     cause: "None",
     preserved: { serviceAccountName: "x" },
   });
-  expect(templateChange(etcdCluster(SMALL), UPGRADED_PLATFORM, former, { diskBytes: disk(2) })).toMatchObject({
+  expect(
+    templateChange(etcdCluster(SMALL), UPGRADED_PLATFORM, former, { diskBytes: gibibytesToBytes(2) }),
+  ).toMatchObject({
     preserved: { serviceAccountName: "x" },
   });
 });

@@ -2,14 +2,14 @@ import { expect, test } from "vitest";
 import { matchesTemplateSource, templateSource } from "../../../../../operator/resources/workload/template-source.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
-const before = etcdCluster();
+const original = etcdCluster();
 const withSpec = (spec: Parameters<typeof etcdCluster>[0]) => {
   const cluster = etcdCluster(spec);
   return { ...cluster, metadata: { ...cluster.metadata, generation: 2 } };
 };
 
 test.each<[name: string, cluster: ReturnType<typeof etcdCluster>, isSame: boolean]>([
-  ["nothing has changed", before, true],
+  ["nothing has changed", original, true],
   ["only a field outside the template has changed", withSpec({ replicas: 5 }), true],
   ["a flag has changed", withSpec({ server: { snapshotCount: 20_000 } }), false],
   ["the image has changed", withSpec({ image: { repository: "registry/other" } }), false],
@@ -20,5 +20,5 @@ test.each<[name: string, cluster: ReturnType<typeof etcdCluster>, isSame: boolea
     true,
   ],
 ])("compares the template source when %s", (_name, cluster, isSame) => {
-  expect(matchesTemplateSource(cluster, templateSource(before))).toBe(isSame);
+  expect(matchesTemplateSource(cluster, templateSource(original))).toBe(isSame);
 });

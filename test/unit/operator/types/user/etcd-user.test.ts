@@ -7,8 +7,8 @@ import { must } from "../../../../../server/base/assert.ts";
 import { etcdCluster } from "../../../../support/operator-objects.ts";
 
 const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
-const suffixes = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));
-const isReserved = (name: string): boolean => suffixes.some((suffix) => name.endsWith(suffix));
+const reservedSuffixes = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));
+const isReserved = (name: string): boolean => reservedSuffixes.some((suffix) => name.endsWith(suffix));
 
 test("no EtcdUser can take the name of a Secret that a cluster may have", () => {
   const certificates = clusterCertificates(etcdCluster(), [], { hasShared: true, ordinals: ORDINALS });

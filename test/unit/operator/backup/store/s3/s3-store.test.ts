@@ -25,17 +25,17 @@ function createStore(fake: FakeS3, options: Partial<S3Options> = {}) {
 }
 
 /** Returns bytes in which every 32-bit word holds its own offset. */
-function content(size: number): Buffer {
+function patternedBytes(size: number): Buffer {
   const bytes = Buffer.alloc(size);
   for (let offset = 0; offset + 4 <= size; offset += 4) bytes.writeUInt32LE(offset, offset);
   return bytes;
 }
 
-const big = content(23 * MEBIBYTE + 12);
-const bigSource: ObjectSource = {
-  size: big.length,
+const largeContent = patternedBytes(23 * MEBIBYTE + 12);
+const largeSource: ObjectSource = {
+  size: largeContent.length,
   read(position, length, into) {
-    big.copy(into, 0, position, position + length);
+    largeContent.copy(into, 0, position, position + length);
     return Promise.resolve(into.subarray(0, length));
   },
 };
@@ -58,9 +58,9 @@ test("uploads a small object in one request, on the condition that it does not e
 test("uploads a large object intact in parts, with at most partsInFlight at a time", async () => {
   const fake = await fakeS3();
   const { store } = createStore(fake, { partsInFlight: 2 });
-  expect(await store.put("big", bigSource)).toEqual({ parts: 5 });
-  expect(fake.objects.get("big")?.equals(big)).toBe(true);
-  expect(fake.uploadsAtOnceMax).toBe(2);
+  expect(await store.put("big", largeSource)).toEqual({ parts: 5 });
+  expect(fake.objects.get("big")?.equals(largeContent)).toBe(true);
+  expect(fake.maxConcurrentUploads).toBe(2);
   expect(fake.requests.at(-1)).toMatchObject({ operation: "CompleteMultipartUpload", ifNoneMatch: "*" });
 });
 
@@ -69,8 +69,8 @@ test("resends only the part whose connection was closed", async () => {
     operation === "UploadPart" && part === 3 && attempt <= 2 ? "cut" : undefined,
   );
   const { store, lines } = createStore(fake);
-  await store.put("big", bigSource);
-  expect(fake.objects.get("big")?.equals(big)).toBe(true);
+  await store.put("big", largeSource);
+  expect(fake.objects.get("big")?.equals(largeContent)).toBe(true);
   expect(fake.requests.filter(({ part }) => part > 0)).toHaveLength(7);
   expect(lines.filter((line) => line.startsWith("sending part 3 of 5: bucket b"))).toHaveLength(2);
 });
@@ -82,8 +82,8 @@ test.each(["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"])(
       operation === lostOperation && attempt === 1 ? "cutAfter" : undefined,
     );
     const { store } = createStore(fake);
-    await store.put("big", bigSource);
-    expect(fake.objects.get("big")?.equals(big)).toBe(true);
+    await store.put("big", largeSource);
+    expect(fake.objects.get("big")?.equals(largeContent)).toBe(true);
   },
 );
 
@@ -98,7 +98,7 @@ test("the upload of a small object succeeds although its response is lost", asyn
 test("aborts an upload that cannot complete, and leaves no object and no parts", async () => {
   const fake = await fakeS3(({ operation, part }) => (operation === "UploadPart" && part === 2 ? "cut" : undefined));
   const { store } = createStore(fake);
-  await expect(store.put("big", bigSource)).rejects.toMatchObject({
+  await expect(store.put("big", largeSource)).rejects.toMatchObject({
     fault: "Unavailable",
     message: expect.stringMatching(/^bucket b at http.*: sending part 2 of 5 failed/) as string,
   });
@@ -109,7 +109,7 @@ test("aborts an upload that cannot complete, and leaves no object and no parts",
 test("does not retry a request that was denied", async () => {
   const fake = await fakeS3(({ operation }) => (operation === "UploadPart" ? [403, "AccessDenied"] : undefined));
   const { store } = createStore(fake, { partsInFlight: 1 });
-  await expect(store.put("big", bigSource)).rejects.toMatchObject({ fault: "AccessDenied" });
+  await expect(store.put("big", largeSource)).rejects.toMatchObject({ fault: "AccessDenied" });
   expect(operations(fake).filter((name) => name === "UploadPart")).toHaveLength(1);
   expect(fake.uploads.size).toBe(0);
 });
@@ -118,7 +118,7 @@ test("refuses to overwrite an object, before uploading any data", async () => {
   const fake = await fakeS3();
   fake.objects.set("big", Buffer.from("first"));
   const { store } = createStore(fake);
-  await expect(store.put("big", bigSource)).rejects.toMatchObject({
+  await expect(store.put("big", largeSource)).rejects.toMatchObject({
     fault: "AlreadyExists",
     message: expect.stringContaining("big already exists; backups are never overwritten") as string,
   });
@@ -127,7 +127,7 @@ test("refuses to overwrite an object, before uploading any data", async () => {
 
 test.each([
   ["a small object", bytesSource(Buffer.from("second"))],
-  ["a large object", bigSource],
+  ["a large object", largeSource],
 ])("the upload of %s does not overwrite an object that another client writes concurrently", async (_label, source) => {
   const fake: FakeS3 = await fakeS3(({ operation }) => {
     if (operation === "PutObject" || operation === "UploadPart") fake.objects.set("k", Buffer.from("first"));
@@ -139,10 +139,10 @@ test.each([
 
 test.each([
   ["PutObject", bytesSource(Buffer.from("hello"))],
-  ["CompleteMultipartUpload", bigSource],
-])("retries %s without If-None-Match if the server does not support it", async (conditional, source) => {
+  ["CompleteMultipartUpload", largeSource],
+])("retries %s without If-None-Match if the server does not support it", async (conditionalOperation, source) => {
   const fake = await fakeS3(({ operation, ifNoneMatch }) =>
-    operation === conditional && ifNoneMatch !== undefined ? [501, "NotImplemented"] : undefined,
+    operation === conditionalOperation && ifNoneMatch !== undefined ? [501, "NotImplemented"] : undefined,
   );
   await createStore(fake).store.put("k", source);
   expect(fake.objects.get("k")?.length).toBe(source.size);
@@ -152,7 +152,7 @@ test("removes the parts of a killed upload of the same object, and keeps those o
   const fake = await fakeS3();
   fake.uploads.set("old", { key: "big", parts: new Map() });
   fake.uploads.set("other", { key: "big/other", parts: new Map() });
-  await createStore(fake).store.put("big", bigSource);
+  await createStore(fake).store.put("big", largeSource);
   expect([...fake.uploads.keys()]).toEqual(["other"]);
 });
 
@@ -161,21 +161,26 @@ test("uploads even if the server denies the listing of incomplete uploads", asyn
     operation === "ListMultipartUploads" ? [403, "AccessDenied"] : undefined,
   );
   const { store, lines } = createStore(fake);
-  await store.put("big", bigSource);
+  await store.put("big", largeSource);
   expect(lines[0]).toMatch(/^could not check for incomplete uploads of big/);
 });
 
 test("aborts the upload with the source's own error if the source fails", async () => {
   const fake = await fakeS3();
-  const failing: ObjectSource = { size: big.length, read: () => Promise.reject(new Error("the disk is gone")) };
+  const failing: ObjectSource = {
+    size: largeContent.length,
+    read: () => Promise.reject(new Error("the disk is gone")),
+  };
   await expect(createStore(fake).store.put("big", failing)).rejects.toThrow("the disk is gone");
   expect([fake.objects.size, fake.uploads.size]).toEqual([0, 0]);
 });
 
 test("retries a range read whose connection was closed", async () => {
   const fake = await fakeS3(({ operation, attempt }) => (operation === "GetObject" && attempt < 3 ? "cut" : undefined));
-  fake.objects.set("big", big);
-  expect(Buffer.from(await createStore(fake).store.read("big", 8, 1000)).equals(big.subarray(8, 1008))).toBe(true);
+  fake.objects.set("big", largeContent);
+  expect(Buffer.from(await createStore(fake).store.read("big", 8, 1000)).equals(largeContent.subarray(8, 1008))).toBe(
+    true,
+  );
   expect(operations(fake)).toEqual(["GetObject", "GetObject", "GetObject"]);
 });
 

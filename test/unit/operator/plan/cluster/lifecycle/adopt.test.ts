@@ -25,7 +25,7 @@ function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observ
 }
 
 test("adopts all retained members before it records the cluster ID, and does not bootstrap", () => {
-  expect(new PlanRunner(adoptionWorld(3)).untilSettled()).toEqual([
+  expect(new PlanRunner(adoptionWorld(3)).runUntilSettled()).toEqual([
     "ScaleStatefulSet 3",
     "GrantAdopt x-0",
     "TakeClaim 0",
@@ -39,10 +39,10 @@ test("adopts all retained members before it records the cluster ID, and does not
 });
 
 test("replaces a retained member that has lost its disk", () => {
-  const story = new PlanRunner(adoptionWorld(3)).change((world) => {
+  const runner = new PlanRunner(adoptionWorld(3)).change((world) => {
     slotAt(world, 0).claim = undefined;
   });
-  expect(story.untilSettled()).toEqual([
+  expect(runner.runUntilSettled()).toEqual([
     "ScaleStatefulSet 3",
     "GrantAdopt x-1",
     "TakeClaim 1",
@@ -132,29 +132,29 @@ test("does not delete retained claims that were never adopted", () => {
 });
 
 test("a withdrawn adoption waits if the cluster ID is not recorded yet, and otherwise adopts the remaining members", () => {
-  const story = new PlanRunner(adoptionWorld(3));
-  story.runThrough("GrantAdopt x-0");
-  story.change((world) => {
+  const runner = new PlanRunner(adoptionWorld(3));
+  runner.runThrough("GrantAdopt x-0");
+  runner.change((world) => {
     world.isAdopting = false;
   });
-  expect(story.untilSettled().at(-1)).toBe("Wait ForeignVolume");
+  expect(runner.runUntilSettled().at(-1)).toBe("Wait ForeignVolume");
   const { adopt: _, ...cluster } = adoptingCluster().cluster;
-  const late = {
+  const withLateMembers = {
     ...adoptingCluster({
       recorded: { clusterId: "c1" },
       pods: [pod(0), podOnRetainedVolume(1), podOnRetainedVolume(2)],
     }),
     cluster,
   };
-  expect(plan(late).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
+  expect(plan(withLateMembers).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
 });
 
 test("does not bootstrap a smaller cluster next to retained claims, even if the first claim is gone", () => {
   const { adopt: _, ...cluster } = adoptingCluster({ cluster: { desired: 1 } }).cluster;
-  const rest = { ...adoptingCluster({ pods: [], claims: [retainedClaim(1), retainedClaim(2)] }), cluster };
-  expect(plan(rest).reason).toBe("ForeignVolume");
+  const observation = { ...adoptingCluster({ pods: [], claims: [retainedClaim(1), retainedClaim(2)] }), cluster };
+  expect(plan(observation).reason).toBe("ForeignVolume");
   const seedRestore = { store: "s", hasStore: true, job: { kind: "Missing" } } as const;
-  expect(plan({ ...rest, seedRestore, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
+  expect(plan({ ...observation, seedRestore, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
 });
 
 test("does not record the cluster ID from a pod of the former cluster that is still terminating", () => {

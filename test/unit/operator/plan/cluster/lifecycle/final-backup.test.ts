@@ -22,12 +22,12 @@ interface Case {
   readonly claims?: number;
   readonly final?: DeletionBackup;
   readonly minutes?: number;
-  readonly different?: Partial<Observation>;
+  readonly overrides?: Partial<Observation>;
 }
 
 /** Returns the next step for a deleted cluster whose pods have stopped. */
 function nextStep(volumeBackups: readonly DeletionBackup[], testCase: Case): string {
-  const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, different } = testCase;
+  const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, overrides } = testCase;
   const startedMs = NOW_MS - minutes * MINUTE_MS;
   const deletion = {
     policy: "SnapshotThenDelete",
@@ -39,14 +39,14 @@ function nextStep(volumeBackups: readonly DeletionBackup[], testCase: Case): str
     ...observed(voters, { cluster: { deletion }, statefulSet: undefined, pods: [], members: undefined }),
     recorded: { clusterId: "c1", voters, learners },
     claims: Array.from({ length: claims }, (_, ordinal) => claim(ordinal)),
-    ...different,
+    ...overrides,
   });
   if (step.kind === "FinalBackup") return `${step.purpose} ${step.ordinal}`;
   return reason === "FinalBackupFailed" ? "keep the claims" : step.kind;
 }
 
 const COMPLETE_BACKUPS = [backup(0, "Whole"), backup(1, "Whole")];
-const STUCK = { pods: [pod(0, { terminating: true }), pod(1, { terminating: true })] };
+const TERMINATING_PODS = { pods: [pod(0, { terminating: true }), pod(1, { terminating: true })] };
 
 test.each<[string, readonly DeletionBackup[], Case, string]>([
   ["a lone volume needs no comparison", [], { voters: 1 }, "Final 0"],
@@ -75,12 +75,12 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
     "Final 0",
   ],
   ["keeps the claims if a backup fails", [backup(0, "Failed")], {}, "keep the claims"],
-  ["a volume whose pod still runs is skipped", [], { different: STUCK }, "Compare 2"],
-  ["waits for pods that have not stopped", [backup(2, "Whole")], { different: STUCK }, "Wait"],
+  ["a volume whose pod still runs is skipped", [], { overrides: TERMINATING_PODS }, "Compare 2"],
+  ["waits for pods that have not stopped", [backup(2, "Whole")], { overrides: TERMINATING_PODS }, "Wait"],
   [
     "keeps the claims if the pods have not stopped after ten minutes",
     [backup(2, "Whole")],
-    { different: STUCK, minutes: 10 },
+    { overrides: TERMINATING_PODS, minutes: 10 },
     "keep the claims",
   ],
   ["waits for a backup that has no Job yet", [backup(0, "Blocked", 0, 0, 9)], {}, "Wait"],
@@ -110,11 +110,11 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
     "DeleteBackup",
   ],
   ["deletes the claims last", [], { final: backup(0, "Whole") }, "DeleteClaim"],
-  ["keeps the claims of a cluster that never ran", [], { different: { recorded: {} } }, "keep the claims"],
+  ["keeps the claims of a cluster that never ran", [], { overrides: { recorded: {} } }, "keep the claims"],
   [
     "keeps the claims while a restore is in progress",
     [],
-    { different: { inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } } } },
+    { overrides: { inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } } } },
     "keep the claims",
   ],
 ])("%s", (_name, backups, testCase, expected) => {

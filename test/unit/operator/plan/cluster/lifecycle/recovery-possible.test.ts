@@ -5,14 +5,14 @@ import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
 
-const LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
+const QUORUM_LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
 
 const survivor = (ordinal: number, raftTerm: number, raftIndex: number): Pod =>
   pod(ordinal, { process: running(ordinal, { healthy: false, raftTerm, raftIndex, revision: raftIndex - 10 }) });
 
 test("lists the survivor with the highest revision first, and suggests the spec.recovery to set", () => {
   const pods = [waiting(0, "Empty"), survivor(1, 4, 60), survivor(2, 3, 80), unreachable(3), unreachable(4)];
-  const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), LOST);
+  const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), QUORUM_LOST);
   expect(status).toBe("True");
   expect(message.split(". ")).toEqual([
     "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none observed)",
@@ -22,51 +22,54 @@ test("lists the survivor with the highest revision first, and suggests the spec.
 });
 
 test("reports the missing revisions of a member that was partitioned long before the others were lost", () => {
-  const ahead = [0, 1].map((ordinal) => pod(ordinal, { process: running(ordinal, { revision: 500 }) }));
-  const cutOff = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...ahead, survivor(2, 2, 17)] });
+  const upToDatePods = [0, 1].map((ordinal) => pod(ordinal, { process: running(ordinal, { revision: 500 }) }));
+  const duringPartition = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...upToDatePods, survivor(2, 2, 17)] });
   const lost = observed(3, { members: undefined, pods: [survivor(2, 2, 17)] });
-  const members = memberTable(lost, memberTable(cutOff, memberTable(observed(3))));
-  expect(recoveryPossible({ ...lost, recorded: { ...lost.recorded, members } }, LOST).message).toContain(
+  const members = memberTable(lost, memberTable(duringPartition, memberTable(observed(3))));
+  expect(recoveryPossible({ ...lost, recorded: { ...lost.recorded, members } }, QUORUM_LOST).message).toContain(
     "x-2 has revision 7, term 2, last contact 2026-01-02T02:04:05Z; later revisions would be lost (at least 493)",
   );
 });
 
 test("a serving member proves a quorum, even if the operator cannot reach any other member", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
-  expect(recoveryPossible(observed(3, { pods }), LOST)).toMatchObject({ status: "False", reason: "QuorumHealthy" });
+  expect(recoveryPossible(observed(3, { pods }), QUORUM_LOST)).toMatchObject({
+    status: "False",
+    reason: "QuorumHealthy",
+  });
 });
 
 test("offers no recovery if a majority is running, and does not count terminating pods as survivors", () => {
   const all = [survivor(0, 2, 9), survivor(1, 2, 9), survivor(2, 2, 9)];
-  expect(recoveryPossible(observed(3, { members: undefined, pods: all }), LOST)).toMatchObject({
+  expect(recoveryPossible(observed(3, { members: undefined, pods: all }), QUORUM_LOST)).toMatchObject({
     status: "False",
     reason: "QuorumLost",
   });
   const stopping = all.map((survivorPod) => ({ ...survivorPod, terminating: true }));
-  expect(recoveryPossible(observed(3, { members: undefined, pods: stopping }), LOST)).toMatchObject({
+  expect(recoveryPossible(observed(3, { members: undefined, pods: stopping }), QUORUM_LOST)).toMatchObject({
     reason: "NoSurvivor",
   });
 });
 
 test("suggests restoring a backup only if no volume can still hold data", () => {
   const pods = [waiting(0, "Empty"), waiting(1, "Lost"), pod(2, { process: { kind: "Starting", memberId: "m2" } })];
-  const { reason, message } = recoveryPossible(observed(3, { members: undefined, pods }), LOST);
+  const { reason, message } = recoveryPossible(observed(3, { members: undefined, pods }), QUORUM_LOST);
   expect([reason, message]).toEqual([
     "NoSurvivor",
     expect.stringMatching(/The data may still exist: x-2 is not ready/),
   ]);
-  const podless = recoveryPossible(observed(3, { members: undefined, pods: pods.slice(0, 2) }), LOST);
+  const podless = recoveryPossible(observed(3, { members: undefined, pods: pods.slice(0, 2) }), QUORUM_LOST);
   expect(podless.message).toContain("The data may still exist: x-2 has no pod");
-  const empty = recoveryPossible(observed(2, { members: undefined, pods: pods.slice(0, 2) }), LOST);
+  const empty = recoveryPossible(observed(2, { members: undefined, pods: pods.slice(0, 2) }), QUORUM_LOST);
   expect(empty.message).toBe("no volume holds member data: restore a backup in place");
 });
 
 test("does not count a learner as a survivor, and offers no recovery for a healthy cluster", () => {
   const learner = pod(1, { process: running(1, { healthy: false, isLearner: true }) });
   const pods = [unreachable(0), learner, unreachable(2)];
-  expect(recoveryPossible(observed(3, { members: undefined, pods }), LOST)).toMatchObject({
+  expect(recoveryPossible(observed(3, { members: undefined, pods }), QUORUM_LOST)).toMatchObject({
     status: "False",
     reason: "NoSurvivor",
   });
-  expect(recoveryPossible(observed(3), { ...LOST, reason: "AsWanted" })).toMatchObject({ status: "False" });
+  expect(recoveryPossible(observed(3), { ...QUORUM_LOST, reason: "AsWanted" })).toMatchObject({ status: "False" });
 });

@@ -25,90 +25,111 @@ const describeStep = (observation: Observation): string => {
       ? `Scale ${String(step.replicas)}`
       : step.kind;
 };
-const missing = { kind: "Missing" } as const;
-const restored = { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 } as unknown as JobResult;
-const done = { kind: "Succeeded", result: restored } as const;
-const failed = (reason: string, agoMs: number): JobOutcome => {
+const missingJob = { kind: "Missing" } as const;
+const restoreResult = {
+  ok: true,
+  command: "restore-fetch",
+  outcome: "Restored",
+  revision: 900,
+} as unknown as JobResult;
+const finishedJob = { kind: "Succeeded", result: restoreResult } as const;
+const failedJob = (reason: string, agoMs: number): JobOutcome => {
   return { kind: "Failed", endedMs: NOW_MS - agoMs, isTerminal: true, reason, message: "why" };
 };
-const empty = [claim(0)];
-const filled = [claim(0, { isRestored: true })];
-const pods = { statefulSet: { replicas: 3, templateObserved: true } };
+const emptyClaims = [claim(0)];
+const restoredClaims = [claim(0, { isRestored: true })];
+const withStatefulSet = { statefulSet: { replicas: 3, templateObserved: true } };
 
 describe("a cluster that bootstraps from a backup", () => {
   test.each<readonly [what: string, observation: Observation, expected: string]>([
-    ["creates the seed's claim", restoring(missing), "CreateSeedClaim"],
-    ["creates the Job that fills the claim", restoring(missing, { claims: empty }), "CreateRestoreJob"],
-    ["waits for the Job", restoring({ kind: "Running" }, { claims: empty }), "Wait RestoringVolume"],
-    ["records that the volume is filled", restoring(done, { claims: empty }), "MarkFilled"],
-    ["deletes the finished Job, which would hold the claim", restoring(done, { claims: filled }), "DeleteRestoreJob"],
+    ["creates the seed's claim", restoring(missingJob), "CreateSeedClaim"],
+    ["creates the Job that fills the claim", restoring(missingJob, { claims: emptyClaims }), "CreateRestoreJob"],
+    ["waits for the Job", restoring({ kind: "Running" }, { claims: emptyClaims }), "Wait RestoringVolume"],
+    ["records that the volume is filled", restoring(finishedJob, { claims: emptyClaims }), "MarkFilled"],
+    [
+      "deletes the finished Job, which would hold the claim",
+      restoring(finishedJob, { claims: restoredClaims }),
+      "DeleteRestoreJob",
+    ],
     [
       "deletes a Job that holds a deleted claim",
       restoring({ kind: "Running" }, { claims: [claim(0, { terminating: true })] }),
       "DeleteRestoreJob",
     ],
-    ["waits until the Job is gone", restoring({ kind: "Terminating" }, { claims: filled }), "Wait RestoringVolume"],
-    ["creates its pods only after the Job is gone", restoring(missing, { claims: filled }), "Scale 3"],
+    [
+      "waits until the Job is gone",
+      restoring({ kind: "Terminating" }, { claims: restoredClaims }),
+      "Wait RestoringVolume",
+    ],
+    ["creates its pods only after the Job is gone", restoring(missingJob, { claims: restoredClaims }), "Scale 3"],
     [
       "reruns a Job whose result is lost",
-      restoring({ kind: "Succeeded", result: undefined }, { claims: empty }),
+      restoring({ kind: "Succeeded", result: undefined }, { claims: emptyClaims }),
       "DeleteRestoreJob",
     ],
-    ["does not apply a Job's result to a new claim if the original claim is gone", restoring(done), "DeleteRestoreJob"],
+    [
+      "does not apply a Job's result to a new claim if the original claim is gone",
+      restoring(finishedJob),
+      "DeleteRestoreJob",
+    ],
     [
       "waits for a missing store",
-      restoring(missing, { seedRestore: { store: "s", hasStore: false, job: missing } }),
+      restoring(missingJob, { seedRestore: { store: "s", hasStore: false, job: missingJob } }),
       "Wait RestoreFailed",
     ],
     [
       "retries a minute after a transient failure",
-      restoring(failed("StoreUnreachable", 60_000), { claims: empty }),
+      restoring(failedJob("StoreUnreachable", 60_000), { claims: emptyClaims }),
       "DeleteRestoreJob",
     ],
     [
       "does not retry a transient failure within a minute",
-      restoring(failed("StoreUnreachable", 59_000), { claims: empty }),
+      restoring(failedJob("StoreUnreachable", 59_000), { claims: emptyClaims }),
       "Wait RestoreFailed",
     ],
     [
       "waits longer after a failure that a person must fix",
-      restoring(failed("StoreRefused", 60_000), { claims: empty }),
+      restoring(failedJob("StoreRefused", 60_000), { claims: emptyClaims }),
       "Wait RestoreFailed",
     ],
     [
       "retries five minutes after a failure that a person must fix",
-      restoring(failed("StoreRefused", 300_000), { claims: empty }),
+      restoring(failedJob("StoreRefused", 300_000), { claims: emptyClaims }),
       "DeleteRestoreJob",
     ],
     [
       "does not touch the claim of an earlier cluster",
-      restoring(missing, { claims: [claim(0, { isOwned: false })] }),
+      restoring(missingJob, { claims: [claim(0, { isOwned: false })] }),
       "Wait ForeignVolume",
     ],
     [
       "stops pods that an earlier release created before the volume was filled",
-      restoring(missing, { ...pods, claims: empty, pods: [unreachable(0), unreachable(1)] }),
+      restoring(missingJob, { ...withStatefulSet, claims: emptyClaims, pods: [unreachable(0), unreachable(1)] }),
       "Scale 0",
     ],
     [
       "waits until the stopped pods are gone",
-      restoring(missing, {
+      restoring(missingJob, {
         statefulSet: { replicas: 0, templateObserved: true },
-        claims: empty,
+        claims: emptyClaims,
         pods: [unreachable(1)],
       }),
       "Wait RestoringVolume",
     ],
     [
       "does not stop a seed that already has a permit",
-      restoring(missing, { ...pods, claims: empty, pods: [waiting(0, "Granted"), unreachable(1), unreachable(2)] }),
+      restoring(missingJob, {
+        ...withStatefulSet,
+        claims: emptyClaims,
+        pods: [waiting(0, "Granted"), unreachable(1), unreachable(2)],
+      }),
       "GrantSeed",
     ],
     [
       "stops the pods to fill a volume that replaced a filled one",
-      restoring(missing, {
-        ...pods,
-        claims: empty,
+      restoring(missingJob, {
+        ...withStatefulSet,
+        claims: emptyClaims,
         recorded: { seed: { podUid: "p9", started: false } },
         pods: [waiting(0, "Empty")],
       }),
@@ -116,9 +137,9 @@ describe("a cluster that bootstraps from a backup", () => {
     ],
     [
       "does not bootstrap again if the volume is lost after the seed has started",
-      restoring(missing, {
-        ...pods,
-        claims: empty,
+      restoring(missingJob, {
+        ...withStatefulSet,
+        claims: emptyClaims,
         recorded: { seed: { podUid: "p9", started: true } },
         pods: [waiting(0, "Empty")],
       }),
@@ -129,7 +150,7 @@ describe("a cluster that bootstraps from a backup", () => {
   });
 
   test("records the restored revision on the claim", () => {
-    expect(plan(restoring(done, { claims: empty })).step).toEqual({
+    expect(plan(restoring(finishedJob, { claims: emptyClaims })).step).toEqual({
       kind: "MarkFilled",
       claimUid: "c0",
       revision: 900,
@@ -137,6 +158,6 @@ describe("a cluster that bootstraps from a backup", () => {
   });
 
   test("reports why the restore failed", () => {
-    expect(plan(restoring(failed("StoreRefused", 0), { claims: empty })).message).toContain("why");
+    expect(plan(restoring(failedJob("StoreRefused", 0), { claims: emptyClaims })).message).toContain("why");
   });
 });

@@ -18,10 +18,10 @@ const waiting = (key: string, overrides: Partial<FleetCluster> = {}): FleetClust
 });
 const rolling = (key: string, overrides: Partial<FleetCluster> = {}): FleetCluster =>
   waiting(key, { change: "None", lastChange: "Operator", isRolling: true, pods: [OLD, OLD, NEW], ...overrides });
-const done = rolling("a/x", { isRolling: false, pods: [NEW, NEW, NEW] });
+const upgraded = rolling("a/x", { isRolling: false, pods: [NEW, NEW, NEW] });
 
 test.each<[name: string, fleet: readonly FleetCluster[], expected: string | undefined]>([
-  ["selects no cluster if none is waiting", [done], undefined],
+  ["selects no cluster if none is waiting", [upgraded], undefined],
   ["selects the first cluster by name", [waiting("b/x"), waiting("a/y")], "a/y"],
   ["keeps the cluster whose rollout is in progress", [waiting("a/x"), rolling("b/x")], "b/x"],
   [
@@ -41,7 +41,7 @@ test.each<[name: string, fleet: readonly FleetCluster[], expected: string | unde
     "a/x",
   ],
   ["skips a stuck cluster", [waiting("a/x", { isStuck: true }), waiting("b/x", { isHealthy: false })], "b/x"],
-  ["selects a stuck cluster last", [waiting("b/x", { isStuck: true }), done], "b/x"],
+  ["selects a stuck cluster last", [waiting("b/x", { isStuck: true }), upgraded], "b/x"],
   [
     "a cluster that is stuck with old pods does not block the others",
     [waiting("a/x"), rolling("b/x", { isStuck: true })],

@@ -82,8 +82,8 @@ function observed(overrides: Partial<Observation> = {}): Observation {
 const NO_BACKUPS = backupReadiness({ clusterUid: "uid", backups: [], schedules: [], lastBackup: undefined });
 const IDLE: Decision = { step: { kind: "None" }, reason: "AsWanted", message: "3 members, all healthy" };
 
-function statusOf(observation: Observation, decision = IDLE, before?: EtcdClusterStatus): EtcdClusterStatus {
-  const cluster = { ...etcdCluster({}, "example"), ...(before && { status: before }) };
+function statusOf(observation: Observation, decision = IDLE, previousStatus?: EtcdClusterStatus): EtcdClusterStatus {
+  const cluster = { ...etcdCluster({}, "example"), ...(previousStatus && { status: previousStatus }) };
   return clusterStatus(observation, decision, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS });
 }
 
@@ -139,13 +139,13 @@ describe("the status of a cluster", () => {
     expect(endpointOf({ outside: [] })).toBeUndefined();
   });
 
-  const lost = {
+  const withoutQuorum = {
     pods: [pod(0, running(0, { healthy: false })), pod(1, { kind: "Unreachable" }), pod(2, { kind: "Unreachable" })],
   } as const;
   test.each<[name: string, observation: Observation, decision: Decision, expected: Readonly<Record<string, string>>]>([
     [
       "is neither available nor progressing without a quorum",
-      observed({ ...lost, members: undefined }),
+      observed({ ...withoutQuorum, members: undefined }),
       { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" },
       {
         Available: "False QuorumLost",
@@ -252,33 +252,35 @@ describe("the status of a cluster", () => {
   });
 
   test("keeps the recorded cluster ID, the seed and the last known membership without a quorum", () => {
-    const before = {
+    const previousStatus = {
       ...statusOf(observed()),
       clusterID: CLUSTER_ID,
       seed: { podUid: "u0", grantedAt: "2026-01-01T00:00:00Z", started: true },
     };
-    const status = statusOf(observed({ ...lost, members: undefined }), IDLE, before);
-    expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: before.seed, voters: 3, leader: "" });
+    const status = statusOf(observed({ ...withoutQuorum, members: undefined }), IDLE, previousStatus);
+    expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: previousStatus.seed, voters: 3, leader: "" });
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
 
   test("does not change if only sizes and indexes change, unless a refresh is requested", () => {
-    const before = statusOf(observed());
+    const previousStatus = statusOf(observed());
     const later = observed({
       nowMs: NOW_MS + 10_000,
       pods: [0, 1, 2].map((ordinal) => pod(ordinal, running(ordinal, { raftIndex: 99, dbSize: 8192 }))),
     });
-    const cluster = { ...etcdCluster({}, "example"), status: before };
-    expect(clusterStatus(later, IDLE, cluster, { shouldRefreshStats: false, backups: NO_BACKUPS })).toEqual(before);
+    const cluster = { ...etcdCluster({}, "example"), status: previousStatus };
+    expect(clusterStatus(later, IDLE, cluster, { shouldRefreshStats: false, backups: NO_BACKUPS })).toEqual(
+      previousStatus,
+    );
     expect(
       clusterStatus(later, IDLE, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS }).members?.[1]?.raftIndex,
     ).toBe(99);
   });
 
   test("updates a condition's transition time when its status changes, but not when its reason does", () => {
-    const before = statusOf(observed());
+    const previousStatus = statusOf(observed());
     const later = observed({ nowMs: NOW_MS + 60_000, pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] });
-    const status = statusOf(later, { ...IDLE, reason: "MemberUnhealthy" }, before);
+    const status = statusOf(later, { ...IDLE, reason: "MemberUnhealthy" }, previousStatus);
     expect(findCondition(status.conditions, "Progressing")?.lastTransitionTime).toBe("2026-01-02T03:04:05Z");
     expect(findCondition(status.conditions, "Degraded")?.lastTransitionTime).toBe("2026-01-02T03:05:05Z");
   });
@@ -358,9 +360,14 @@ describe("events of a cluster", () => {
   });
 });
 
-function eventsOf(from: Observation, to: Observation, decision = IDLE, earlier: Decision = IDLE): readonly string[] {
-  const before = statusOf(from, earlier);
-  const cluster = { ...etcdCluster({}, "example"), status: before };
+function eventsOf(
+  from: Observation,
+  to: Observation,
+  decision = IDLE,
+  previousDecision: Decision = IDLE,
+): readonly string[] {
+  const previousStatus = statusOf(from, previousDecision);
+  const cluster = { ...etcdCluster({}, "example"), status: previousStatus };
   const status = clusterStatus(to, decision, cluster, { shouldRefreshStats: true, backups: NO_BACKUPS });
   return clusterEvents(to, decision, cluster, status).map(({ reason }) => reason);
 }

@@ -33,7 +33,7 @@ export function identityOf({ headers, socket }: IncomingMessage): string {
 }
 
 /** Adds discovery and TLS to a fake API server, also below the path /behind, and reports each request. */
-export async function startApiFront(
+export async function startApiProxy(
   target: string,
   { certFile, keyFile }: CertificateFiles,
   caFile: string,

@@ -13,14 +13,14 @@ import type { HeartbeatStats } from "./listener-process.ts";
 const PEER_URL = "http://127.0.0.1:1";
 
 /** A learner that only listens to its leader's heartbeats, in a separate process. */
-export class Listener {
+export class HeartbeatListener {
   readonly #process: ChildProcess;
 
   private constructor(child: ChildProcess) {
     this.#process = child;
   }
 
-  static async join(leader: ClusterMember): Promise<Listener> {
+  static async join(leader: ClusterMember): Promise<HeartbeatListener> {
     const { header, member } = await waitUntil("a learner is added", () =>
       leader.client.call(Cluster.method.memberAdd, { peerURLs: [PEER_URL], isLearner: true }),
     );
@@ -33,7 +33,7 @@ export class Listener {
     ]);
     await once(child, "message", { signal: AbortSignal.timeout(30_000) });
     if (child.pid !== undefined) raisePriority(child.pid);
-    return new Listener(child);
+    return new HeartbeatListener(child);
   }
 
   /** Returns the heartbeat statistics since the previous call. */

@@ -8,7 +8,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
  * Runs the built `kubectl kvorum` in the scenario's namespace. The PATH includes kubectl, so it may include etcdctl
  * too.
  */
-export function plugin(test, [command, ...args], { input = "", env = {} } = {}) {
+export function runPlugin(test, [command, ...args], { input = "", env = {} } = {}) {
   const PATH = [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":");
   const kubectlArgs = ["kvorum", command, `--kubeconfig=${kubeconfigPath}`, "-n", test.namespace, ...args];
   return new Promise((resolve) => {
