@@ -5,7 +5,8 @@ import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
 
 /**
- * Measures the archiver's memory for an archive with one segment every ten seconds.
+ * Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects
+ * called segments, and here it has one segment for every ten seconds.
  * Usage: `npm run suite -- archive-inventory [DAYS]`.
  */
 const SEGMENT_COUNT = Number(process.argv[2] ?? 30) * 8640;

@@ -122,7 +122,7 @@ function startLoad({ cluster }, total) {
   return spawn(join(etcdBinaries(), "benchmark"), args, { stdio: "ignore" });
 }
 
-/** Runs the load, and describes the members' CPU time per put in microseconds and the achieved rate. */
+/** Runs the load, and returns a text with the members' CPU time per put in microseconds and the achieved rate. */
 async function timedLoad(bench, durationSeconds = seconds) {
   const totalCpuSeconds = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
   const [cpuSecondsBefore, startMs] = [totalCpuSeconds(), performance.now()];
@@ -146,8 +146,8 @@ async function measureUnderLoad(bench) {
   }
   const archiver = await startArchiver(bench, "loss");
   const writes = [];
-  // Write slowly, so that segments are closed by the period and not by their size. The processes are killed just before
-  // an upload.
+  // Write slowly, so that each archive segment is uploaded when its period ends and not because it is full. The
+  // processes are killed just before an upload.
   for (const endMs = Date.now() + 19_500; Date.now() < endMs; await sleep(20))
     writes.push([Date.now(), Number((await bench.client.kv.put({ key: Buffer.from("k") })).header.revision)]);
   archiver.child.kill("SIGKILL");

@@ -144,8 +144,8 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
     await using etcdCluster = await LoadedCluster.start(etcd, loads, warmUpRequests, certificate);
     await using kvorumCluster = await LoadedCluster.start(kvorum, loads, warmUpRequests, certificate);
     for (const benchCase of cases) {
-      // Measure both servers seconds apart and alternate their order, so that drift in the machine's speed favors
-      // neither.
+      // Measure the two servers within seconds of each other and alternate their order, so that drift in the machine's
+      // speed favors neither.
       const earlyResult = round % 2 === 0 ? await kvorumCluster.measure(benchCase.run) : undefined;
       const etcdResult = await etcdCluster.measure(benchCase.run);
       const kvorumResult = earlyResult ?? (await kvorumCluster.measure(benchCase.run));

@@ -8,7 +8,7 @@ const execFileAsync = promisify(execFile);
 const RUN_TIMEOUT_MS = 180_000;
 
 export const VALUE_BYTES = 256;
-/** The one key that ranges read. */
+/** The single key that the range workloads read. */
 export const RANGE_KEY = "a-key-of-16bytes";
 /** The key range that the list workload reads (`to` is exclusive), with its key count and value size. */
 export const LIST = { from: "list/", to: "list0", keys: 1000, valueBytes: 1024 } as const;

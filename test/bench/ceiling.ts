@@ -11,8 +11,8 @@ process.on("exit", () => {
 });
 
 /**
- * Measures the transport alone, by sending the same calls to a server that returns empty responses and has no store or
- * Raft node.
+ * Measures the throughput ceiling that the transport alone imposes. It sends the calls of each run to a server that
+ * returns empty responses and has no store or Raft node.
  */
 export async function ceiling(runs: readonly BenchmarkRun[]): Promise<readonly BenchmarkResult[]> {
   const [port = 0] = await freePorts(1);

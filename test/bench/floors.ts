@@ -1,7 +1,10 @@
 import type { Operation } from "./benchmark-tool.ts";
 import type { Access } from "./loaded-cluster.ts";
 
-/** Kvorum's targets as ratios to etcd's results: the minimum throughput and the maximum CPU time per operation. */
+/**
+ * The floor of a benchmark case, which is the worst result that Kvorum may have. The values are ratios to etcd's
+ * results: the minimum throughput and the maximum CPU time per operation.
+ */
 export interface Floor {
   readonly throughput: number;
   readonly cpu?: number;
@@ -19,8 +22,8 @@ export interface CaseParameters {
 }
 
 /**
- * Returns the minimum targets for a case, which a straightforward implementation reaches. The goal is twice etcd's
- * throughput for 40% of its CPU time.
+ * Returns the minimum targets for a case. A straightforward implementation reaches these targets. The goal is twice
+ * etcd's throughput for 40% of its CPU time.
  */
 export function floorForCase({ members, access, operation, clients }: CaseParameters): Floor {
   const isPut = operation === "put";

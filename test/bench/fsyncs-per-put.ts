@@ -6,7 +6,7 @@ import { benchmark } from "./benchmark-tool.ts";
 
 const STRACE = ["strace", "-D", "-f", "--seccomp-bpf", "-e", `trace=${SYNC_CALLS}`, "-o"];
 
-/** The leader's disk syncs for puts from 100 clients. */
+/** The number of disk syncs that the leader performs while 100 clients send puts. */
 export interface SyncCount {
   readonly puts: number;
   /** The number of syncs during the puts, across all files. */

@@ -37,8 +37,8 @@ export async function measureIdleCluster(binary: ServerBinary, durationMs: numbe
 }
 
 /**
- * Starts several fresh clusters, and returns for each the milliseconds from the first process start until all three
- * members are ready.
+ * Starts several fresh clusters, one after another. Returns each cluster's startup time in milliseconds, from the start
+ * of the first process until all three members are ready.
  */
 export async function measureStartupTimes(binary: ServerBinary, count: number): Promise<readonly number[]> {
   const durationsMs: number[] = [];

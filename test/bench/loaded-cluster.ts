@@ -42,7 +42,7 @@ export class LoadedCluster implements AsyncDisposable {
     this.#tls = tls;
   }
 
-  /** Starts and warms up a cluster. `warmUp` limits the number of requests in each warm-up run. */
+  /** Starts and warms up a cluster. `warmUpRequests` limits the number of requests in each warm-up run. */
   static async start(
     binary: ServerBinary,
     { members: size, access, runs }: Loads,
@@ -66,8 +66,8 @@ export class LoadedCluster implements AsyncDisposable {
   }
 
   /**
-   * Measures one run. It waits until the members are idle, so that their work after the last response counts toward
-   * this run and does not disturb the next.
+   * Measures one run. Afterward it waits until the members are idle, so that their work after the last response counts
+   * toward this run and does not disturb the next run.
    */
   async measure(run: BenchmarkRun): Promise<Measurement> {
     const { members, endpointsFlag } = this.#cluster;
@@ -95,8 +95,8 @@ function warmUpRuns(runs: readonly BenchmarkRun[], total: number): readonly Benc
         total: Math.ceil(Math.min(maxRequests, run.total / 2)),
       })),
     ),
-    // Per-batch code has rarely run so far. Without this step, V8 would compile it during the single-client measurement
-    // (docs/performance.md).
+    // Code that runs once per batch has rarely run so far. Without this step, V8 would compile that code during the
+    // single-client measurement (docs/performance.md).
     ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total: Math.ceil(total / 3) })),
   ];
 }

@@ -2,14 +2,17 @@ import type { BenchmarkResult, BenchmarkRun } from "./benchmark-tool.ts";
 import { floorForCase, type Floor } from "./floors.ts";
 import type { Access, Measurement } from "./loaded-cluster.ts";
 
-/** All rounds of one load at one cluster size. */
+/** The results of all rounds of one workload at one cluster size. */
 export interface Case {
   readonly members: number;
   readonly access: Access;
   readonly run: BenchmarkRun;
   readonly etcd: readonly Measurement[];
   readonly kvorum: readonly Measurement[];
-  /** The results of empty calls over the same transport. Empty for cases in which that comparison is meaningless. */
+  /**
+   * The results of empty calls over the same transport, which are an upper bound for throughput. The list is empty for
+   * cases in which that comparison is meaningless.
+   */
   readonly ceiling: readonly BenchmarkResult[];
 }
 

@@ -10,7 +10,7 @@ import { benchmark, VALUE_BYTES } from "./benchmark-tool.ts";
 const VALUE = "v".repeat(VALUE_BYTES);
 const KEYS_PER_TXN = 125;
 const WRITERS = 8;
-/** A writer waits this long for a member. After a failure, it pauses and tries the next member. */
+/** The timeout of one write. After a failure, the writer pauses and tries the next member. */
 const WRITE_TIMEOUT_MS = 500;
 const WRITE_PAUSE_MS = 10;
 

@@ -53,9 +53,12 @@ const KEYS_PER_TXN = 100;
 /** The minimum snapshot size that this test must cover. */
 const MIN_SNAPSHOT_BYTES = 200 * MEBIBYTE;
 const MIN_PARTS = 5;
-/** Allows for the program itself, an S3 client, gRPC, and 32 MiB of parts in flight. */
+/**
+ * The memory limit for the uploader. It allows for the program itself, an S3 client, gRPC, and 32 MiB of parts in
+ * flight.
+ */
 const MAX_RSS_BYTES = 320 * MEBIBYTE;
-/** Falls in the middle of an 8 MiB part. */
+/** The number of bytes after which a connection is cut. The cut falls in the middle of an 8 MiB part. */
 const CUT_AFTER_BYTES = 3 * MEBIBYTE;
 const CUTS = 2;
 const LEASES = [1001n, 1002n, 1003n];
@@ -631,7 +634,7 @@ async function checkStoreFailures(fixture: Fixture): Promise<void> {
   );
 }
 
-/** Kills uploads at several lines of their log and runs them again. */
+/** Kills uploads at several stages and runs them again. Then checks that one of the backups can be deleted twice. */
 async function checkKilledUploads(fixture: Fixture): Promise<void> {
   const killPoints = [/^taking a snapshot/, /^sending part 3 .*: done/, /^reading .* back/];
   for (const [n, killPoint] of killPoints.entries()) {

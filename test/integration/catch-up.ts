@@ -72,7 +72,10 @@ const FLAGS = [
 
 const keys = Number(values.keys);
 const binary = serverBinary(values.server);
-/** Only Kvorum reports its garbage collections. With another server, the wait for one would time out. */
+/**
+ * The number of garbage collections that the baseline spans. It is 0 for other servers, because only Kvorum reports its
+ * collections and the wait would time out.
+ */
 const rounds = binary.isKvorum ? Number(values.rounds) : 0;
 const verdicts = new Verdicts();
 
@@ -226,7 +229,7 @@ async function waitForCatchUp(follower: ClusterMember, leader: ClusterMember): P
   );
 }
 
-/** Checks the follower's log. etcd and Kvorum log the same message. */
+/** Checks whether the follower has logged that it applied a snapshot. etcd and Kvorum log the same message. */
 function hasAppliedSnapshot(follower: ClusterMember): boolean {
   return follower.lastLog(100_000).includes("applied snapshot");
 }

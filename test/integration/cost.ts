@@ -39,7 +39,7 @@ if (values.help) {
  */
 const MAX_EXTRA_WAIT_MS = 250;
 const DEFAULT_BASELINE_MS = 250;
-/** How much a member's memory may have grown, measured a while after the last request. */
+/** The maximum growth of the largest member's RSS that may remain a minute after the last request. */
 const MAX_MEMORY_GROWTH_BYTES = 300 * 1024 * 1024;
 
 interface Measurement {

@@ -107,7 +107,7 @@ function victimCount(round: number): number {
 async function chooseVictims(cluster: Cluster, random: Random, count: number) {
   const leader = await cluster.leader(RECOVERY_TIMEOUT_MS);
   const members: ClusterMember[] = [];
-  // Pick the leader about twice as often as a uniform choice would.
+  // Pick the leader first in half of the rounds, so that it is killed more often than the followers.
   if (random.below(2) === 0) members.push(leader);
   while (members.length < count) {
     const member = cluster.member(random.below(MEMBERS));

@@ -7,7 +7,10 @@ import { manualPages } from "../support/manual.ts";
 import { template } from "./chart/helm.ts";
 import { backup, bucket, cluster, restore, schedule, user } from "./crd-validation-manifests.ts";
 
-/** The objects that a block is merged into if its first line names a kind, as in `# EtcdCluster`. */
+/**
+ * A minimal manifest for each kind. If the first line of a YAML block names a kind, as in `# EtcdCluster`, the block is
+ * merged into that kind's manifest.
+ */
 const MINIMAL_MANIFESTS = {
   EtcdCluster: cluster({}, "manual"),
   EtcdBackup: backup({}, "manual"),
@@ -17,7 +20,10 @@ const MINIMAL_MANIFESTS = {
   EtcdUser: user({}, "manual"),
 };
 
-/** Checks each YAML block of the docs: the API server must accept its objects, and the chart its values. */
+/**
+ * Checks each YAML block of the docs. The API server must accept a block of objects, and the chart must accept a block
+ * of Helm values.
+ */
 export function checkManual(server, verdicts) {
   let count = 0;
   for (const { path, blocks } of manualPages()) {

@@ -80,8 +80,9 @@ const RESTRICTED_NAMESPACE = {
 };
 
 /**
- * Applies every object that the builders produce as the operator does: server-side and with strict validation. Each is
- * applied twice, because the second apply must also succeed and must change nothing.
+ * Applies the objects from the operator's builders in the same way as the operator: server-side and with strict
+ * validation. The objects of `builtObjects` are applied twice, because the second apply must also succeed and must
+ * change nothing. Also checks that the pods satisfy the restricted Pod Security profile.
  */
 export function checkBuiltObjects(server: BareApiServer, verdicts: Verdicts): void {
   const apply = (object: object) =>

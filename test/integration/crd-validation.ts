@@ -75,8 +75,8 @@ async function install(server: BareApiServer): Promise<void> {
 }
 
 /**
- * Creates an object with strict validation. Invalid rows pass the dry-run flag: validation and admission are the same,
- * and a row that is accepted by mistake leaves nothing behind.
+ * Creates an object with strict validation. For invalid objects, the caller passes the dry-run flag. Validation and
+ * admission are the same in a dry run, and an object that is accepted by mistake is not stored.
  */
 function create(server: BareApiServer, manifest: Manifest, ...flags: readonly string[]): KubectlResult {
   return server.kubectl(["create", "--validate=strict", ...flags, "-f", "-"], JSON.stringify(manifest));
@@ -150,7 +150,10 @@ function checkSizeRevert(server: BareApiServer): void {
   verdicts.check(resize("15Gi").isDone, "an increase is accepted, even if the volumes are larger already");
 }
 
-/** A change that sets `renewal` together with other storage is accepted, and so is its revert. */
+/**
+ * Checks that `storage.renewal`, which replaces the members to give them new volumes, can be set together with other
+ * storage changes. Also checks that all of these changes can be reverted at once.
+ */
 function checkRenewal(server) {
   const change = (storage) =>
     server.kubectl(["patch", "etcd", "renewed", "--type=merge", "-p", JSON.stringify({ spec: { storage } })]);
@@ -166,7 +169,7 @@ function checkRenewal(server) {
   verdicts.check(reverted.isDone, `all of that can be reverted at once: ${reverted.text}`);
 }
 
-/** A stored cluster may have a name that is refused for new ones. */
+/** Checks that an adopted or stored cluster may have a name that is refused for new clusters. */
 function checkReservedName(server: BareApiServer): void {
   const adopted = create(server, cluster({ bootstrap: { adopt: "former" } }, "default"));
   const changed = server.kubectl(["patch", "etcd", "default", "--type=merge", "-p", '{"spec":{"bootstrap":null}}']);
@@ -176,8 +179,8 @@ function checkReservedName(server: BareApiServer): void {
 }
 
 /**
- * Checks that the defaults that the operator fills in itself, in a template or a simulated cluster, match the API
- * server's.
+ * Checks that the operator computes the same defaults as the API server. The operator fills in defaults itself for a
+ * template or a simulated cluster.
  */
 function checkDefaults(server: BareApiServer): void {
   create(server, cluster({}, "unseen"));
@@ -196,7 +199,7 @@ function checkDefaults(server: BareApiServer): void {
   }
 }
 
-/** Runs `kubectl explain` for every kind and checks that no field lacks a description. */
+/** Runs `kubectl explain` on the spec of every kind and checks that no listed field lacks a description. */
 function checkDescriptions(server: BareApiServer): void {
   for (const kind of [
     "etcdcluster",

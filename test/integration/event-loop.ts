@@ -163,9 +163,7 @@ async function readRanges(member: ClusterMember): Promise<void> {
   console.log(`     ${String(count)} ranges, ${mebibytes(received / Math.max(1, count))} each`);
 }
 
-/**
- * Runs a workload and checks the event-loop delay between the last reading of the metrics and the end of the workload.
- */
+/** Runs a workload and checks the member's event-loop delay during it. */
 async function measureWorkload(options: {
   readonly member: ClusterMember;
   readonly monitor: EventLoopMonitor;

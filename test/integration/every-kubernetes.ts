@@ -47,12 +47,12 @@ function checkAll(): void {
     run(minor, CHART);
     run(minor, "test/integration/crd-validation.ts");
   }
-  // The scenario would use a running cluster, whatever its version.
+  // The scenario would reuse a Kubernetes cluster that is already running, even one of another version.
   if (verdicts.check(runningStore() === undefined, "no other throwaway Kubernetes is running"))
     run(OLDEST_KUBERNETES, "test/e2e/run.ts", "--scenario=backup");
 }
 
-/** Prints the test's own output only if it fails. */
+/** Runs a test script against the given Kubernetes minor version. Prints the script's full output only if it fails. */
 function run(minor: string, ...args: readonly string[]): void {
   const startMs = performance.now();
   const { status, stdout } = spawnSync(process.execPath, args, {

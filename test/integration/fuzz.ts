@@ -61,7 +61,7 @@ await verdicts.conclude(async () => {
 async function fuzz(cluster: Cluster): Promise<void> {
   const server = cluster.member(0);
   server.start();
-  // The member logs its readiness only at a lower log level, so `prepareMember` polls instead.
+  // At this log level the member does not log that it is ready, so `prepareMember` polls instead.
   const member = new GuardedMember(server.clientUrl);
   await prepareMember(member);
   const { pid } = server;

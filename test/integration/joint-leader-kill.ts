@@ -20,7 +20,8 @@ const VERSION_DISCOVERY_MS = 5000;
 const ENTER_TIMEOUT_MS = 20_000;
 
 /**
- * Kills the leader in the middle of a joint change.
+ * Kills the leader in the middle of a joint-consensus membership change, after the entry that enters the joint
+ * configuration and before the entry that leaves it.
  *
  * The voters are A (the leader), B and C, and D is being promoted. C and D are paused, so the majority {A, B} of the
  * old voters can commit the enter entry, but no majority of the new voters {A, B, C, D} can commit the leave entry.

@@ -11,8 +11,8 @@ import type { Verdicts } from "../support/verdicts.ts";
 const TRACE = "trace";
 const TRACED = `${SYNC_CALLS},write,writev,pwritev,pwritev2,sendto,sendmsg`;
 /**
- * The first put follows a pause, in which the commit index was written without a sync. The other puts follow it
- * immediately.
+ * The number of puts to check. The first put follows a pause, during which the commit index was written without a sync.
+ * The other puts follow it immediately.
  */
 const PUTS = 3;
 

@@ -62,7 +62,10 @@ function summarizeChanges(entries: ReadonlyMap<number, string>) {
   return { overlaps, lines, joint, simple, isLeft: entered === undefined };
 }
 
-/** Checks a merged log. Joint changes are required only of Kvorum, because etcd's log never contains one. */
+/**
+ * Checks that the members' logs agree and that no membership changes overlap. For Kvorum, also checks that there is a
+ * joint change for each voter change. etcd's log never contains a joint change.
+ */
 export function checkMembershipLog(
   log: MembershipLog,
   isKvorum: boolean,

@@ -91,7 +91,7 @@ async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
   return verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`) && isLossless;
 }
 
-/** Runs the sequence of membership changes and checks the write gap of each step. */
+/** Runs the sequence of membership changes. For each step, checks the longest gap between two acknowledged writes. */
 class Steps {
   readonly #cluster: Cluster;
   readonly #load: WriteLoad;

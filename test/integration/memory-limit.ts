@@ -190,7 +190,10 @@ async function putKeys({ client }: ClusterMember, nextKey: () => Uint8Array, lea
   await client.call(KV.method.txn, { success }, TIMEOUT_MS);
 }
 
-/** Deletes as many keys as the member accepts in one request, and returns whether that was all of them. */
+/**
+ * Deletes the keys numbered from 1 up to `end`, or as many of them as the member accepts in one request. Returns
+ * whether all of them were deleted.
+ */
 async function deleteBelow(member: ClusterMember, end: number): Promise<boolean> {
   try {
     await member.client.call(KV.method.deleteRange, { key: numberedKey(1), rangeEnd: numberedKey(end) }, TIMEOUT_MS);
@@ -204,7 +207,7 @@ async function deleteBelow(member: ClusterMember, end: number): Promise<boolean>
 }
 
 async function compactAndDisarm({ client }: ClusterMember): Promise<void> {
-  // A compaction keeps the deletions at exactly its revision, so the last deletion is a small one.
+  // A compaction keeps the tombstones of exactly its own revision, so make the last deletion a small one.
   const { header } = await client.call(KV.method.deleteRange, { key: numberedKey(0) }, TIMEOUT_MS);
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
   const { alarms } = await client.call(Maintenance.method.alarm, { action: AlarmAction.GET }, TIMEOUT_MS);

@@ -63,8 +63,8 @@ export class MemberEndpoints {
   }
 
   /**
-   * Creates a gRPC server for one pod. Pods cannot share a server, because with TLS a call names the Service and not
-   * the address.
+   * Creates a gRPC server for one pod. Pods cannot share a server, because a TLS call carries the Service's name
+   * instead of the pod's address.
    */
   #grpcServer(ip: string): Server {
     const server = new Server();

@@ -41,7 +41,9 @@ if (values.help) {
 const clusters = Number(values.clusters);
 const seconds = Number(values.seconds);
 const BOOTSTRAP_TIMEOUT_MS = 600_000;
-/** The time after which late Events, such as the last update of an Event series, have been written. */
+/**
+ * The wait before the measurement, so that late Events, such as the last update of an Event series, have been written.
+ */
 const SETTLE_MS = 20_000;
 
 const verdicts = new Verdicts();

@@ -46,7 +46,11 @@ const SNAPSHOT = join(import.meta.dirname, "../conformance/golden/snapshots/keys
 
 const verdicts = new Verdicts();
 
-/** One EtcdCluster with its pods, its hand-driven operator and its folder. */
+/**
+ * One EtcdCluster with its pods, its folder, and an operator that the test drives by hand. A pod starts a new member
+ * only with a permit, which is the operator's signed, single-use permission. The seed is the first member of a new
+ * cluster.
+ */
 class TestCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "kvorum-permits-"));
   readonly pods = new Map<string, Pod>();
@@ -570,8 +574,8 @@ async function checkKilledJoin(testCluster: TestCluster, step: MemberStep): Prom
 }
 
 /**
- * Replaces a pod whose volume holds a permit, before the cluster has seen its member. The next pod needs its own
- * permit.
+ * Replaces a pod whose volume holds a permit, before its member has contacted the cluster. The replacement pod needs
+ * its own permit.
  */
 async function checkReplacedGrantedPod(testCluster: TestCluster): Promise<void> {
   const { operator } = testCluster;
@@ -647,8 +651,8 @@ async function checkOtherMembersWal(testCluster: TestCluster): Promise<void> {
 }
 
 /**
- * Restores a snapshot like the step that runs before the member. It restores into a temporary folder, writes the
- * marker, and moves the data into place with one rename. Returns the marker's path.
+ * Restores a snapshot in the same way as the restore step that runs before the member starts. Restores into a temporary
+ * folder, writes the marker file, and moves the data into place with one rename. Returns the marker file's path.
  */
 function restoreInto(pod: Pod, token: string, clusterUid: string): string {
   const { dataDir, peerUrl } = pod.server;

@@ -13,7 +13,7 @@ import { StoredObjects } from "../simulation/operator/controllers/stored-objects
 import { FakeKube } from "../support/fake-kube/fake-kube.ts";
 import { MemberEndpoints } from "./operator-idle-members.ts";
 
-/** The approximate size of what the kubelet and the controllers write to a pod in addition to its spec. */
+/** The approximate size of the fields that the kubelet and the controllers add to a pod, beyond its spec. */
 const POD_BYTES = 6_000;
 /** The approximate interval at which kube-apiserver sends bookmarks. */
 const BOOKMARK_MS = 60_000;
@@ -55,7 +55,7 @@ export class SimulatedKubernetes implements AsyncDisposable {
     });
   }
 
-  /** Starts the API server, and the operator as its launcher does. */
+  /** Starts the API server, and then starts the operator in the same way as its launcher. */
   async start({ built, nodeFlags, metricsPort = 0 }: OperatorOptions): Promise<ChildProcess> {
     const modules =
       built === "source"

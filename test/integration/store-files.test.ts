@@ -23,7 +23,7 @@ test("a store holds none of its files while it reopens after a full disk, and ho
   const store = await openLeveldownStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
-  // LevelDB maps its tables and then closes them, so an open table file is one that the store holds.
+  // LevelDB memory-maps its tables and then closes them, so any open table file is kept open by the store itself.
   const heldTables = () => openFilesIn(folder).filter((name) => name.endsWith(".ldb"));
   await store.compact({ from: new Uint8Array(), to: undefined });
   expect(heldTables()).not.toEqual([]);

@@ -12,7 +12,7 @@ import {
 import { tempFolder } from "../support/temp-folder.ts";
 
 const TIMEOUT_MS = 900_000;
-/** The last commit: npm clones it, so uncommitted changes are not tested. */
+/** The git URL of this checkout. npm clones the last commit, so uncommitted changes are not tested. */
 const GIT_URL = `git+file://${repositoryRoot}`;
 
 test("a local installation from a git URL works", { timeout: TIMEOUT_MS }, async () => {

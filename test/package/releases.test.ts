@@ -17,10 +17,13 @@ import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, startBuiltMember } fr
 import { RELEASES } from "../integration/promises/releases.ts";
 import { readContents, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
-/** `npm run verify -- promises`: builds every release, and runs it on the same data as the current build. */
+/**
+ * These tests build every release, and run it on the same data as the current build. Run them with `npm run verify --
+ * promises`.
+ */
 
 const BUILD_TIMEOUT_MS = 30 * 60_000;
-/** Few enough entries that the log is compacted while the sample is written. */
+/** The snapshot count is low enough that the Raft log is compacted while the sample data is written. */
 const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
 
 function run(root: string, program: string, ...args: readonly string[]): string {
@@ -50,7 +53,10 @@ async function startMemberWithSample(
   return [member, await readContents(member.client)];
 }
 
-/** Defines the tests that check that one build can open the data of another. */
+/**
+ * Defines the tests that check that the build `reader` can open the data of the build `writer`. With `isReversible`,
+ * the writer must also be able to reopen a data directory that the reader has written to.
+ */
 function defineDataCompatibilityTests(writer: () => string, reader: () => string, isReversible: boolean): void {
   test.each([
     ["after a clean stop", "stop", false],

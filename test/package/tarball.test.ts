@@ -32,8 +32,8 @@ test("the tarball installs outside the checkout, and its commands run on the pin
   expect(await output("npx kvorum demo --help")).toContain("Usage: kvorum demo");
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
 
-  // If the demo cannot load an image into the Kubernetes cluster, it fails only after it has collected the image's
-  // files.
+  // The demo cannot load an image into this Kubernetes cluster, so it fails. It collects the image's files before it
+  // fails, which lets the test inspect them.
   const fakes =
     "mkdir fakes; ln -s /bin/true fakes/kubectl; ln -s /bin/true fakes/helm; PATH=$PWD/fakes:$PATH XDG_CACHE_HOME=$PWD/cache";
   await expect(output(`${fakes} node_modules/.bin/kvorum demo --context far`)).rejects.toThrow(

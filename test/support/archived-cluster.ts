@@ -41,7 +41,10 @@ class TieredStore extends VolumeStore {
   }
 }
 
-/** A real member, an encrypted store in a folder, and archivers in this process. */
+/**
+ * A test fixture for the archive, which holds every change of a cluster in files called segments. It consists of a real
+ * member, an encrypted backup store in a folder, and archivers that run in this process.
+ */
 export class ArchivedCluster {
   folder = tempFolder();
   root = join(this.folder, "store");
@@ -103,7 +106,7 @@ export class ArchivedCluster {
     return Number((await this.client.kv.range({ key: Buffer.from("?") })).header.revision);
   }
 
-  /** Waits until the store has every write, and returns the revision. */
+  /** Waits until the archive contains the member's current revision, and returns that revision. */
   async archived() {
     const revision = await this.revision();
     await waitUntil(
@@ -114,7 +117,7 @@ export class ArchivedCluster {
     return revision;
   }
 
-  /** Takes a backup from the member, or with `fromArchive` rebuilds one. */
+  /** Takes a backup from the member. With `fromArchive`, rebuilds the backup from the archive instead. */
   backUp(fromArchive) {
     const location = {
       ...this.timeline,

@@ -1,6 +1,6 @@
 /** How often the clock checks whether this process is running. */
 const POLL_INTERVAL_MS = 10;
-/** A shorter delay means that the process is busy, not paused. */
+/** The minimum delay of a poll that counts as a pause. A shorter delay means that the process is only busy. */
 const MIN_PAUSE_MS = 100;
 
 /**

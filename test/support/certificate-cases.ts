@@ -88,7 +88,8 @@ const createLeaf = (
   createCertificate({ ...(signer && { signer }), hosts: ["localhost", "127.0.0.1"], ...options });
 
 /**
- * A chain: the presented certificate, the certificates sent with it, and the certificates that the other side trusts.
+ * The certificates of one TLS handshake. `own` is the presented certificate, `sent` holds the certificates that are
+ * sent with it, and `trusted` holds the certificates that the other side trusts.
  */
 export interface Chain {
   readonly own: CertificateWithKey;

@@ -34,7 +34,8 @@ export function permissionFor({ verb, resource, subresource }: FakeCall): string
 }
 
 /**
- * Returns the permissions of the rules between the first template action that contains `marker` and the next action.
+ * Returns the permissions that one block of RBAC rules in `_helpers.tpl` grants. The block starts after the first line
+ * that contains `marker`, and ends at the next template action.
  */
 function grantsAfter(marker: string): readonly string[] {
   const start = HELPERS.indexOf("\n", HELPERS.indexOf(marker));

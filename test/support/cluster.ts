@@ -33,7 +33,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 export interface ClusterOptions {
   readonly binary: ServerBinary;
   readonly size: number;
-  /** Extra flags for every member. They follow the flags that the cluster sets. */
+  /** Extra flags for every member. They come after the flags that the cluster sets. */
   readonly flags?: readonly string[];
   /** Whether the members generate their own certificates for clients and peers. */
   readonly isTls?: boolean;
@@ -42,7 +42,10 @@ export interface ClusterOptions {
    * that have no certificate from its CA.
    */
   readonly tls?: ClientTls;
-  /** Returns a prefix for the server's command, such as a tracer. It can use the member's name for its files. */
+  /**
+   * Returns a prefix for the server's command, such as a tracer. It receives the member's name and folder, so that each
+   * member's wrapper can write its own files.
+   */
   readonly wrapper?: (member: { readonly name: string; readonly folder: string }) => readonly string[];
   /** Returns the port at which other members reach a member, so that a proxy can sit in front of its peer port. */
   readonly advertisedPeerPort?: (index: number, peerPort: number) => Promise<number> | number;
@@ -246,9 +249,9 @@ export class Cluster {
   }
 
   /**
-   * Configures a new member for a running cluster. `joinCluster` receives its peer URL, adds it to the cluster and
-   * returns the other members, whose URLs go into `--initial-cluster`. The new member can reuse the peer URL of a dead
-   * member, or run a different binary.
+   * Configures a new member for a running cluster. `joinCluster` receives the new member's peer URL, adds the member to
+   * the cluster, and returns the other members, whose URLs go into `--initial-cluster`. The new member can reuse the
+   * peer URL of a dead member, or run a different binary.
    */
   async add(
     joinCluster: (peerUrl: string) => Promise<readonly { readonly name: string; readonly peerUrl: string }[]>,
@@ -285,7 +288,7 @@ export class Cluster {
 
   /**
    * Kills all members and removes their files, unless `keepFiles` keeps them for inspection. Rejects if a member has
-   * logged a bug, because client retries may have hidden it.
+   * logged an internal error, because client retries may have hidden that error from the test.
    */
   async destroy(keepFiles = false): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));

@@ -1,4 +1,7 @@
-/** Preload for a program: counts the bytes that pass through Node's ChaCha20-Poly1305, and writes them to `CIPHER_BYTES_FILE` on exit. */
+/**
+ * A preload script that counts the bytes that pass through Node's ChaCha20-Poly1305. It writes the counts to
+ * `CIPHER_BYTES_FILE` when the process exits.
+ */
 import crypto from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

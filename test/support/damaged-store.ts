@@ -6,8 +6,8 @@ import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts
 const SLICE_BYTES = 1 << 20;
 
 /**
- * Simulates silent corruption in the data directory of a stopped member. It flips a bit in the last byte of the last
- * record in the first slice of the key bucket.
+ * Simulates silent corruption in the data directory of a stopped member. It reads about the first MiB of the key
+ * bucket, and flips a bit in the last byte of the last record that it has read.
  */
 export async function damageStore(dataDir: string): Promise<void> {
   const member = join(dataDir, "member");

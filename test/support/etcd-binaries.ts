@@ -6,9 +6,11 @@ import { must } from "../../server/base/assert.ts";
 import { freePorts } from "./free-ports.ts";
 import { atEnd } from "./lifetime.ts";
 
-/** How much of a server's log is kept to explain a failed start. */
+/** The number of characters at the end of a server's log that are kept to explain a failed start. */
 const LOG_TAIL_LENGTH = 4000;
-/** Only guards against a start that hangs. It is generous because startup time depends on the machine. */
+/**
+ * A timeout that only guards against a start that hangs. It is generous because startup time depends on the machine.
+ */
 const START_TIMEOUT_MS = 120_000;
 
 /**
@@ -50,7 +52,7 @@ export function startEtcd(dataDir: string, ...flags: string[]): Promise<RunningE
   return startServer([etcdBinary("etcd")], dataDir, flags);
 }
 
-/** Like `startEtcd`, but runs Kvorum from source. */
+/** Like `startEtcd`, but runs Kvorum from source, in etcd 3.6 compatibility mode. */
 export function startKvorum(dataDir: string, ...flags: string[]): Promise<RunningEtcd> {
   return startServer(
     [

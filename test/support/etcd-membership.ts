@@ -142,8 +142,8 @@ export class MembershipDriver {
   }
 
   /**
-   * Waits until every running voter lists the new member. The new member queries any one of them once, and exits if it
-   * is not listed.
+   * Waits until every running voter lists the new member. At startup, the new member requests the member list from one
+   * arbitrary voter, and exits if it is not in that list.
    */
   async #waitUntilListed(peerUrl: string): Promise<void> {
     for (const voter of this.#cluster.members) {

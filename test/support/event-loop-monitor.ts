@@ -18,7 +18,8 @@ export interface DelayReport {
 /**
  * Measures a member's event-loop delay against that of an idle process. When a host takes cores or memory from a
  * virtual machine, the whole machine pauses, sometimes for hundreds of milliseconds. The member may therefore exceed
- * the limits by the delay of the idle process. With `isPreferred`, both processes get the highest scheduling priority.
+ * the limits by the delay of the idle process. With `hasHighPriority`, both processes get the highest scheduling
+ * priority.
  */
 export class EventLoopMonitor {
   readonly #member: ClusterMember;
@@ -32,7 +33,7 @@ export class EventLoopMonitor {
   static async start(member: ClusterMember, options: { readonly hasHighPriority: boolean }): Promise<EventLoopMonitor> {
     const idle = fork(join(import.meta.dirname, "idle-process.ts"), { stdio: "inherit" });
     const monitor = new EventLoopMonitor(member, idle);
-    // The first scrape runs code that is not compiled yet.
+    // Warm up, because the first metrics scrape runs code that is not compiled yet.
     await monitor.begin();
     for (const pid of options.hasHighPriority ? [member.pid, idle.pid] : []) if (pid !== undefined) raisePriority(pid);
     return monitor;

@@ -4,7 +4,7 @@ import { waitUntil } from "./wait-until.ts";
 
 /** The size of each value that `fillKeys` writes. */
 export const FILLED_VALUE_BYTES = 1024;
-/** etcd's limit is 128. */
+/** The number of puts in one transaction. etcd's limit is 128. */
 const KEYS_PER_TXN = 100;
 const TXNS_IN_FLIGHT = 8;
 

@@ -2,8 +2,8 @@ import { createServer } from "node:net";
 
 const PORTS_PER_WORKER = 5000;
 /**
- * Each of vitest's two workers has its own port range, because an allocated port looks free while its server is
- * starting or down.
+ * The index of this vitest worker. Each of the two workers has its own port range, because an allocated port looks free
+ * while its server is starting or down.
  */
 const WORKER = Number(process.env["VITEST_POOL_ID"] ?? 0) % 2;
 /** The range lies below the kernel's ephemeral ports and above the ports that etcd's own test suites use. */

@@ -9,7 +9,7 @@ import { Health, HealthCheckRequestSchema, HealthCheckResponseSchema } from "../
 import { bindService, type CallContext } from "../../server/rpc/service.ts";
 import { strictGuard } from "./strict-guard.ts";
 
-/** Longer than any test, so that no connection is pinged. */
+/** A keepalive interval that is longer than any test, so that no connection is pinged. */
 const NO_PINGS_MS = 100_000;
 
 export interface HealthServerOptions {

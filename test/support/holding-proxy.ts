@@ -9,8 +9,8 @@ const SWEEP_MS = 300;
  * connections and holds them silently until a periodic sweep closes them. In etcd's proxy, Go's garbage collector
  * closes them.
  *
- * etcd's proxy also puts each such failure in a queue of 16 that is never read, and stops accepting connections for
- * good when the queue is full. This proxy only counts the failures.
+ * etcd's proxy also puts each failure to forward a connection in a queue that holds 16 items and is never read. When
+ * that queue is full, it permanently stops accepting connections. This proxy only counts the failures.
  */
 export class HoldingProxy {
   readonly port: number;

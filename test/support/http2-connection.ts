@@ -28,7 +28,7 @@ export class ConnectionWithoutSocket implements RequestEvents<string> {
   nowMs = 1000;
   /** One line for each request, data, reset or sent event. */
   events: string[] = [];
-  /** Runs after each event, as a handler would. */
+  /** A callback that runs after each event, so that a test can act as the request handler. */
   onEvent: (stream: Stream<string>, line: string) => void = () => undefined;
 
   constructor(limits: Partial<ConnectionLimits> = {}) {

@@ -8,7 +8,10 @@ import { repositoryRoot } from "../../tools/repository-root.ts";
 import { freePorts } from "./free-ports.ts";
 import { tempFolder } from "./temp-folder.ts";
 
-/** Returns the environment of a user's shell, without npm's variables and without the pinned Node on the PATH. */
+/**
+ * Returns the environment of a user's shell, with `folders` at the front of the PATH. It omits npm's variables, except
+ * for the registry and the CA file, and removes the pinned Node from the PATH.
+ */
 export function userEnvironment(...folders: readonly string[]): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) => !/^(npm_(?!config_(registry|cafile)$)|INIT_CWD$|NODE$)/.test(name),
@@ -39,7 +42,7 @@ export async function installInNewProject(source: string, flags = "") {
   return { folder, warnings: stderr };
 }
 
-/** Starts `kvorum dev` and waits for the commands that it suggests. */
+/** Starts `kvorum dev` and waits until it has printed its suggested commands, which are returned as `lines`. */
 export async function startDev(command: readonly string[], env = userEnvironment()) {
   const port = await findFreePortRange();
   const child = spawn(command[0]!, [...command.slice(1), "dev", `--port=${String(port)}`], { env });

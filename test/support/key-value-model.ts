@@ -1,4 +1,4 @@
-/** One change in the history of a naive store. */
+/** One change in the model's history. */
 interface Change {
   readonly revision: number;
   readonly key: string;

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, onTestFinished } from "vitest";
 
 type Cleanup = () => unknown;
 
-/** The cleanups of the enclosing `forAll` call. Outside such a call, cleanups run at the end of the test. */
+/** The list of cleanups of the enclosing `forAll` call. Outside such a call, cleanups run at the end of the test. */
 const currentCleanups = new AsyncLocalStorage<Cleanup[]>();
 
 /**

@@ -9,11 +9,14 @@ import { waitUntil } from "./wait-until.ts";
 const CHANGE_TIMEOUT_MS = 60_000;
 const CALL_TIMEOUT_MS = 5000;
 
-/** Performs the operator's work on pods and permits one step at a time, so that a test can intervene between steps. */
+/**
+ * Performs the operator's work on pods and permits one step at a time, so that a test can intervene between steps. A
+ * permit is the operator's signed permission for a pod to start a member on its volume.
+ */
 export class ManualOperator {
   readonly signer = new PermitSigner();
   readonly clusterUid: string;
-  /** Returns the pods whose members receive the requests. */
+  /** Returns the pods to which this operator sends its requests. */
   readonly pods: () => readonly Pod[];
   #permitCount = 0;
 
@@ -36,7 +39,9 @@ export class ManualOperator {
     };
   }
 
-  /** Builds the permit for a learner that has been added. */
+  /**
+   * Builds the permit with which a pod joins the cluster. The pod's member must already have been added as a learner.
+   */
   async joinPermit(pod: Pod, memberId: bigint, overrides: PermitFields = {}): Promise<PermitFields> {
     const { header, members } = await this.#list();
     const others = members
@@ -89,7 +94,7 @@ export class ManualOperator {
     );
   }
 
-  /** Turns an empty pod into a voter. */
+  /** Adds an empty pod's member as a learner, starts it with a permit, and promotes it. Returns its member ID. */
   async join(pod: Pod): Promise<bigint> {
     const memberId = await this.addLearner(pod);
     const { error } = await this.offer(pod, await this.joinPermit(pod, memberId));
@@ -99,7 +104,9 @@ export class ManualOperator {
     return memberId;
   }
 
-  /** Starts a replacement. Returns the ID of the learner that has the voter's peer URL. */
+  /**
+   * Starts the replacement of the voter `replacedId`. Returns the ID of the new learner, which has the pod's peer URL.
+   */
   async startReplace(pod: Pod, replacedId: bigint): Promise<bigint> {
     const { successor } = await this.#replace(pod, replacedId);
     if (!successor) throw new Error("the response has no successor");

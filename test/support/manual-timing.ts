@@ -6,7 +6,8 @@ interface Sleeper {
 }
 
 /**
- * A client clock that advances only when the test moves it. When `advance` resolves, the code that it woke up has run.
+ * A client clock that advances only when the test moves it. By the time `advance` resolves, the code that was waiting
+ * for the elapsed sleeps has run.
  */
 export class ManualTiming implements Timing {
   #nowMs = 0;

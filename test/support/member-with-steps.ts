@@ -1,7 +1,7 @@
 import { addMemberCommand } from "../../server/cli/member.ts";
 import { runTool, toolCommand } from "../../server/cli/command-line.ts";
 
-/** A variant of `kvorum member` that kills itself with SIGKILL when it reaches the step that $KILL_AT names. */
+/** A variant of `kvorum member` that kills itself with SIGKILL at the startup step named in $KILL_AT. */
 const program = toolCommand("kvorum");
 addMemberCommand(program, (step) => {
   if (step === process.env["KILL_AT"]) process.kill(process.pid, "SIGKILL");

@@ -12,8 +12,9 @@ process.on("exit", () => {
 });
 
 /**
- * A memory limit that the kernel enforces, as in a container. It includes the page cache. The cgroup is a child of this process's
- * own, whose limits therefore still apply. It needs cgroup v1: in v2, a cgroup with processes cannot have children with limits.
+ * A memory limit that the kernel enforces, as in a container. The page cache counts toward the limit. The cgroup is a
+ * child of this process's cgroup, so the parent's limits still apply. It needs cgroup v1, because in v2 a cgroup with
+ * processes cannot have children with limits.
  */
 export class MemoryCgroup implements Disposable {
   readonly #folder = join(ownCgroup(), `kvorum-${randomUUID()}`);
@@ -30,8 +31,8 @@ export class MemoryCgroup implements Disposable {
   }
 
   /**
-   * A command prefix that runs a command under the limit, as in `ClusterOptions.wrapper`. The command keeps the spawned
-   * process ID.
+   * A command prefix that runs a command under the limit, as in `ClusterOptions.wrapper`. The shell is replaced by the
+   * command, so the process ID stays the same.
    */
   get wrapper(): readonly string[] {
     return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', join(this.#folder, "cgroup.procs")];

@@ -13,7 +13,7 @@ export interface NameRecords {
 /** The record types (RFC 1035, RFC 2782). All queries here use the Internet class. */
 const TYPE = { a: 1, srv: 33 } as const;
 const CLASS_INTERNET = 1;
-/** The header flags of an authoritative response, followed by the response code for a name that does not exist. */
+/** The header flags of an authoritative response. */
 const AUTHORITATIVE_RESPONSE = 0x8400;
 /** The response code for a name that does not exist (NXDOMAIN). */
 const NO_SUCH_NAME = 3;
@@ -97,7 +97,7 @@ function randomOctet(): number {
   return 1 + Math.floor(Math.random() * 253);
 }
 
-/** Returns the name in the first question, and the offset of the question's type field. */
+/** Returns the name in a query's first question, and the offset of that question's type field. */
 function readName(query: Buffer): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
   let offset = HEADER_LENGTH;
@@ -108,7 +108,7 @@ function readName(query: Buffer): { readonly name: string; readonly end: number 
   return { name: labels.join(".").toLowerCase(), end: offset + 1 };
 }
 
-/** Encodes a resource record with the name and type of the question. */
+/** Encodes a resource record with the name and type of the query's question. */
 function encodeRecord(query: Buffer, end: number, data: Buffer): Buffer {
   const rest = Buffer.alloc(10);
   query.copy(rest, 0, end, end + 2);

@@ -10,8 +10,8 @@ export type Caller =
 type Selector = NonNullable<AccessPeer["podSelector"]>;
 
 /**
- * Checks whether a policy allows a caller to reach a port. It follows the API reference, as a network plugin does. Each
- * namespace has its name as a label.
+ * Checks whether a policy allows a caller to reach a port. It follows the API reference, as a network plugin does. As
+ * in Kubernetes, each namespace has its name in the label `kubernetes.io/metadata.name`.
  */
 export function allowsIngress({ metadata, spec }: NetworkPolicy, caller: Caller, port: number): boolean {
   return spec.ingress.some(

@@ -26,7 +26,7 @@ export function etcdCluster(spec: EtcdClusterSpecInput = {}, name = "x"): EtcdCl
   };
 }
 
-/** Disables TLS, for tests in which certificates do not matter. Generating them is slow. */
+/** A cluster spec without TLS, for tests in which certificates do not matter. Generating them is slow. */
 export const PLAIN = { tls: { mode: "Disabled" } } as const satisfies EtcdClusterSpecInput;
 
 /** Builds an EtcdBackup of cluster x to store s. */
@@ -49,7 +49,7 @@ export function etcdBackupStore(spec: EtcdBackupStoreSpecInput, name = "s"): Etc
   };
 }
 
-/** A store in a bucket, and one on a volume. */
+/** The spec of a backup store in an S3 bucket. */
 export const BUCKET: EtcdBackupStoreSpecInput = {
   s3: { bucket: "backups", prefix: "team", endpoint: "http://s3:7070", credentialsSecretRef: { name: "keys" } },
 };

@@ -14,7 +14,7 @@ export interface OperatorToolResult {
   readonly exitCode: number | null;
   readonly result: JobResult | undefined;
   readonly lines: readonly string[];
-  /** The peak sampled resident memory. `anonymousMax` is the same without file-backed pages. */
+  /** The highest resident memory that was sampled, in bytes. `anonymousMax` excludes file-backed pages. */
   readonly rssMax: number;
   readonly anonymousMax: number;
 }

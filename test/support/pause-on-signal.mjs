@@ -1,4 +1,7 @@
-/** Preload for a server: SIGUSR2 blocks the main thread for two seconds, as a long garbage collection would. */
+/**
+ * A preload script for a server. On SIGUSR2, it blocks the main thread for two seconds, as a long garbage collection
+ * would.
+ */
 import { existsSync, writeFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 

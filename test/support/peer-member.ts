@@ -41,7 +41,10 @@ export const silentLogger: Logger = {
   error: () => undefined,
 };
 
-/** The log comparison of a member with an empty log. It never reports a conflict. */
+/**
+ * A stub for the check that compares a member's log with a peer's. It describes an empty log and never reports a
+ * conflict.
+ */
 export const emptyLog: PeerHandlers["comparison"] = {
   end: () => ({ index: 0, term: 0, fingerprint: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
   appliedIndexToReport: () => 0,
@@ -222,7 +225,7 @@ export async function connectedPair(options: TestMemberOptions = {}): Promise<re
   return [first, second];
 }
 
-/** Waits until both kinds of stream are open in both directions. */
+/** Waits until each member has both of its message streams to the other member open. */
 export async function waitUntilConnected(first: TestMember, second: TestMember): Promise<void> {
   await vi.waitFor(
     () => {

@@ -3,7 +3,10 @@ import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 /** The fields of a permit. The type is loose so that a test can omit fields or set wrong values. */
 export type PermitFields = Readonly<Record<string, unknown>>;
 
-/** Signs permits as the operator does, with its own key. */
+/**
+ * Signs permits as the operator does, with a newly generated key. A permit is the operator's permission for a pod to
+ * start a member on its volume.
+ */
 export class PermitSigner {
   readonly #privateKey: KeyObject;
   /** The value for `--permit-public-key`. */

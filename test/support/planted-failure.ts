@@ -1,8 +1,8 @@
 import { WriteTxn } from "../../server/mvcc/write-txn.ts";
 
 /**
- * Preload for a server (`--import`) that injects a bug: writing the key "poison" throws. If this module's URL ends in
- * `?member=NAME`, only the member with that name is affected.
+ * A preload script for a server (`--import`) that injects a bug: writing the key "poison" throws. If this module's URL
+ * ends in `?member=NAME`, only the member with that name is affected.
  */
 const targetMember = new URL(import.meta.url).searchParams.get("member");
 if (targetMember === null || process.argv.includes(targetMember)) {

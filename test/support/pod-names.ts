@@ -1,8 +1,8 @@
 import dns from "node:dns";
 
 /**
- * Preload for a server (`node --import`) that resolves pod names to this machine. Only a cluster's DNS would resolve
- * them otherwise. This lets a test on loopback use the same URLs as pods.
+ * A preload script for a server (`node --import`) that resolves the host names of pods to this machine. Normally only
+ * the DNS of a Kubernetes cluster resolves them. This lets a test on loopback use the same URLs as pods.
  */
 const SUFFIX = ".pods.test";
 

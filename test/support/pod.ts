@@ -13,7 +13,7 @@ export interface PodCluster {
   readonly folder: string;
   /** The command that starts `kvorum`. */
   readonly command: readonly string[];
-  /** Set for a release that has no separate metrics and health ports. */
+  /** Whether the release lacks separate metrics and health ports. */
   readonly lacksProbePorts?: boolean;
 }
 
@@ -106,7 +106,10 @@ export class Pod {
     return (await response.json()) as IdentityResponse;
   }
 
-  /** Sends a permit. Returns the HTTP status and the error message from the pod's response. */
+  /**
+   * Sends a permit, which is the operator's signed permission for this pod to start a member. Returns the HTTP status
+   * and the error message from the pod's response.
+   */
   async permit(body: string): Promise<{ readonly status: number; readonly error: string }> {
     const response = await fetch(`${this.server.listenPeerUrl}/kvorum/v1/permit`, { method: "POST", body });
     const { error = "" } = (await response.json()) as { readonly error?: string };
@@ -142,7 +145,10 @@ export class Pod {
   }
 }
 
-/** Returns the command that starts `kvorum`, either from the build or from source. */
+/**
+ * Returns the command that starts `kvorum`. The name "kvorum" selects the build, and "source" runs it from source. Any
+ * other name is the path of a program.
+ */
 export function kvorumCommand(name: string): readonly string[] {
   if (name === "kvorum") return [join(repositoryRoot, "dist/bin/kvorum")];
   if (name === "source") {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The kernel's unit of CPU time in /proc. It is 100 on every Linux that we know of. */
+/** The number of clock ticks per second, in which /proc reports CPU time. It is 100 on every Linux that we know of. */
 const TICKS_PER_SECOND = 100;
 
 /** A process's memory usage as the kernel reports it, in bytes. */

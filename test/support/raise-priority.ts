@@ -2,11 +2,11 @@ import { readdirSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 
 /**
- * Gives all threads of a process the highest scheduling priority. A member's event-loop delay then reflects only that
- * member. Otherwise it reflects how the cores are shared among the test's members, proxy and clients, which would have
- * their own machines in production. As in production, all threads of the process have equal priority.
+ * Gives all threads of a process the highest scheduling priority, so that a member's event-loop delay reflects only
+ * that member. Otherwise the delay would depend on how the test's members, proxy and clients share the cores, although
+ * each would have its own machine in production. As in production, all threads of the process have equal priority.
  *
- * This needs root. Without it, the function only prints a notice.
+ * This needs root. Without root, the function only prints a notice.
  */
 export function raisePriority(pid: number): void {
   try {

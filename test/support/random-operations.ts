@@ -9,7 +9,7 @@ type Compare = MessageInitShape<typeof CompareSchema>;
 
 const KEYS = 60;
 const MAX_LEASES = 12;
-/** Long enough that none expires while a test runs. */
+/** A TTL that is long enough that no lease expires while a test runs. */
 const LEASE_TTL_SECONDS = 100_000n;
 const MAX_TXN_DEPTH = 2;
 
@@ -127,7 +127,8 @@ export class RandomOperations {
 
   #rangeRequest(): Range {
     const keyRange = this.#keyRange();
-    // Go's sort is stable only for short lists. In a long list, keys that tie on the sort target come in any order.
+    // Go's sort is stable only for short lists. In a long list, keys that tie on the sort target come in any order. An
+    // open-ended range is therefore sorted only by key.
     const areTiesAllowed = keyRange.rangeEnd[0] !== 0;
     return {
       ...keyRange,

@@ -2,8 +2,8 @@ import { Metadata, type Client } from "@grpc/grpc-js";
 
 const TIMEOUT_MS = 60_000;
 /**
- * The status of a stream that was canceled after the requested number of responses. Its real final status is not
- * compared.
+ * The status that is reported for a stream that the client canceled after the requested number of responses. It
+ * replaces the stream's real final status, so that tests do not compare that status.
  */
 const ABANDONED_STATUS = { code: -1, details: "left" };
 

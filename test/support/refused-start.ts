@@ -26,7 +26,10 @@ export const ANY_PORTS: readonly string[] = [
   "--initial-cluster=default=http://127.0.0.1:1",
 ];
 
-/** Lists every file under a folder with its size and modification time, except the files that a start may change. */
+/**
+ * Lists every file under a folder with its size and modification time. It omits lock files and the files for which
+ * `mayChange` returns true.
+ */
 export function folderContents(folder: string, mayChange: (name: string) => boolean = () => false): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .toSorted()

@@ -5,8 +5,8 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { atEnd } from "./lifetime.ts";
 
 /**
- * A body, a status code, or a failure. `cut` closes the connection in the middle of the body, `stall` stops sending
- * there, and `silence` sends nothing.
+ * A response body, a status code, or a failure. `cut` closes the connection in the middle of the body, `stall` stops
+ * sending in the middle of the body, and `silence` sends nothing.
  */
 export type ScriptedResponse = Uint8Array | number | "cut" | "stall" | "silence";
 /** The responses to successive requests, by `HOST/PATH`. The last response repeats. */

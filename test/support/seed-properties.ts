@@ -1,4 +1,5 @@
-// A vitest setup file: gives every fast-check property the seed of the run, unless the property names its own.
+// A vitest setup file that gives every fast-check property the test run's random seed, unless the property sets its
+// own.
 import * as fc from "fast-check";
 import { TEST_SEED } from "./test-seed.ts";
 

@@ -19,7 +19,7 @@ const isInstalled = (program: string): boolean => spawnSync(program, ["--version
  * message.
  */
 export async function serviceManager(address: string): Promise<() => Promise<string | undefined>> {
-  // Node does not support Unix datagram sockets.
+  // The listener is written in Python, because Node does not support Unix datagram sockets.
   const missing = ["systemd-notify", "python3"].filter((program) => !isInstalled(program));
   if (missing.length > 0)
     throw new Error(`this test needs ${missing.join(" and ")}: install Debian's systemd and python3`);

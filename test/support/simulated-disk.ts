@@ -47,8 +47,9 @@ export class SimulatedDisk implements Disk {
    * Simulates a power failure and returns the disk as the next process finds it. This instance then rejects every
    * operation.
    *
-   * Without `random`, all unsynced changes are lost. With it, each folder keeps either its old or its new entries. Each
-   * file keeps a prefix of its unsynced changes, and any sectors of the next change.
+   * Without `random`, all unsynced changes are lost. With `random`, each folder keeps either its old or its new
+   * entries. Each file keeps a random prefix of its unsynced changes. If the next change is a write, some of its
+   * sectors may survive too.
    */
   cutPower(random?: Random): SimulatedDisk {
     this.#isDead = true;

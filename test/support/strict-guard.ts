@@ -4,13 +4,19 @@ const rethrow = (error: unknown): never => {
   throw error;
 };
 
-/** A guard that rethrows bugs, so that the test runner sees them. */
+/**
+ * A `ClientGuard` (the error boundary around work for clients) that rethrows every exception, so that the test runner
+ * sees it.
+ */
 export const strictGuard: ClientGuard = {
   run: (_work, task) => void task()?.catch(rethrow),
   onBug: rethrow,
 };
 
-/** Returns a guard that records each bug in `bugs` and fails the work in which it occurred. */
+/**
+ * Returns a guard that records each exception in `bugs`, and aborts the connection, request or stream in which it
+ * occurred.
+ */
 export function recordingGuard(bugs: unknown[]): ClientGuard {
   const onBug = (error: unknown): void => void bugs.push(error);
   return {

@@ -3,8 +3,8 @@ import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
 /**
- * Returns a Job's dependencies for tests. They use the real disk but report unlimited free space. The clock advances
- * one second per read, and pauses return immediately.
+ * Returns a Job's dependencies for tests. They use the real disk but report unlimited free space. The clock advances by
+ * one second each time it is read, and `pause` returns immediately. Log lines are collected in `lines`.
  */
 export function testJobDependencies(
   overrides: Partial<JobDependencies> = {},

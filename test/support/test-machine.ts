@@ -22,7 +22,7 @@ import { InternalRaftRequestSchema } from "../../server/proto/gen/raft_internal_
 import { RangeRequestSchema } from "../../server/proto/gen/rpc_pb.js";
 import type { RangeResponse } from "../../server/proto/gen/rpc_pb.js";
 
-/** A request as a plain object. */
+/** The fields of an `InternalRaftRequest`, as a plain object. */
 export type RequestInit = MessageInitShape<typeof InternalRaftRequestSchema>;
 
 /** Default options for state machine tests. */
@@ -45,14 +45,20 @@ export function text(array: Uint8Array | undefined): string {
   return new TextDecoder().decode(array);
 }
 
-/** A state machine with an in-memory store. It runs synchronously the steps that a real member runs with promises. */
+/**
+ * Wraps the server's `StateMachine` for tests, with an in-memory store and without Raft.
+ *
+ * The state machine's operations are generators. They yield to pause between time slices, or to request stored records.
+ * A real member drives these generators asynchronously. This class drives them synchronously, so that each call returns
+ * its result directly.
+ */
 export class TestMachine {
   readonly machine: StateMachine;
   readonly store = new SortedMap<Uint8Array>();
   nowMs = 0;
   term = 2;
 
-  /** Loads the machine from a store's rows, which must be in key order. */
+  /** Loads the state machine from a store's rows, which must be in key order. */
   constructor(options: Partial<StateMachineOptions> = {}, rows: readonly StoreRow[] = []) {
     this.machine = new StateMachine({ ...MACHINE_OPTIONS, ...options });
     const loader = this.machine.loader();
@@ -63,7 +69,11 @@ export class TestMachine {
     runToCompletion(loader.finish());
   }
 
-  /** Applies one request. It encodes and decodes the request first, as if it came from the log. */
+  /**
+   * Applies one request as the next log entry, and notifies watchers of its changes. The request is encoded and decoded
+   * first, as if it came from the log. If `isClientWaiting` is false, no client of this member needs the response, so
+   * the state machine may skip reads.
+   */
   apply(requestInit: RequestInit, isClientWaiting = true): Outcome {
     const outcome = this.run(this.begin(requestInit, isClientWaiting));
     const { changes, revision } = outcome;
@@ -72,7 +82,10 @@ export class TestMachine {
     return outcome;
   }
 
-  /** Like `apply`, but returns a generator that applies the request step by step. It does not notify watchers. */
+  /**
+   * Like `apply`, but returns a generator with which the caller applies the request step by step. Watchers are not
+   * notified.
+   */
   begin(requestInit: RequestInit, hasWaitingRequest = true): Fetching<Outcome> {
     const request = fromBinary(
       InternalRaftRequestSchema,
@@ -82,7 +95,10 @@ export class TestMachine {
     return this.machine.apply(entry, request, { nowMs: this.nowMs, hasWaitingRequest });
   }
 
-  /** Applies a large write until its keys have begun to change leases. Returns a function that applies the rest. */
+  /**
+   * Starts to apply a large write, and stops while the write is partway through updating the keys attached to leases.
+   * Returns a function that applies the rest of the write.
+   */
   applyUntilLeaseChanges(requestInit: RequestInit): () => Outcome {
     const applying = this.begin(requestInit);
     while (!this.machine.lessor.isChanging)
@@ -90,7 +106,10 @@ export class TestMachine {
     return () => this.run(applying);
   }
 
-  /** Applies a request and returns its response. Throws if the outcome is a fault. */
+  /**
+   * Applies a request and returns its response, which must be of the type `schema`. Throws if the request fails. If the
+   * response has a prebuilt wire encoding, also checks that encoding against the generated protobuf codec.
+   */
   applyAndGetResponse<T extends Message>(schema: GenMessage<T>, requestInit: RequestInit): T {
     const outcome = this.apply(requestInit);
     if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no response");
@@ -124,7 +143,10 @@ export class TestMachine {
     return this.run(resolveDeferred(deferred));
   }
 
-  /** Runs the work to completion without pausing. Calls `onPause` wherever the work would pause. */
+  /**
+   * Runs one of the state machine's generators to completion, and supplies the records that it requests. Where the
+   * generator yields to pause, this method calls `onPause` and continues immediately.
+   */
   run<T>(generator: Fetching<T>, onPause?: () => void): T {
     let step = generator.next();
     while (!step.done) {
@@ -135,14 +157,14 @@ export class TestMachine {
     return step.value;
   }
 
-  /** Returns a record from memory if it is there, and otherwise from the store. */
+  /** Returns the record of a revision. It checks the state machine's memory first, and then the store. */
   fetch(revision: RevisionKey): Uint8Array {
     const record = this.machine.mvcc.record(revision) ?? this.store.get(byteString(rowKey(revision)));
     if (!record) throw new Error(`no record at ${revision.main}/${revision.sub}`);
     return record;
   }
 
-  /** Schedules a compaction and carries it out. */
+  /** Applies a compaction request and, if the request succeeds, runs the compaction to completion. */
   compact(revision: number): Outcome {
     const outcome = this.apply({ compaction: { revision: BigInt(revision), physical: true } });
     if (outcome.fault === undefined) this.finishCompactions();
@@ -159,7 +181,7 @@ export class TestMachine {
     }
   }
 
-  /** Moves everything from the buffer into the store. */
+  /** Writes the state machine's buffered changes to the store. */
   flush(): void {
     const { buffer, consistentIndex, term } = this.machine;
     this.write(runToCompletion(this.machine.seal({ index: consistentIndex, term, confState: undefined })));
@@ -174,7 +196,7 @@ export class TestMachine {
     }
   }
 
-  /** Flushes the buffer and returns the store's rows in order. */
+  /** Flushes the buffered changes and returns the store's rows in key order. */
   rows(): StoreRow[] {
     this.flush();
     const rows: StoreRow[] = [];
@@ -184,7 +206,10 @@ export class TestMachine {
     return rows;
   }
 
-  /** Simulates a restart by loading a new machine from the store's rows. */
+  /**
+   * Simulates a restart. Flushes the buffered changes, and returns a new `TestMachine` that is loaded from the store's
+   * rows.
+   */
   restarted(options: Partial<StateMachineOptions> = {}): TestMachine {
     return new TestMachine(options, this.rows());
   }

@@ -12,7 +12,7 @@ export class V2Registry {
     this.#keys = `${cluster.member(0).clientUrl}/v2/keys`;
   }
 
-  /** Starts a registry that runs until the test ends. `flags` follow the default flags. */
+  /** Starts a registry that runs until the test ends. `flags` are appended to the default flags. */
   static async start(...flags: string[]): Promise<V2Registry> {
     const binary = { name: "etcd-3.5", command: [etcdWithV2()] as const, isKvorum: false };
     const cluster = await Cluster.create({ binary, size: 1, flags: ["--enable-v2", ...flags] });

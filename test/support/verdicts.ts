@@ -16,7 +16,8 @@ export class Verdicts {
   }
 
   /**
-   * Runs a whole harness, prints the totals and exits with the matching code. An exception counts as one more failure.
+   * Runs a harness's main function, prints the totals and exits. An exception counts as one more failure. The exit code
+   * is 0 only if at least one check passed and none failed.
    */
   async conclude(run: () => Promise<void>): Promise<never> {
     try {

@@ -3,8 +3,8 @@ import type { WalSnapshot } from "../../server/wal/record.ts";
 import { readWal } from "../../server/wal/wal-contents.ts";
 
 /**
- * Returns the markers of all valid snapshots, oldest first. A snapshot is valid if it is not newer than the commit
- * index.
+ * Returns the snapshot markers in a WAL, oldest first. A marker is the WAL record that notes a snapshot's index and
+ * term. Markers beyond the commit index are invalid and are omitted.
  */
 export async function readSnapshotMarkers(disk: Disk, folder: string): Promise<readonly WalSnapshot[]> {
   const snapshots: WalSnapshot[] = [];

@@ -5,8 +5,8 @@ import { gather, slicesOf } from "./snapshot-rows.ts";
 import { hashFilePrefix } from "../../server/snapshot/snapshot-file.ts";
 
 /**
- * Writes a database to a new file, with the bytes that a client would receive. `slices` must return the same rows on
- * each call.
+ * Writes a bbolt database to a new file, with the same bytes that a client would receive as a snapshot. `slices` must
+ * return the same rows on each call.
  */
 export async function writeDatabase(
   disk: Disk,
@@ -29,7 +29,10 @@ export async function writeDatabase(
   }
 }
 
-/** Lays out a database as a member does for a large store: from the totals of its records. */
+/**
+ * Computes a database's page layout as a member does for a large store, from only the number and total size of the
+ * records in the `key` bucket.
+ */
 export const layOutByTotals: typeof layOutDatabase = async (buckets, slices) => {
   const { records = [], others = [] } = Object.groupBy(await gather(slices), ({ bucket }) =>
     bucket === "key" ? "records" : "others",

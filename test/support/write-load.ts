@@ -12,7 +12,9 @@ const RETRY_PAUSE_MS = 10;
 const PAGE_KEYS = 1000;
 
 export interface WriteLoadOptions {
-  /** Called for every attempt, so that the membership can change under load. */
+  /**
+   * Returns the clients to write through. It is called for every attempt, so that the membership can change under load.
+   */
   readonly endpoints: () => readonly EtcdClient[];
   readonly perSecond: number;
   readonly prefix: string;
@@ -56,7 +58,7 @@ export class WriteLoad {
   #startedWrites = 0;
   #failedAttempts = 0;
   #isStopped = false;
-  /** Excludes pauses of this machine, so that the measured gaps reflect only the cluster. */
+  /** A clock that excludes pauses of this machine, so that the measured gaps reflect only the cluster. */
   readonly #clock = new AwakeClock();
   #lastAckMs = this.#clock.nowMs();
   #longestGapMs = 0;
@@ -96,8 +98,8 @@ export class WriteLoad {
   }
 
   /**
-   * Stops starting writes, and waits up to `graceMs` for those in flight. A write that is still unacknowledged may or
-   * may not have been applied.
+   * Stops issuing new writes, and waits up to `graceMs` for those in flight. A write that is still unacknowledged may
+   * or may not have been applied.
    */
   async stop(graceMs = 10_000): Promise<void> {
     this.#isStopped = true;
@@ -150,8 +152,9 @@ export class WriteLoad {
   }
 
   /**
-   * Checks a key against its newest acknowledged write. A later revision is valid only if an unacknowledged write, or
-   * another attempt of a retried write, could have produced it.
+   * Checks a key against its newest acknowledged write. At the acknowledged revision, the value must match. A later
+   * revision is valid in two cases. With `keySpace`, an unacknowledged write may have overwritten the key with any
+   * value. Without `keySpace`, another attempt of a retried write may have written the same value again.
    */
   #isConsistent({ write, revision, attempts }: Acknowledged, foundRevision: bigint, value: string): boolean {
     if (foundRevision === revision) return value === this.#value(write);

@@ -22,7 +22,10 @@ const RULES = USUAL_TERMS.map(([pattern, term]) => ({ pattern: new RegExp(`\\b(?
 /** Names that users see in a status or an event, and that therefore cannot change. */
 const PUBLIC_NAMES = /\b(?:LatchCluster|LatchSeedStarted|NotFounded|ClusterFounded)\b/g;
 
-/** Returns `path:line: ...` for each such word in a file's name, comments, identifiers and test titles. */
+/**
+ * Finds the words of `USUAL_TERMS` in a file's name, comments, identifiers and test titles. Returns the findings in the
+ * format `path:line: advice`.
+ */
 export function findDialect(path: string, text: string): string[] {
   const passages = rulesBrokenBy(text).length === 0 ? [] : passagesOf(path, text);
   return [[0, path] as const, ...passages].flatMap(([position, passage]) =>
@@ -62,7 +65,7 @@ function passagesOf(path: string, text: string): (readonly [number, string])[] {
   return [...passages].toSorted(([a], [b]) => a - b);
 }
 
-/** Leaves out what backticks quote, so that a comment can mention a public name such as a suite's. */
+/** Removes the text in backticks, so that a comment can mention a public name, such as the name of a suite. */
 function withoutCodeSpans(comment: string): string {
   return comment.replace(/`[^`]*`/g, "");
 }

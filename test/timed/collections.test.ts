@@ -12,7 +12,7 @@ test("a long Fifo is emptied in linear time", () => {
   const elapsedMs = cpuMsOf(() => {
     while (queue.length > 0) queue.take();
   });
-  // With an array's `shift`, this takes a minute.
+  // With an array's `shift`, this would take a minute.
   expect(elapsedMs).toBeLessThan(500);
 });
 

@@ -11,7 +11,10 @@ import type { Implementation, RunningProxy } from "../conformance/proxy/running-
 import { forAll } from "../support/lifetime.ts";
 import { bytes } from "../support/test-machine.ts";
 
-/** Pairs of proxy implementations. The first is killed while it owns a key, and the second then writes that key. */
+/**
+ * Pairs of leasing proxy implementations. A leasing proxy caches a key while it owns that key through a lease. The
+ * first proxy of a pair is killed while it owns a key, and the second then writes that key.
+ */
 const PROXY_PAIRS: readonly (readonly [killed: Implementation, writing: Implementation])[] = [
   ["kvorum", "kvorum"],
   ["kvorum", "etcd"],

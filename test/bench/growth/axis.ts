@@ -1,7 +1,10 @@
 import type { Contender } from "../production/contender.ts";
 import type { Trial } from "./trial.ts";
 
-/** One measurement of one step. It appears in the table, and also as a chart panel unless `isDetail` is set. */
+/**
+ * One measured value of one benchmark step, such as the p99 latency of puts. `figure` is the name of that value in the
+ * step's results. A curve appears in the table, and also as a chart panel unless `isDetail` is set.
+ */
 export interface Curve {
   readonly step: string;
   readonly figure: string;
@@ -9,7 +12,10 @@ export interface Curve {
   readonly isDetail?: boolean;
 }
 
-/** A quantity that the benchmark increases, and the measurements taken at each of its points. */
+/**
+ * A quantity that the benchmark increases, such as the number of keys, and the measurements taken along the way. Each
+ * value of the quantity at which the benchmark measures is called a point.
+ */
 export interface Axis {
   readonly name: string;
   /** The unit of the points. */
@@ -48,7 +54,7 @@ export function memoryCurve(step: string): Curve {
   return { step, figure: "anonymousMib", title: "memory, MiB" };
 }
 
-/** Keeps a curve out of the chart. */
+/** Returns a copy of the curve that appears only in the table, and not in the chart. */
 export function asDetail(curve: Curve): Curve {
   return { ...curve, isDetail: true };
 }

@@ -10,7 +10,10 @@ const LEGEND_HEIGHT = 34;
 const TEXT_COLOR = "#768390";
 const GRID_COLOR = "rgba(118,131,144,0.25)";
 const SERVER_COLORS = ["#2f81f7", "#d9730d"];
-/** Values that span this factor get a logarithmic scale, on which linear growth is a straight line. */
+/**
+ * A panel gets a logarithmic y-axis if its values are positive and the largest is at least this multiple of the
+ * smallest. With both axes logarithmic, linear growth is a straight line.
+ */
 const MIN_LOG_SPAN = 5;
 
 const COMPACT_NUMBER_FORMAT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
@@ -19,7 +22,7 @@ const AXIS_LABEL_STYLE = {
   formatter: (value: number): string => COMPACT_NUMBER_FORMAT.format(value),
 };
 
-/** Draws one small panel for each curve, and returns the SVG. */
+/** Draws one small panel for each curve that is not marked as a detail, and returns the SVG. */
 export function chart(axis: Axis, results: Results): string {
   const curves = axis.curves.filter(({ isDetail }) => isDetail !== true);
   const left = (panel: number): number => (panel % COLUMNS) * PANEL_WIDTH;
@@ -47,7 +50,7 @@ export function chart(axis: Axis, results: Results): string {
       yAxis: curves.map((curve, panel) => yAxis(curve, results, panel)),
       series: curves.flatMap((curve, panel) => lines(curve, results, panel)),
     });
-    // These attributes serve only interactive charts.
+    // Remove the attributes and styles that only interactive charts need.
     return `${drawing.renderToSVGString().replaceAll(/ (?:ecmeta_\w+|class)="[^"]*"|<style[^]*<\/style>/g, "")}\n`;
   } finally {
     drawing.dispose();

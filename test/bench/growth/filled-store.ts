@@ -19,7 +19,7 @@ export const GB = 1e9;
 const LARGE_VALUE_BYTES = 10 * 1024;
 const FILL_CLIENTS = 8;
 
-/** The curves that `growStore` measures. */
+/** The values that `growStore` measures. Each is plotted or tabulated as one curve over the store sizes. */
 export const STORE_CURVES: readonly Curve[] = [
   { step: "fill", figure: "warmPerSecond", title: "transactions of 100 puts per second", isDetail: true },
   { step: "fill", figure: "diskMib", title: "disk, MiB", isDetail: true },
@@ -40,7 +40,7 @@ export function largeValues(gigabytes: number): Store {
   return { keys: Math.ceil((gigabytes * GB) / LARGE_VALUE_BYTES), valueBytes: LARGE_VALUE_BYTES };
 }
 
-/** Adds the keys that the member lacks, and measures gets and puts of random keys. */
+/** Grows the store from `existingKeys` to its target number of keys, and then measures gets and puts of random keys. */
 export function growStore(trial: Trial, member: ClusterMember, store: Store, existingKeys: number): Promise<void> {
   return trial.measureAll(member, trial.driver(store, { flags: { from: existingKeys } }), {
     fill: sequence(measureLoad("fill", FILL_CLIENTS), measureMemory, measureDisk, checkKeyCount),

@@ -12,7 +12,10 @@ import type { Results } from "./results.ts";
 import { runAxis } from "./run-axis.ts";
 import { CLIENTS } from "./trial.ts";
 
-/** Runs `npm run bench -- growth`. */
+/**
+ * Runs `npm run bench -- growth`, which measures how costs grow along several axes. An axis is a quantity such as the
+ * number of keys, and its points are the values at which the benchmark measures.
+ */
 export async function growth(args: readonly string[]): Promise<void> {
   const options = parseOptions(args);
   await (options.isRedraw ? redraw(options) : measure(args, options));

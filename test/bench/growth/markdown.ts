@@ -3,7 +3,10 @@ import { markdownTable } from "../report.ts";
 import type { Axis } from "./axis.ts";
 import { curveValues, type Results } from "./results.ts";
 
-/** Renders the report of one axis: its setup, one row for each curve and server, and the failures. */
+/**
+ * Renders the Markdown report for one axis, which is a quantity that the benchmark increases. The report has the setup,
+ * one row for each measured value and server, and the failures.
+ */
 export function markdown({ name, unit, method, curves }: Axis, results: Results): string {
   const pointName = (point: number): string => `${formatNumber(point)} ${unit}`;
   const rows = curves.flatMap((curve) =>

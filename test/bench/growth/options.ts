@@ -65,7 +65,7 @@ export interface Options {
   readonly isRedraw: boolean;
 }
 
-/** Parses the arguments after "growth". For --help it prints the text, and the process exits. */
+/** Parses the arguments after "growth". With --help, it prints the help text and exits the process. */
 export function parseOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options: OPTIONS });
   if (values.help) {

@@ -3,7 +3,10 @@ import type { Figures } from "../production/driver.ts";
 
 const SAMPLE_EVERY_MS = 20;
 
-/** Adds the peak anonymous memory of processes, in MiB, to a task's figures. It samples, because the kernel's own peak includes files. */
+/**
+ * Adds the peak anonymous memory of the given processes, in MiB, to a task's results. The memory is sampled, because
+ * the kernel's own peak value includes file-backed pages.
+ */
 export async function withPeakMemory(
   pidByFigure: Readonly<Record<string, number>>,
   task: Promise<Figures>,

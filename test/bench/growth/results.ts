@@ -1,7 +1,10 @@
 import type { Figures } from "../production/driver.ts";
 import type { Curve } from "./axis.ts";
 
-/** The measurements of one axis, as stored in its JSON file. */
+/**
+ * The measurements of one axis, as stored in its JSON file. An axis is a quantity that the benchmark increases, and its
+ * points are the values at which it measures.
+ */
 export interface Results {
   readonly axis: string;
   readonly setup: Readonly<Record<string, string>>;

@@ -18,7 +18,10 @@ export interface AxisRun {
   readonly save: () => void;
 }
 
-/** Adds one server's figures to the results. After a failure, Kvorum stops, and etcd continues at the next point with a fresh store. */
+/**
+ * Measures one server at each point of an axis, such as each number of keys, and adds the measurements to the results.
+ * After a failure, a Kvorum run stops, while an etcd run continues at the next point with a fresh store.
+ */
 export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
   const { axis, results, save } = run;
   const recordFailure = (point: number, reason: string): void => {

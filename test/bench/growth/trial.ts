@@ -15,7 +15,10 @@ export interface TrialOptions {
   readonly record: (step: string, figures: Figures) => void;
 }
 
-/** One server's run along one axis. It owns the cluster and the programs that the axis starts. */
+/**
+ * One server's benchmark run along one axis, such as a growing number of keys. It owns the cluster and the programs
+ * that the run starts.
+ */
 export class Trial implements AsyncDisposable {
   readonly options: TrialOptions;
   readonly #abortController = new AbortController();
@@ -55,7 +58,7 @@ export class Trial implements AsyncDisposable {
     return supervise(`${step}, ${this.options.server.label}`, this.#members, run);
   }
 
-  /** Runs a step, and records its figures at the current point. */
+  /** Runs a step, and records its results for the current point of the axis. */
   async measure(step: string, run: () => Promise<Figures>): Promise<Figures> {
     const figures = await this.run(step, run);
     this.options.record(step, figures);

@@ -19,7 +19,7 @@ export function errorMessages(error: unknown): readonly string[] {
   return [error.message, ...(error.cause === undefined ? [] : errorMessages(error.cause))];
 }
 
-/** Parses the value of a flag. */
+/** Parses the value of a flag, and throws unless it is a positive integer. */
 export function positiveInteger(flag: string, text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 1) throw new Error(`--${flag} must be a positive integer`);

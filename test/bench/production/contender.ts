@@ -3,7 +3,7 @@ import { Cluster } from "../../support/cluster.ts";
 import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { serverBinary, type ServerBinary } from "../../support/server-binary.ts";
 
-/** A server with its extra flags: one column of the report. */
+/** A server that the benchmark compares with others, together with its extra flags. It is one column of the report. */
 export interface Contender {
   readonly label: string;
   readonly binary: ServerBinary;
@@ -25,7 +25,7 @@ process.on("exit", () => {
 export function parseContender(label: string, text: string, memoryLimitMib?: number): Contender {
   const [name = ""] = text.trim().split(/ +(?=--)/);
   const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
-  // A machine that cannot set the limit fails now, before anything is measured.
+  // If this machine cannot set the memory limit, fail before anything is measured.
   if (memoryLimitMib !== undefined) new MemoryCgroup(memoryLimitMib)[Symbol.dispose]();
   return { label, binary: serverBinary(name), flags, memoryLimitMib };
 }

@@ -4,19 +4,19 @@ import { join } from "node:path";
 import type { Workload } from "./driver.ts";
 
 const GIB = 1024 ** 3;
-/** Allowances for the estimate: a row's key and framing, the rate of the two steps that overwrite keys, and preallocated files. */
+/** The estimated size of a stored row's key and framing. */
 const ROW_OVERHEAD_BYTES = 256;
 /** The assumed write rate of the two benchmark steps that overwrite keys. */
 const WRITES_PER_SECOND = 10_000;
 /** The estimated size of a member's preallocated files. */
 export const FIXED_BYTES = GIB / 4;
 
-/** An estimate of the bytes that one store holds before its compaction. */
+/** Estimates the bytes that one store holds before its compaction. */
 export function storeBytes({ keys, valueBytes, seconds }: Workload): number {
   return (keys + 2 * seconds * WRITES_PER_SECOND) * (valueBytes + ROW_OVERHEAD_BYTES);
 }
 
-/** A quota that the workload does not reach. */
+/** Returns a backend quota that the workload does not reach. */
 export function quotaBytes(workload: Workload): number {
   return Math.max(8 * GIB, 4 * storeBytes(workload));
 }

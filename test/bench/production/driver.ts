@@ -16,10 +16,13 @@ export interface Workload {
   readonly seconds: number;
 }
 
-/** The results of one step by name. */
+/** The measured values of one benchmark step, by name. */
 export type Figures = Readonly<Record<string, number>>;
 
-/** Runs one step of `driver/main.go` against a client URL. Rejects if a request fails or returns a wrong result. */
+/**
+ * Runs one step of the Go load generator `driver/main.go` against a client URL. Rejects if a request fails or returns a
+ * wrong result.
+ */
 export type Driver = (endpoint: string, step: string, clients: number) => Promise<Figures>;
 
 /** Options that only some steps need. */

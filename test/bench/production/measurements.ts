@@ -5,7 +5,10 @@ import type { Driver, Figures } from "./driver.ts";
 
 const MIB = 1024 * 1024;
 
-/** One measurement of a member. */
+/**
+ * A function that takes one measurement of a member and returns the measured values. `driver` runs the Go load
+ * generator.
+ */
 export type Run = (member: ClusterMember, driver: Driver) => Promise<Figures>;
 
 /** Runs the measurements in order, and merges their figures. */

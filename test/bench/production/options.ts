@@ -42,13 +42,13 @@ const OPTIONS = {
   help: { type: "boolean", default: false },
 } as const;
 
-/** A transaction of 100 such values fits the default --max-request-bytes. */
+/** The maximum value size. A transaction of 100 values of this size fits within the default --max-request-bytes. */
 const MAX_VALUE_BYTES = 15_000;
 
 export interface Options extends Workload {
   readonly rounds: number;
   readonly steps: readonly Step[];
-  /** etcd comes first. */
+  /** The servers to compare. etcd comes first. */
   readonly contenders: readonly Contender[];
   readonly memoryLimitMib: number | undefined;
   /** Whether each server runs all its steps before the next server starts. */
@@ -56,7 +56,7 @@ export interface Options extends Workload {
   readonly out: string | undefined;
 }
 
-/** Parses the arguments after "production". For --help it prints the text, and the process exits. */
+/** Parses the arguments after "production". With --help, it prints the help text and exits the process. */
 export function parseOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options: OPTIONS });
   if (values.help) {

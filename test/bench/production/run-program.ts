@@ -2,10 +2,10 @@ import { execFile, type PromiseWithChild } from "node:child_process";
 import { promisify } from "node:util";
 
 const exitController = new AbortController();
-// Programs must stop writing before other handlers remove their folders.
+// Abort the programs first, because they must stop writing before other exit handlers remove their folders.
 process.prependListener("exit", () => exitController.abort());
 
-/** Runs a program that is stopped on `signal`, or when this process exits. */
+/** Runs a program, and stops it when `signal` is aborted or this process exits. */
 export function runProgram(
   [program = "", ...args]: readonly string[],
   signal: AbortSignal = exitController.signal,

@@ -5,7 +5,7 @@ import { NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Contender } from "./contender.ts";
 
-/** The conditions of a run. */
+/** The conditions of a benchmark run, as name and value pairs. */
 export type Setup = readonly (readonly [name: string, value: string])[];
 
 /** Returns the command, the versions and the hardware as table rows. Throws if a server cannot be started. */

@@ -11,14 +11,14 @@ import {
 
 export interface Step {
   readonly name: string;
-  /** The steps that must run before it. */
+  /** The names of the steps that must run before this step. */
   readonly needs: readonly string[];
   /** Whether the step runs on a separate, empty member whose syncs are delayed. */
   readonly hasSlowSyncs?: boolean;
   readonly run: Run;
 }
 
-/** The names that targets or other steps refer to. */
+/** The names of the steps that performance targets or other steps refer to. */
 export const FILL = "fill, transactions of 100 puts";
 export const RANDOM_GET = "random get, 100 clients";
 export const UPDATE = "Kubernetes update";

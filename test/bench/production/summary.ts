@@ -9,10 +9,13 @@ export interface Sample {
   readonly figures: Figures;
 }
 
-/** One figure of one server over all rounds. */
+/** One measured value (a figure) of one server, summarized as the median over all rounds. */
 export interface Summary {
   readonly value: number;
-  /** The median of the ratios to the baseline in the same round. Undefined if the baseline was zero in every round. */
+  /**
+   * The median of the per-round ratios to the baseline server's value. Undefined if no round has a finite ratio, for
+   * example because the baseline was always zero.
+   */
   readonly ratio: number | undefined;
 }
 

@@ -3,7 +3,7 @@ import type { Figures, Workload } from "./driver.ts";
 import { summarizeFigure, type Sample } from "./summary.ts";
 import { isMet, findTarget, type Target } from "./targets.ts";
 
-/** The figures that a step can have, in the order of their rows. */
+/** The values that a step can measure, with their labels, in the order of their table rows. */
 const FIGURES = Object.entries({
   warmPerSecond: "per second, warm",
   firstPerSecond: "per second, first seconds",

@@ -21,7 +21,7 @@ const WARM_THROUGHPUT_TARGETS: Readonly<Record<string, RatiosBySize>> = {
 const SNAPSHOT_TIME_TARGETS: RatiosBySize = [1.2, 1];
 const NO_WORSE_THAN_ETCD: RatiosBySize = [1, 1, 1];
 
-/** Returns the target for one figure, if it has one at this store size. */
+/** Returns the target for one measured value of a step, or undefined if the value has no target at this store size. */
 export function findTarget(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
   const column = sizeColumn(size);
   const ratio = column === undefined ? undefined : targetRatios(step, figure)?.[column];

@@ -11,7 +11,9 @@ import { clientWith, securedMember } from "../../support/secured-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { writeConfigFolder, runExample } from "./example-pod.ts";
 
-/** Returns the response body, or undefined if the server is not listening yet. */
+/**
+ * Returns the response body, or undefined if the request fails, for example because the server is not listening yet.
+ */
 function fetchText(url: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     get(url, { rejectUnauthorized: false }, (response) => {

@@ -38,7 +38,10 @@ const fault = fc.record({
 
 const keyOf = (number) => Buffer.from(`k${number}`);
 
-/** Runs random steps. Each compaction records the cluster's contents at the compacted revision. */
+/**
+ * Runs random steps against a cluster whose changes an archiver copies to a backup store. Each method is named after a
+ * kind of step. Each compaction adds the cluster's contents at the compacted revision to `expected`.
+ */
 class History {
   expected = [];
   leases = new Map();
@@ -76,7 +79,8 @@ class History {
     const revision = BigInt((this.compacted += 1 + Math.floor(((newest - this.compacted - 1) * share) / 100)));
     const { kvs } = await this.client.kv.range({ ...ALL_KEYS, revision });
     await this.client.kv.compact({ revision, physical: true });
-    // For the revision of a compaction, the HashKV call returns a hash of the history that was removed.
+    // Hash a snapshot instead of calling HashKV. At the revision of a compaction, that call returns a hash of the
+    // history that was removed.
     const path = join(this.cluster.folder, "original.db");
     run(join(etcdBinaries(), "etcdctl"), [
       `--endpoints=${this.cluster.cluster.endpoints[0]}`,
@@ -146,7 +150,11 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
   );
 });
 
-/** Applies a fault to one file of the archive or of a backup. Only a rebuild notices a changed byte in a snapshot. */
+/**
+ * Applies a fault to one file of the archive or of a backup. The fault "Archive" moves the file to cold storage, where
+ * it cannot be read. A snapshot is truncated instead of having a bit flipped, because only a rebuild would detect a
+ * flipped bit.
+ */
 async function injectFault({ store, root }, { kind, file, at }) {
   const listed = [
     ...(await Array.fromAsync(store.list("_archive"))),
@@ -162,7 +170,10 @@ async function injectFault({ store, root }, { kind, file, at }) {
   else writeFileSync(path, bytes.subarray(0, bytes.length >> 1));
 }
 
-/** Waits until the archiver has listed and read every segment after a fault, and offers the newest revision or needs a backup. */
+/**
+ * Waits until the archiver has listed and read every segment again after a fault, and returns its state. By then the
+ * archiver either reports the newest revision as recoverable or requests a backup.
+ */
 async function waitForRescan(cluster, archiver) {
   const listings = cluster.store.listings + 4 + 2 * Math.ceil((await cluster.segments()).length / 60);
   await expect.poll(() => cluster.store.listings, { timeout: 30_000 }).toBeGreaterThan(listings);

@@ -40,7 +40,7 @@ const grantPermission =
   (client, options) =>
     client.auth.roleGrantPermission({ name, perm: { permType, ...range(key, rangeEnd) } }, options);
 /**
- * Discards the response of a call. Its content differs between any two clusters, so only success or failure is
+ * Wraps a call and discards its response. The response differs between any two clusters, so only success or failure is
  * compared.
  */
 const ignoreResponse =
@@ -51,8 +51,9 @@ const ignoreResponse =
   };
 
 /**
- * Creates the users. alice may read and write keys with the prefix `a`, read `r` and write `w`. bob has no permissions.
- * carol can authenticate only with a certificate.
+ * The calls that create the users, roles, keys and leases and enable auth, mixed with invalid calls. alice may read and
+ * write keys with the prefix `a`, read `r` and write `w`. bob has no permissions. carol can authenticate only with a
+ * certificate.
  */
 const SETUP: Readonly<Record<string, Call>> = {
   "auth on without root": (client, options) => client.auth.authEnable({}, options),

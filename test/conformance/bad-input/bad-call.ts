@@ -20,7 +20,10 @@ export interface BadCall {
 
 type BadCallOptions = Partial<Pick<BadCall, "responses" | "metadata" | "as" | "isMessageIgnored">>;
 
-/** Builds a call from a method and one or more requests that can be encoded. */
+/**
+ * Builds a call from a method and its request, or its list of requests. The requests must be encodable as protobuf
+ * messages.
+ */
 export function badCall<M extends DescMethod>(
   method: M,
   request: MessageInitShape<M["input"]> | readonly MessageInitShape<M["input"]>[],

@@ -24,8 +24,7 @@ export const BAD_MESSAGE_CALLS: readonly BadCall[] = [
   ...malformedRanges,
   rawCall("/etcdserverpb.KV/Put", "0a05ff", codeOnly),
   rawCall("/etcdserverpb.KV/Put", "18ffffffffffffffffff7f", codeOnly),
-  // A known field with the wrong wire type is not tested here if our decoder accepts it (an enum sent as bytes). See
-  // the codec's runtime.
+  // A transaction whose nested operation is truncated.
   rawCall("/etcdserverpb.KV/Txn", "12020a05", codeOnly),
   rawCall("/etcdserverpb.Lease/LeaseGrant", "08", codeOnly),
   rawCall("/etcdserverpb.Lease/LeaseKeepAlive", "08", codeOnly),
@@ -35,7 +34,8 @@ export const BAD_MESSAGE_CALLS: readonly BadCall[] = [
   rawCall("/etcdserverpb.Auth/Authenticate", "0a05ff", codeOnly),
   rawCall("/v3lockpb.Lock/Lock", "0a05ff", codeOnly),
   rawCall("/v3electionpb.Election/Campaign", "0a05ff", codeOnly),
-  // Known fields with the wrong wire type, and unknown fields.
+  // Known fields with the wrong wire type, and unknown fields. wire-types.test.ts tests wrong wire types for every
+  // field.
   rawCall("/etcdserverpb.KV/Range", "0801", codeOnly),
   rawCall("/etcdserverpb.KV/Range", "1a0161", codeOnly),
   rawCall("/etcdserverpb.KV/Range", "f80701"),

@@ -18,7 +18,7 @@ const SERVER_SPECIFIC_FIELDS = new Set(
     " ",
   ),
 );
-/** The responses to nested transactions are nested as deeply as the requests. */
+/** The nesting limit for decoding. It is high because a transaction's response is nested as deeply as its request. */
 const RECURSION_LIMIT = 1000;
 const PASSWORDS = { root: "r", user: "u" } as const;
 

@@ -13,7 +13,10 @@ import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
 
-/** etcd writes an unknown alarm action to its log and crashes when it applies the entry, again on every restart. */
+/**
+ * Checks whether a call has an unknown alarm action. etcd writes such a request to its log, and then crashes when it
+ * applies the entry and again on every restart.
+ */
 const crashesEtcd = ({ text }: { readonly text: string }): boolean => /^Maintenance\/Alarm .*"action"/.test(text);
 
 const { alarm, status } = Maintenance.method;
@@ -30,7 +33,8 @@ test("an unknown enum value in any request field gets the same response as from 
     badCall(roleAdd, { name: "a" }),
     ...unknownEnumCalls.filter((call) => !crashesEtcd(call)),
     badCall(roleGet, { role: "a" }),
-    // Everything that later reports alarms must be able to name this unknown type.
+    // Activate an alarm of an unknown type. The alarm list, the status, /health and /metrics must all be able to report
+    // it.
     badCall(alarm, { action: Action.ACTIVATE, alarm: 99 as AlarmType, memberID: 7n }),
     badCall(alarm, {}),
     badCall(status, {}),

@@ -6,10 +6,10 @@ import { badCall, type BadCall } from "./bad-call.ts";
 
 /** Values that are not defined in any of etcd's enums. */
 const UNKNOWN_VALUES = [7, 99, -1];
-/** The depth to which nested transactions are followed. */
+/** The maximum nesting depth to search for enum fields. A limit is needed because transactions are recursive. */
 const MAX_DEPTH = 6;
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election];
-/** All methods that clients can call, except the one that etcd 3.7 added. */
+/** All methods that clients can call, except RangeStream, which etcd 3.7 added. */
 export const METHODS: readonly DescMethod[] = SERVICES.flatMap(({ methods }) => methods).filter(
   (method) => method !== KV.method.rangeStream,
 );
@@ -27,8 +27,8 @@ export function callsWithUnknownEnums(): readonly BadCall[] {
 }
 
 /**
- * Returns one message for each enum field at any depth, with that field set to `value`. Fills in `key` and `name` where
- * the message has them.
+ * Returns one message for each enum field, including nested fields up to `MAX_DEPTH`, with that field set to `value`.
+ * Fills in `key` and `name` where the message has them.
  */
 function requestsWithEnumValue(message: DescMessage, value: number, depth: number): readonly Fields[] {
   if (depth > MAX_DEPTH) return [];

@@ -10,7 +10,7 @@ const SAMPLE_VALUES = new Map([
   [2, [2, 0x61, 0x61]],
   [5, [1, 0, 0, 0]],
 ]);
-/** The depth to which nested transactions are followed. */
+/** The maximum nesting depth of the fields to test. A limit is needed because transactions are recursive. */
 const MAX_DEPTH = 4;
 
 /** Returns one call for each combination of method, request field (including nested fields) and wrong wire type. */

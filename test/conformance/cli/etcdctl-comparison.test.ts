@@ -8,8 +8,9 @@ import { Cluster } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-// Each row is a line of bash. `ctl` is the tool, and `$K` is a prefix that holds the keys `a` and `ab` at first. `$UP` is a
-// running etcd and `$DOWN` is a closed port. `at` is `ctl` with `--endpoints $UP`.
+// Each row is a line of bash that runs once with etcdctl and once with kvorum. `ctl` runs the tool under test, and `at`
+// runs it with `--endpoints $UP`. `$UP` is the address of a running etcd, and `$DOWN` is a closed port. `$K` is a key
+// prefix that initially holds the keys `a` and `ab`.
 
 /** Both tools succeed, print the same output and leave the same keys. */
 const BOTH_ACCEPT = [

@@ -27,8 +27,8 @@ async function startCluster(server: string): Promise<Cluster> {
 }
 
 /**
- * Extracts the TypeScript examples from a Markdown text. Those marked `no-run` need something that a test lacks, and
- * are only type-checked.
+ * Extracts the TypeScript examples from a Markdown text. Examples marked `no-run` cannot run in the test environment,
+ * so they are only type-checked.
  */
 function extractExamples(markdown: string): readonly { readonly isRun: boolean; readonly text: string }[] {
   return [...markdown.matchAll(/^```ts( no-run)?\n(.*?)^```$/gms)].map(([, noRunMarker, text = ""]) => ({
@@ -55,7 +55,10 @@ test("the examples type-check against the package's declarations", () => {
   installed.checkTypes();
 });
 
-/** The examples run against real etcd only in `npm run verify`, because that takes a minute and a half. */
+/**
+ * The servers to run the examples against. Real etcd is included only in `npm run verify`, because it takes a minute
+ * and a half.
+ */
 const SERVERS = process.env["KVORUM_EXAMPLES"] === "all" ? ["source", "etcd"] : ["source"];
 
 /** The endpoints of `kvorum dev`, which the examples use. */

@@ -6,7 +6,7 @@ import { acquireLock, Client, KeptLease, KeySpace } from "@kvorum/client";
  * the end. The test installs the package, copies this file into the same project and runs it there.
  */
 const endpoints = process.env["ENDPOINTS"].split(",");
-/** Enough writes to take longer than the TTL of the lease. */
+/** The number of writes. Together they take longer than the TTL of the lease. */
 const WRITES = 90;
 const client = new Client({ endpoints, keepalive: { timeMs: 1000, timeoutMs: 1000 } });
 const writerClient = new Client({ endpoints: endpoints.toReversed() });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buildClientPackage } from "../../../tools/client-package.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-/** A user's project: an empty folder in which the client's tarball was installed with plain npm. */
+/** A temporary npm project that imitates a user's. It has the client's tarball installed with `npm install`. */
 export class InstalledPackage {
   readonly folder: string;
 
@@ -25,8 +25,8 @@ export class InstalledPackage {
     };
     npm("pack", source, "--pack-destination", packed);
     writeFileSync(join(project, "package.json"), JSON.stringify({ name: "user", private: true, type: "module" }));
-    // The dependencies that this repository has installed are in npm's cache, so the install needs no network if that
-    // cache is present.
+    // Installing this repository has put the dependencies in npm's cache. If that cache is present, this install needs
+    // no network.
     npm("install", "--prefer-offline", ...readdirSync(packed).map((name) => join(packed, name)));
     return new InstalledPackage(project);
   }

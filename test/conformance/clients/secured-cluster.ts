@@ -10,7 +10,7 @@ import type { ServerBinary } from "../../support/server-binary.ts";
 
 /** The connection details and credentials that a client needs. */
 export interface SecuredCluster {
-  /** Each is host:port, with a host name that the server certificate lists. */
+  /** The members' addresses as host:port, with a host name that the server certificate lists. */
   readonly endpoints: readonly string[];
   readonly caFile: string;
   readonly user: string;
@@ -29,8 +29,8 @@ const ROOT = { name: "root", password: "neither-this" };
 const READ_WRITE = 2;
 
 /**
- * Starts three members with TLS on the client port, with auth enabled, and with a user that may read and write under
- * one prefix.
+ * Starts three members with TLS on the client port and auth enabled. Creates a user that may read and write under
+ * `PREFIX` and `LIBRARY_PREFIXES`.
  */
 export async function startSecuredCluster(binary: ServerBinary): Promise<SecuredCluster> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-clients-"));

@@ -46,8 +46,8 @@ test("a leftover --force-new-cluster flag does not remove members that joined la
   await expect(restartWithForceFlag()).rejects.toThrow("was also set at the last start");
   await cluster.start();
   expect(await driver.list()).toHaveLength(2);
-  // After a start without the flag, it takes effect again. Repeating it is harmless while the cluster has only one
-  // member.
+  // After one start without the flag, the flag takes effect again. Repeating it is harmless while the cluster has only
+  // one member.
   await restartWithForceFlag();
   await restartWithForceFlag();
   expect((await forcedMember.client.members()).members).toHaveLength(1);

@@ -3,15 +3,15 @@ import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 
 /**
- * The result of an etcdutl run, without the details that always differ between programs: timestamps and source
- * locations.
+ * The result of an etcdutl run. Timestamps and source locations are omitted, because they always differ between etcd's
+ * tool and Kvorum's.
  */
 export interface Outcome {
   readonly status: number | null;
   readonly stdout: string;
   /** The last line that begins with "Error:". */
   readonly error: string | undefined;
-  /** The messages of its log lines, except those that bbolt logs. */
+  /** The messages of the info and warning log lines, except those that bbolt logs. */
   readonly messages: readonly string[];
 }
 

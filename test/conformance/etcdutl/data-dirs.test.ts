@@ -73,7 +73,8 @@ test("a command waits for a member that stops within the timeout", async () => {
   const tool = spawn(process.execPath, [main, "defrag", "--data-dir", dataDir, "--timeout=0"], { stdio: "ignore" });
   onTestFinished(() => void tool.kill());
   const exited = once(tool, "exit");
-  // This command starts later, so the first one is already waiting for the lock when it times out.
+  // This second command starts after the first. By the time it times out, the first command is already waiting for the
+  // lock.
   expect(runKvorumTool("defrag", "--data-dir", dataDir, "--timeout=500ms").error).toContain("in use");
   expect(tool.exitCode).toBeNull();
   await member.stop();
@@ -168,7 +169,10 @@ test("both servers refuse to start on the store of a later release", async () =>
   }
 });
 
-/** Waits for a storage version. The member checks whether to update it every four seconds. */
+/**
+ * Waits until the member reports the given storage version. The member checks every four seconds whether to update its
+ * version.
+ */
 async function waitForStorageVersion(endpoint: string, version: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint] });
   await expect.poll(async () => (await client.maintenance.status({})).storageVersion).toBe(version);

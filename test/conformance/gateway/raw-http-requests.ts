@@ -1,6 +1,9 @@
 import { connect } from "node:net";
 
-/** Raw HTTP requests that test the edge cases of Go's server, which accepts some requests that Node's rejects. */
+/**
+ * Raw HTTP requests that test the edge cases of Go's HTTP server, which accepts some requests that Node's server
+ * rejects.
+ */
 export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   "a plain request": "GET /health HTTP/1.1\r\nHost: a\r\n\r\n",
   "two slashes before a gateway path": "POST //v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}",

@@ -78,10 +78,7 @@ interface ResultWithEvents {
   readonly header: { revision?: unknown };
 }
 
-/**
- * Checks whether a result has events. For historical events, etcd's header has the store's revision, while Kvorum's has
- * the revision of the last event.
- */
+/** Checks whether a result has watch events. The header revision of such a result is left out of the comparison. */
 function hasEvents(value: unknown): value is ResultWithEvents {
   return typeof value === "object" && value !== null && "events" in value;
 }

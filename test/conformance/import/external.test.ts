@@ -52,7 +52,8 @@ test("a backup of an external etcd logs in, reports a rejected login, and report
 test("a backup of an etcd with --auto-tls needs its certificate and a matching server name, or disabled verification", async () => {
   const [folder, store] = [tempFolder(), tempFolder()];
   const [port] = await freePorts(1);
-  // This adds a TLS port to the plain URL in $4. The certificate names only the address on which etcd listens.
+  // The script adds a TLS listener to the plaintext client URL, which is argument $4. The generated certificate lists
+  // only the address on which etcd listens.
   const etcd = `exec "$0" "$@" --auto-tls "--listen-client-urls=$4,https://127.0.0.1:${port}"`;
   await startServer(["sh", "-c", etcd, etcdBinary("etcd")], join(folder, "data"));
   copyFileSync(join(folder, "data/fixtures/client/cert.pem"), join(folder, "ca.crt"));

@@ -32,7 +32,11 @@ export function identityOf({ headers, socket }: IncomingMessage): string {
   return parts.filter(Boolean).join(" ") || "anonymous";
 }
 
-/** Adds discovery and TLS to a fake API server, also below the path /behind, and reports each request. */
+/**
+ * Starts a reverse proxy that adds TLS and the discovery documents to a fake API server. It serves the API both at the
+ * root and under the path prefix /behind, and calls `onRequest` for each request. Returns a TLS port and a plaintext
+ * port.
+ */
 export async function startApiProxy(
   target: string,
   { certFile, keyFile }: CertificateFiles,

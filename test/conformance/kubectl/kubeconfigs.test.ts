@@ -63,7 +63,7 @@ function kubeconfig({ cluster = {}, user = { token: "t" }, contexts = [], cluste
   });
 }
 
-/** Returns a user whose login helper runs `script` and then prints the token in $TOKEN. */
+/** Returns a kubeconfig user whose exec credential plugin runs `script` and then prints the token in $TOKEN. */
 function execPluginUser(script, settings = {}) {
   const apiVersion = "client.authentication.k8s.io/v1";
   const credential = `{"apiVersion":"${apiVersion}","kind":"ExecCredential","status":{"token":"%s"}}`;
@@ -84,7 +84,10 @@ async function waitForResult(child) {
   return { code, stdout, stderr, requests: [...new Set(recordedRequests.splice(0))] };
 }
 
-/** Each row writes its files, and may return flags and environment variables. */
+/**
+ * The connection cases. Each row has a title, the identity that the API server must see, and a function that writes the
+ * files. That function may return flags and environment variables.
+ */
 const CONNECTION_CASES = [
   ["a token", "Bearer t", () => kubeconfig()],
   [

@@ -18,7 +18,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { listenTls } from "../../support/tls-port.ts";
 
 interface CertificateFixture {
-  /** A bundle of the CAs that any case trusts, and of the CA that signed `server`. */
+  /** A bundle of the trusted CAs of all test cases, plus the CA that signed the `server` certificate. */
   readonly trustedCaFile: string;
   readonly server: CertificateFiles;
   readonly filesOf: (testCase: CertificateCase) => CertificateFiles;
@@ -78,8 +78,8 @@ test("accepts the same client certificates as etcd", async () => {
   expect(await checkAllCases((testCase) => getsResponse(etcdPort, client(testCase)))).toEqual(expected);
   const kvorumListener = await listenTls({ ...server, trustedCaFile });
   expect(await checkAllCases((testCase) => getsResponse(kvorumListener.port, client(testCase)))).toEqual(expected);
-  // OpenSSL is given the CAs only if no two of them have signed each other. TLS 1.2 also sends certificate chains in a
-  // different format.
+  // Repeat with only each case's own CAs, because Kvorum passes the CAs to OpenSSL only if they do not cross-sign each
+  // other. Use TLS 1.2 this time, because it sends certificate chains in a different format.
   const listenWithCaseCAs = (testCase: CertificateCase) =>
     listenTls({ ...server, trustedCaFile: `${filesOf(testCase).certFile}.ca` });
   expect(
@@ -89,7 +89,10 @@ test("accepts the same client certificates as etcd", async () => {
   ).toEqual(expected);
 });
 
-/** Starts a server with the given certificate and checks whether the client that `call` runs sends it any data. */
+/**
+ * Starts a TLS server with the given certificate and passes its port to `call`, which runs a client. Returns whether
+ * that client sent any data.
+ */
 async function receivesData({ certFile, keyFile }: CertificateFiles, call: (port: number) => void): Promise<boolean> {
   const identity = { cert: readFileSync(certFile), key: readFileSync(keyFile), ciphers: "DEFAULT:@SECLEVEL=0" };
   const listener = createServer({ ...identity, ALPNProtocols: ["h2", "http/1.1"] });
@@ -119,7 +122,7 @@ test("accepts the same server certificates as etcd's client, and sends no data t
     await checkAllCases((testCase) => receivesData(filesOf(testCase), (port) => callWithEtcdctl(port, trustedCaFile))),
   ).toEqual(expected);
   const connect = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile }, silentLogger);
-  // Data that is written before the certificate is verified must be held back too.
+  // The client must also withhold data that is written before it has verified the certificate.
   const call = (port: number): void => {
     const socket = connect({ host: "127.0.0.1", port });
     socket.on("error", () => undefined);

@@ -22,7 +22,7 @@ import {
 } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Long enough for any call, even on a slow machine. */
+/** A timeout that is long enough for any call, even on a slow machine. */
 const CALL_TIMEOUT_MS = 30_000;
 const WAIT_OPTIONS = { timeout: 60_000, interval: 20 };
 
@@ -185,7 +185,8 @@ test.each<[string, () => Promise<PeerTlsSetup>]>([
       ["change", "clusterMemberAttrSet", "clusterVersionSet", "put"].toSorted((a, b) => a.localeCompare(b)),
     );
     expect(learner.entries.map(({ index }) => index)).toEqual(learner.entries.map((_, i) => i + 1));
-    // Later entries arrive over the same streams, most of them in the compact framing that infers their term and index.
+    // Later entries arrive over the same streams. Most use the compact framing, in which the receiver infers the term
+    // and index.
     const previousEntryCount = learner.entries.length;
     for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
     await vi.waitFor(() => expect(learner.entries.length).toBe(previousEntryCount + 5), WAIT_OPTIONS);

@@ -10,7 +10,7 @@ test.each(["etcd", "kvorum"] as const)("the gateway of %s skips a member that is
   const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
   await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
   expect(member.etcdctl("get", "k")).toBe("k\nv\n");
-  // Log output arrives on a different channel than responses, so it may arrive later.
+  // The log arrives through a pipe and the responses over a socket, so a log line may arrive after the response.
   const loggedMessages = (): unknown[] =>
     gateway
       .log()

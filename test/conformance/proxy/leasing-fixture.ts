@@ -11,7 +11,10 @@ import { startProxy, type Implementation, type RunningProxy } from "./running-pr
 /** The implementations of the member and of the two proxies in front of it. */
 export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];
 
-/** A member, a client that bypasses the proxies, and the leasing prefix through which the proxies coordinate. */
+/**
+ * A member, a client that bypasses the proxies, and the leasing prefix. A leasing proxy owns a key, and may serve it
+ * from its cache, while it holds a leased key of the same name under that prefix.
+ */
 export interface MemberFixture {
   readonly member: RunningEtcd;
   readonly direct: Client;
@@ -24,7 +27,7 @@ export interface LeasingFixture extends MemberFixture {
   readonly second: RunningProxy;
 }
 
-/** Starts a member. */
+/** Starts a member and connects a client directly to it. */
 export async function startMemberFixture(server: Implementation): Promise<MemberFixture> {
   const member = await (server === "etcd" ? startEtcd(tempFolder()) : startKvorum(tempFolder()));
   const direct = new Client({ endpoints: [member.endpoint] });
@@ -66,8 +69,8 @@ export async function read(client: Client, key: string): Promise<string | undefi
 }
 
 /**
- * Reads a key through a proxy until the key is owned. That can take several reads: the proxy may first have to start a
- * session, and it does not acquire a key for two seconds after another writer has requested it.
+ * Reads a key through a proxy until the key has an owner. That can take several reads. The proxy may first have to
+ * start a session, and it does not acquire a key for two seconds after another writer has requested that key.
  */
 export async function waitUntilOwned(
   { direct, prefix }: MemberFixture,

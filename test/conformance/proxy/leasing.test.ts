@@ -17,7 +17,8 @@ import {
 import type { RunningProxy } from "./running-proxy.ts";
 
 /**
- * The number of reads that must be served from the cache. The session itself sends one request every twenty seconds.
+ * The number of reads that must be served from the cache. A leasing proxy caches the keys that it owns, and records its
+ * ownership under the leasing prefix.
  */
 const CACHED_READS = 50;
 /** The maximum number of unrelated requests during those reads. The proxy's session sends one every twenty seconds. */

@@ -34,7 +34,10 @@ export function proxyCommand(implementation: Implementation): readonly [string, 
   return [process.execPath, "--no-warnings", join(import.meta.dirname, "../../../server/cli/etcd-main.ts")];
 }
 
-/** Starts `etcd NAME start` on a free port and waits until it logs that it is ready. */
+/**
+ * Starts `etcd gateway start` or `etcd grpc-proxy start` on a free port, and waits until the proxy logs that it is
+ * ready.
+ */
 export async function startProxy(
   implementation: Implementation,
   name: "gateway" | "grpc-proxy",

@@ -3,7 +3,7 @@ const LOG_LINE = /^\s*(DEBUG|INFO|WARN|ERROR|FATAL) /;
 /** Returns the expected lines to compare. Log lines are dropped, because Kvorum's Raft does not log. */
 export function comparedLines(expected: readonly string[]): string[] {
   const lines = expected.filter((line) => !LOG_LINE.test(line));
-  // A directive that only logs has no other output, which the scripts show as "ok".
+  // The test vectors show "ok" for a directive (a script command) that has no output other than log lines.
   return lines.length === 0 && expected.length > 0 ? ["ok"] : lines;
 }
 

@@ -14,13 +14,13 @@ const changeTypes: Readonly<Record<string, ConfChangeType>> = {
   u: ConfChangeType.UpdateNode,
 };
 
-/** Parses changes such as `v1 l2 r3 u4`. */
+/** Parses configuration changes such as `v1 l2 r3 u4`: add voter 1, add learner 2, remove member 3, update member 4. */
 export function parseConfChanges(text: string): ConfChangeSingle[] {
   const tokens = text.trim() === "" ? [] : text.trim().split(" ");
   return tokens.map((token) => ({ type: changeTypes[token[0]!]!, nodeId: BigInt(token.slice(1)) }));
 }
 
-/** Formats changes as in the test vectors. */
+/** Formats changes as in the test vectors of etcd's Raft library. */
 export function describeConfChanges(changes: readonly ConfChangeSingle[]): string {
   return changes.map(({ type, nodeId }) => `${changeTypeLetter(type)}${nodeId}`).join(" ");
 }
@@ -29,7 +29,10 @@ function changeTypeLetter(type: ConfChangeType): string {
   return Object.keys(changeTypes).find((key) => changeTypes[key] === type)!;
 }
 
-/** Returns a runner for a script of configuration changes. Each directive increments the last index. */
+/**
+ * Returns a runner for a script of configuration changes. Each directive (a command of the script) increments the last
+ * log index.
+ */
 export function confChangeScript(): (directive: Directive) => string {
   let members: Members = { configuration: emptyConfiguration, progress: new Map() };
   let lastIndex = 0;

@@ -3,7 +3,7 @@ import type { Configuration } from "../../../server/raft/configuration.ts";
 import type { ProgressStatus } from "../../../server/raft/status.ts";
 import { sortedIds } from "../../../server/raft/sorted-ids.ts";
 
-/** Formats a set of member IDs as in the test vectors. */
+/** Formats a set of member IDs as in the test vectors of etcd's Raft library. */
 export function describeIds(ids: Iterable<NodeId>): string {
   return `(${sortedIds(ids).join(" ")})`;
 }

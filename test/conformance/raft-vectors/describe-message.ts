@@ -14,7 +14,7 @@ const roleNames: Readonly<Record<Role, string>> = {
   "pre-candidate": "StatePreCandidate",
 };
 
-/** Formats a role as in the test vectors. */
+/** Formats a role as in the test vectors of etcd's Raft library. */
 export function describeRole(role: Role): string {
   return roleNames[role];
 }

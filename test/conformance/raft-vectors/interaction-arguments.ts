@@ -11,7 +11,10 @@ const transitions: Readonly<Record<string, ConfChangeTransition>> = {
   explicit: ConfChangeTransition.JointExplicit,
 };
 
-/** Adds members with the options in the directive. */
+/**
+ * Runs an `add-nodes` directive, which is a command in the test scripts of etcd's Raft library. Its arguments give the
+ * number of members to add and their options.
+ */
 export function addNodes(interaction: Interaction, directive: Directive): void {
   const numberOption = (key: string) => argumentValues(directive, key).map(Number)[0];
   const isEnabled = (key: string) => argumentValues(directive, key)[0] === "true";

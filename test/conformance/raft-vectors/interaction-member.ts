@@ -28,7 +28,9 @@ class HistoryStorage extends MemoryStorage {
 }
 
 /**
- * A member in an interaction script, with its Raft node, its storage, its queues of storage work and its state history.
+ * A member in an interaction script, which is a test of etcd's Raft library in which several members exchange messages.
+ * It holds a Raft node, its storage, the queues of pending append and apply work, and every past state of the
+ * application.
  */
 export class InteractionMember {
   readonly config: RaftConfig;

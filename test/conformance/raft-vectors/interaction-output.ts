@@ -1,6 +1,9 @@
 const LOG_LEVELS = ["debug", "info", "warn", "error", "fatal", "none"];
 
-/** Collects the output of a directive. The level "none" suppresses everything except errors. */
+/**
+ * Collects the output of a directive, which is one command of a Raft test script. The log level "none" suppresses all
+ * output that is written here. The script runner then returns errors directly.
+ */
 export class InteractionOutput {
   #text = "";
   #isQuiet = false;

@@ -5,7 +5,10 @@ import { addNodes, proposeConfChange } from "./interaction-arguments.ts";
 
 type Command = (interaction: Interaction, directive: Directive) => void;
 
-/** Returns a runner for a script in which several members exchange messages. */
+/**
+ * Returns a runner for a test script of etcd's Raft library in which several members exchange messages. The runner
+ * executes one directive (a command of the script) and returns its output.
+ */
 export function interactionScript(): (directive: Directive) => string {
   const interaction = new Interaction();
   return (directive) => {

@@ -21,7 +21,10 @@ class RefusedStep extends Error {
   override readonly name = "RefusedStep";
 }
 
-/** A set of members and a network that delivers messages only on command. Every action writes to `output`. */
+/**
+ * A set of Raft members and a simulated network that delivers messages only when a test script requests it. The actions
+ * describe their results in `output`.
+ */
 export class Interaction {
   readonly output = new InteractionOutput();
   readonly #members: InteractionMember[] = [];

@@ -13,7 +13,10 @@ interface Quorum {
   readonly isJoint: boolean;
 }
 
-/** Returns a runner for quorum directives, which compute the committed index or the result of a vote. */
+/**
+ * Returns a runner for the quorum test vectors of etcd's Raft library. Each directive (a command in those files)
+ * computes the committed index or the result of a vote.
+ */
 export function quorumScript(): (directive: Directive) => string {
   return (directive) => {
     const outgoing = argumentValues(directive, "cfgj");
@@ -77,7 +80,7 @@ function describeAcks(voters: ReadonlySet<NodeId>, acked: ReadonlyMap<NodeId, In
   const ascending = sortedIds(voters)
     .map((id) => ({ id, index: acked.get(id) ?? 0 }))
     .toSorted((a, b) => a.index - b.index);
-  // Among voters with equal indexes, the vectors draw a bar only for the first.
+  // Among voters with equal indexes, the expected output has a bar only for the first.
   const barLength = (id: NodeId) => {
     const position = ascending.findIndex((voter) => voter.id === id);
     return position > 0 && ascending[position - 1]!.index < ascending[position]!.index ? position : 0;

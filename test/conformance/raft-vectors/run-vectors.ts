@@ -6,12 +6,15 @@ import { confChangeScript } from "./conf-change-script.ts";
 import { interactionScript } from "./interaction-script.ts";
 import { quorumScript } from "./quorum-script.ts";
 
-/** Runs the directives of one file in order and keeps state between them. */
+/**
+ * Runs one directive (a command in a test vector file) and returns its output. It keeps state between the directives of
+ * a file.
+ */
 export type Script = (directive: Directive) => string;
 
 const MODULE = "go.etcd.io/raft/v3@v3.6.0";
 
-/** The module's folders of vectors, and the script that runs each. */
+/** The folders of test vectors in etcd's Raft module, each with the function that creates its runner. */
 const scriptsByFolder: Readonly<Record<string, () => Script>> = {
   "quorum/testdata": quorumScript,
   "confchange/testdata": confChangeScript,

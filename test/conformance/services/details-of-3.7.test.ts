@@ -11,7 +11,10 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const GRPC_HEADERS = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
-/** Returns the nonzero counts of a family's series that have `requiredLabels`, keyed by the value of `groupLabel`. */
+/**
+ * Returns the nonzero counts in a metric family, keyed by the value of `groupLabel`. Includes only the series that have
+ * `requiredLabels`.
+ */
 async function countsByLabel(
   { clientUrl }: ClusterMember,
   family: string,
@@ -93,7 +96,7 @@ test.each(["etcd-3.7", "source-3.7"])(
     const session = connect(member.clientUrl);
     onTestFinished(() => session.destroy());
     const watch = session.request({ ...GRPC_HEADERS, ":path": "/etcdserverpb.Watch/Watch" });
-    // Watch the key a.
+    // An encoded request that watches the key "a".
     watch.write(Buffer.from("00000000050a030a0161", "hex"));
     await once(watch, "data");
     await Promise.all([once(watch, "data"), client.put("a", "1")]);

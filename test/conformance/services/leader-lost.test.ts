@@ -59,7 +59,7 @@ test("a RangeStream in progress that requires a leader fails after the chunks al
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const { client, clientUrl } = cluster.member(0);
-  // More data than the flow control windows and the client's queue can hold.
+  // Write more data than the flow control windows and the client's queue can hold.
   const keyCount = 40;
   for (let key = 0; key < keyCount; key++) await client.put(`k${String(key)}`, "v".repeat(1_000_000));
   const reader = new Client({ endpoints: [clientUrl] });

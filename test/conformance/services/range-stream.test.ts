@@ -27,8 +27,8 @@ const REQUESTS: readonly Request[] = [
 ];
 
 /**
- * Returns the merged messages of a RangeStream, or its error. They are merged because the API does not specify their
- * sizes.
+ * Returns the merged messages of a RangeStream, or its error. The messages are merged because the API does not specify
+ * how a response is split.
  */
 async function readMerged({ client }: ClusterMember, request: Request, headers = {}): Promise<string> {
   const chunks: RangeResponse[] = [];

@@ -9,7 +9,7 @@ export interface CollectedSpan {
   readonly id: string;
   readonly parentId: string;
   readonly traceState: string;
-  /** 1: internal, 2: server. */
+  /** The span kind: 1 is internal and 2 is server. */
   readonly kind: number;
   readonly hasFailed: boolean;
   readonly attributes: Readonly<Record<string, unknown>>;

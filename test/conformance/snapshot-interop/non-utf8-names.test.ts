@@ -36,8 +36,8 @@ async function sendRawAuthRequest({ clientUrl }: ClusterMember, method: string, 
 }
 
 /**
- * Starts etcd 3.6 with one key, the users a, 0xfe and 0xff, and the role 0xfd, which is granted to a. A member that
- * joins it needs a snapshot.
+ * Starts etcd 3.6 with one key, the users "a", 0xfe and 0xff, and the role 0xfd, which is granted to "a". Its Raft log
+ * is compacted, so a member that joins needs a snapshot.
  */
 async function startEtcd36(): Promise<Cluster> {
   const snapshots = ["--snapshot-count=2", "--snapshot-catchup-entries=1"];

@@ -10,7 +10,10 @@ import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Snapshots of one cluster. `users` has the same revision as `first`, and one more user. */
+/**
+ * The names of three snapshots of one cluster. `users` has the same revision as `first`, and one more user. `later` has
+ * a higher revision.
+ */
 const SNAPSHOTS = ["first", "users", "later"] as const;
 type Snapshot = (typeof SNAPSHOTS)[number];
 

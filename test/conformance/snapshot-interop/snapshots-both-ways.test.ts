@@ -38,7 +38,7 @@ async function readContents(server: Awaited<ReturnType<typeof startEtcd>>): Prom
   return contents;
 }
 
-/** All members use this peer port, because a restored data directory is tied to its peer URL. */
+/** The peer port of every restored member. It is fixed because a restored data directory is tied to its peer URL. */
 const [PEER_PORT = 0] = await freePorts(1);
 const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;
 const RESTORE_FLAGS = ["--initial-cluster", `default=${PEER_URL}`, "--initial-advertise-peer-urls", PEER_URL];

@@ -103,7 +103,10 @@ test("reads a copy of etcd's live database file, whose pages are out of order", 
 });
 
 const ROW_COUNT = 300_000;
-/** The memory that writing the rows may add to the process. It is much less than their 100 MB. */
+/**
+ * The maximum growth of the process's memory while it writes the rows. It is well below the 100 MB of the rows
+ * themselves.
+ */
 const MAX_GROWTH_MIB = 64;
 
 test("writes a 100 MB snapshot in bounded memory, and etcdutl accepts it", async () => {

@@ -64,8 +64,9 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
 };
 
 /**
- * The response that demonstrates each difference. The type requires an entry for every difference. The last test covers
- * the stream limit with TLS.
+ * Maps each difference between 3.6 and 3.7 to the name of the response that demonstrates it. The type requires an entry
+ * for every difference, except those in flags, logs and spans, and the stream limit with TLS. The last test covers that
+ * limit.
  */
 const RESPONSE_BY_DIFFERENCE: Readonly<
   Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>

@@ -12,8 +12,8 @@ import { waitUntil } from "../../support/wait-until.ts";
 const TOKEN = "8A591FAB";
 
 /**
- * Creates members that are configured only with the registry. These flags come after the cluster's default flags, so
- * they override them.
+ * Creates members that find each other only through the registry, which is the cluster that serves as the discovery
+ * service. The discovery flags come after the test cluster's default flags and override them.
  */
 async function createDiscoveryCluster(
   registry: RunningEtcd,

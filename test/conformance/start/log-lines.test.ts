@@ -28,7 +28,10 @@ const COMMON_MESSAGES = [
 const releaseSpecificTexts = (release: "3.6" | "3.7"): string[] =>
   Object.values(RELEASE_SPECIFIC).flatMap((row) => row[release]);
 
-/** Returns the log of a member that treats every request as slow and is restarted after a snapshot. */
+/**
+ * Runs a member that treats every request as slow, and restarts it after it has saved a snapshot. Returns its log lines
+ * and its member ID.
+ */
 async function collectLog(
   server: string,
 ): Promise<{ readonly lines: readonly LogLine[]; readonly id: bigint | undefined }> {
@@ -73,7 +76,7 @@ function normalizeSpaces(text: unknown): string {
   return String(text).replaceAll(/\s+/g, " ").replaceAll(" >", ">").trim();
 }
 
-/** Checks the warnings about the requests of `sendEachKind`. */
+/** Checks the slow-request warnings for the requests that `sendSampleRequests` sends. */
 function expectSlowRequests(lines: readonly LogLine[]): void {
   const stats = lines.filter(({ msg }) => msg === "request stats");
   const first = stats.findIndex((line) => String(line["request content"]).includes("prev_kv"));
@@ -116,7 +119,7 @@ test.each([
   const known = [...COMMON_MESSAGES, ...releaseSpecificTexts("3.6"), ...releaseSpecificTexts("3.7")];
   expect(known.filter((text) => logged.has(text))).toEqual([...COMMON_MESSAGES, ...releaseSpecificTexts(release)]);
 
-  // etcd 3.7 prints the same requests with another protobuf library.
+  // Skip this check for etcd 3.7, which formats the same requests with a different protobuf library.
   if (server !== "etcd-3.7") expectSlowRequests(lines);
 
   if (release === "3.6") return;

@@ -6,7 +6,9 @@ import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-/** Returns a folder's contents without LevelDB's own files, which it rewrites whenever it is opened. */
+/**
+ * Returns a folder's contents without LevelDB's own files, because LevelDB rewrites those whenever it opens the store.
+ */
 function stableContents(folder: string): string {
   return folderContents(folder, (name) => /store-\w+\/(LOG|LOCK|MANIFEST|CURRENT|\d+\.(log|ldb))/.test(name));
 }

@@ -16,8 +16,8 @@ const NON_MEMBER_ID = 0x4242n;
 const SNAPSHOT_COUNT = 10;
 
 /**
- * Adds a request that 3.5 does not support to the log. It sends a proposal, as a follower does when it forwards a
- * client's request to the leader.
+ * Adds a request to the Raft log that etcd 3.5 does not support. It sends the request as a proposal, as a follower does
+ * when it forwards a client's request to the leader.
  */
 async function proposeNewerRequest({ client, peerUrl }: ClusterMember): Promise<void> {
   const { header } = await client.status();
@@ -39,7 +39,10 @@ function countRefusedDowngrades({ logPath }: ClusterMember): number {
   return readFileSync(logPath, "utf8").split("WAL contains newer entries").length - 1;
 }
 
-/** Waits for a storage version. The member checks whether to update it every four seconds. */
+/**
+ * Waits until the member reports the given storage version. The member checks every four seconds whether to update its
+ * version.
+ */
 async function waitForStorageVersion(member: ClusterMember, version: string): Promise<void> {
   await expect.poll(async () => (await member.client.status()).storageVersion, { timeout: 30_000 }).toBe(version);
 }
@@ -57,7 +60,8 @@ test.each([
     await cluster.start();
     await waitForStorageVersion(member, "3.6.0");
 
-    // This entry does not block the downgrade, because the snapshot taken after the cluster version is lowered covers it.
+    // This entry does not block the downgrade. The member takes a snapshot after it lowers the cluster version, and
+    // that snapshot covers the entry.
     await proposeNewerRequest(member);
     etcdctl(member, "downgrade", "enable", "3.5");
     await waitForStorageVersion(member, "3.5.0");

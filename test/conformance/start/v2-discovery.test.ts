@@ -240,7 +240,7 @@ function forward(url: string, incoming: IncomingMessage, response: ServerRespons
   const { method = "GET", headers } = incoming;
   const upstreamRequest = request(url, { method, headers }, (upstreamResponse) => {
     response.writeHead(upstreamResponse.statusCode ?? 0, upstreamResponse.headers);
-    // The response to a wait request sends its headers long before its body.
+    // Flush the headers at once, because the service sends the headers of a long poll well before its body.
     response.flushHeaders();
     upstreamResponse.pipe(response);
   });

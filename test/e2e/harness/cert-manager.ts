@@ -7,8 +7,8 @@ const MODULE = "github.com/cert-manager/cert-manager@v1.21.3";
 const NAME = "cert-manager";
 
 /**
- * Installs cert-manager's CRDs in the throwaway Kubernetes, and runs its controllers, but not its webhook, during
- * `action`.
+ * Installs cert-manager's CRDs in the test Kubernetes cluster, and runs cert-manager's controllers during `action`. Its
+ * webhook is not started.
  */
 export async function withCertManager(action: () => Promise<void>): Promise<void> {
   const sources = [join(import.meta.dirname, "cert-manager.go")];

@@ -6,8 +6,11 @@ import { etcdutlHashes, restoredHash } from "./etcdutl.ts";
 import type { TestCase } from "./test-case.ts";
 
 /**
- * Checks a cluster that was restored from the data in these snapshots while a watch was open. Its hashes must match
- * those of etcdutl's own restore, and the watcher must see one compaction and then resume.
+ * Checks a new incarnation of a cluster, which means that a restore or a recovery has replaced the cluster's data.
+ * `snapshots` must hold the data that was restored.
+ *
+ * The members' hashes must match the hashes that etcdutl's own restore of the snapshots produces. A watcher that was
+ * open during the restore must see one compaction and then resume.
  */
 export async function checkNewIncarnation(
   test: TestCase,

@@ -11,7 +11,10 @@ export function clientCertificate({ data }: Secret, serverName: string): ClientT
   return { ca: field("ca.crt"), cert: field("tls.crt"), key: field("tls.key"), serverName };
 }
 
-/** Returns the TLS settings from the cluster's connection Secret, or undefined until all members accept TLS. */
+/**
+ * Returns the TLS settings that an application gets from the cluster's connection Secret. Returns undefined until all
+ * members accept TLS, or if the Secret does not exist.
+ */
 export async function applicationTls(
   objects: NamespaceObjects,
   { metadata: { name }, status }: EtcdCluster,

@@ -12,7 +12,10 @@ import type { TestCase } from "./test-case.ts";
 const SETTLE_LIMIT_MS = 240_000;
 const POLL_MS = 300;
 
-/** A cluster that a scenario operates on while an observer monitors it. */
+/**
+ * An EtcdCluster that an end-to-end scenario operates on, while an observer writes to it and polls it in the
+ * background.
+ */
 export class ClusterUnderTest {
   readonly name: string;
   readonly observer: Observer;
@@ -45,7 +48,7 @@ export class ClusterUnderTest {
     return pod;
   }
 
-  /** Returns the UIDs of the claims, by claim name. */
+  /** Returns the UIDs of the cluster's PersistentVolumeClaims, by claim name. */
   async claims(): Promise<ReadonlyMap<string, string>> {
     const claims = await this.#test.objects.claims(this.name);
     return new Map(claims.map(({ metadata }) => [metadata.name, metadata.uid]));
@@ -95,7 +98,10 @@ export class ClusterUnderTest {
     }
   }
 
-  /** Checks that most of the target write rate was acknowledged. Otherwise the test would prove little. */
+  /**
+   * Checks that the cluster acknowledged at least 75% of the target write rate, because the test would otherwise prove
+   * little. A low rate fails only if time limits are enforced. A rate of zero always fails.
+   */
   checkWriteRate(writesPerSecond: number): void {
     const rate = this.observer.writer.perSecond;
     this.#test.check(rate > 0, "writes were acknowledged");
@@ -129,8 +135,9 @@ export class ClusterUnderTest {
   }
 
   /**
-   * Waits until `replicas` members vote and serve, no operation is in progress, and all pods are ready. Returns the
-   * elapsed seconds as text. It also checks the pods, because the status may predate the scenario's last action.
+   * Waits until the cluster has settled: it has `replicas` ready voters, no operation is in progress, and all pods are
+   * ready. Returns the elapsed seconds as text. The pods are checked directly, because the status may predate the
+   * scenario's last action.
    */
   async waitUntilSettled(replicas: number, timeoutMs = SETTLE_LIMIT_MS): Promise<string> {
     const startMs = performance.now();
@@ -200,7 +207,10 @@ export class ClusterUnderTest {
     return Number((await firstMember?.client.maintenance.status({}))?.raftTerm);
   }
 
-  /** Returns the cluster's current state, for comparison with the expected end state (invariant I8). */
+  /**
+   * Returns the cluster's current state, for comparison with the expected end state. Invariant I8 requires an operation
+   * to reach the same end state even if the operator is killed partway.
+   */
   async endState(): Promise<EndState> {
     const object = await this.fetchResource();
     const { members = [], clusterID = "", conditions } = object.status ?? {};

@@ -34,8 +34,8 @@ export async function etcdutlHashes(cluster: ClusterUnderTest, revision = 0): Pr
 }
 
 /**
- * Restores a snapshot with etcdutl, bumped to the given revision and marked as compacted, and returns the result's
- * HashKV.
+ * Restores a snapshot with etcdutl, and returns the HashKV of the restored data. The restore bumps the revision to
+ * `revision` and marks it as compacted.
  */
 export async function restoredHash(snapshot: Buffer, revision: number): Promise<number> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-restored-"));

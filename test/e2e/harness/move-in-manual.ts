@@ -9,7 +9,8 @@ import { ROOT } from "./source-chart.ts";
 const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
 
 /**
- * Returns the manual's code block that contains this text, with the scenario's namespaces in place of `shop` and `web`.
+ * Returns the first code block in docs/operator/move-in.md that contains `text`. The example namespaces `shop` and
+ * `webNamespace` are replaced by the scenario's namespaces.
  */
 export function manualBlock(test, text) {
   const blocks = Array.from(MANUAL_PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
@@ -37,7 +38,7 @@ export async function checkApplications(test) {
   );
   const otherNamespaceResult = await putFromPod(test, webNamespace, { value: ROOT.password });
   test.check(otherNamespaceResult === "OK", `an application in another namespace writes: ${otherNamespaceResult}`);
-  // The throwaway Kubernetes enforces no NetworkPolicy, so the test evaluates the stored one.
+  // The test Kubernetes cluster does not enforce NetworkPolicies, so the test evaluates the stored policy itself.
   const policy = JSON.parse(await test.kubectl("get", "networkpolicy", "main-kvorum", "-o=json"));
   const admitted = [test.namespace, webNamespace, "other"].map((namespace) =>
     allowsIngress(policy, { namespace, labels: {} }, 2379),

@@ -5,8 +5,8 @@ import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 /**
- * Runs the built `kubectl kvorum` in the scenario's namespace. The PATH includes kubectl, so it may include etcdctl
- * too.
+ * Runs the built `kubectl kvorum` plugin in the scenario's namespace, and returns its exit code and output. The PATH
+ * starts with `dist/bin` and kubectl's folder, so the plugin may also find an etcdctl there.
  */
 export function runPlugin(test, [command, ...args], { input = "", env = {} } = {}) {
   const PATH = [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":");

@@ -12,12 +12,16 @@ import { runCommands } from "./follow-runbook.ts";
 import { manualBlock } from "./move-in-manual.ts";
 import { ROOT, sourceChart } from "./source-chart.ts";
 
-/** Refers to the copy of the release's Secret that the manual creates. */
+/**
+ * The credentials of the source etcd, as fields of a spec. They refer to the copy of the Helm release's Secret that the
+ * manual tells the user to create.
+ */
 export const SOURCE_CREDENTIALS = { userSecretRef: { name: "etcd-root" }, passwordKey: "etcd-root-password" };
 
 /**
- * Installs real etcd 3.6 or 3.5 as the Helm release `etcd`, enables authentication, and copies its Secret as the manual
- * describes. Returns the addresses of its pods.
+ * Starts the source etcd, which is the existing etcd that a scenario imports or takes over. Installs upstream etcd 3.6
+ * or 3.5 as the Helm release `etcd`, enables authentication, and copies the release's Secret as the manual describes.
+ * Returns the addresses of the pods.
  */
 export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "none", tokens = "jwt" } = {}) {
   const isEtcd35 = release === "3.5";

@@ -56,7 +56,10 @@ export class TestCase {
     return this.#environment.verdicts.check(isPassed, `  ${message}`);
   }
 
-  /** Checks a wall-clock limit. A miss fails the scenario with `--judge-time`, and is otherwise only reported. */
+  /**
+   * Checks a wall-clock limit. Exceeding the limit fails the scenario only with `--judge-time`. Otherwise it is only
+   * reported.
+   */
   checkTime(isMet: boolean, message: string): void {
     if (isMet || this.#environment.enforcesTimeLimits === true) this.check(isMet, message);
     else console.log(`slow   ${message} (fails only with --judge-time)`);
@@ -89,9 +92,9 @@ export class TestCase {
   }
 
   /**
-   * Adds this run's security defaults to a cluster spec, unless the spec configures TLS itself. A plain run disables
-   * TLS. Any other run uses TLS and authentication, and creates an EtcdUser so that the observer can use the connection
-   * Secret.
+   * Adds this run's security defaults to a cluster spec, unless the spec configures TLS itself. With `--plain`, TLS is
+   * disabled. Otherwise the cluster uses TLS and authentication, and this method creates an EtcdUser so that the
+   * observer can use the connection Secret.
    */
   async withSecurityDefaults(cluster: string, spec: object): Promise<object> {
     if ("tls" in spec) return spec;
@@ -114,7 +117,10 @@ export class TestCase {
     );
   }
 
-  /** Applies an EtcdCluster and observes it until its invariants are checked or the test case is closed. */
+  /**
+   * Applies an EtcdCluster and starts an observer, which writes to the cluster and polls it in the background. The
+   * observer runs until the cluster's invariants are checked or the test case is closed.
+   */
   async createCluster(
     name: string,
     spec: EtcdClusterSpecInput,

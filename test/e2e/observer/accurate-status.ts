@@ -1,6 +1,6 @@
 import { formatElapsed, type Observation } from "./observation.ts";
 
-/** The time that the operator may take to detect an outage. */
+/** The maximum time that the operator may take to detect an outage. */
 const DETECTION_LIMIT_MS = 10_000;
 
 /**

@@ -9,7 +9,10 @@ const FAILURE_PAUSE_MS = 20;
 const MAX_CATCH_UP_MS = 1000;
 const KEYS_PER_PAGE = 1000;
 const VALUE_BYTES = 64;
-/** Kept low so that the total rate holds even when responses are slow. */
+/**
+ * The write rate of one lane, which is a loop that sends one write at a time. The rate is low so that the client
+ * reaches its total rate even when responses are slow.
+ */
 const WRITES_PER_SECOND_PER_LANE = 2;
 
 /** The prefix of all keys that the client writes. */
@@ -17,16 +20,16 @@ export const APPEND_PREFIX = "appended/";
 
 /** The write rate and the members to write to. */
 export interface AppendOptions {
-  /** Writes per second. Use 0 for a client that only reads at the end. */
+  /** The number of writes per second. Use 0 if the scenario must not write. */
   readonly perSecond: number;
   /** Returns the members that are currently usable. Called before every write. */
   readonly endpoints: () => readonly Client[];
 }
 
 /**
- * Writes new keys in several concurrent lanes. Each lane sends one write at a time, and each write has a unique key. An
- * unacknowledged write may or may not have been applied. It is never retried, so every response corresponds to exactly
- * one revision.
+ * Writes new keys from several concurrent loops, called lanes. Each lane sends one write at a time, and each write has
+ * a unique key. An unacknowledged write may or may not have been applied. It is never retried, so every response
+ * corresponds to exactly one revision.
  */
 export class AppendingClient {
   readonly #options: AppendOptions;
@@ -65,7 +68,8 @@ export class AppendingClient {
 
   /**
    * Returns the longest time without an acknowledgment since `sinceMs`, excluding pauses of this process. A gap that
-   * began before `sinceMs` counts, and so does one that is still open.
+   * began before `sinceMs` counts in full. While the client is running, the time since the last acknowledgment counts
+   * too.
    */
   longestGapMs(sinceMs = 0): number {
     const from = Math.max(

@@ -1,6 +1,6 @@
 /**
  * Checks invariant I5: the revisions that a watcher receives strictly increase, even across reconnections to other
- * members. No revision may repeat, because every write has its own. Returns the violations.
+ * members. No revision may repeat, because every write has its own revision. Returns the violations.
  */
 export function increasingRevisions(revisions: readonly number[]): readonly string[] {
   const violations: string[] = [];

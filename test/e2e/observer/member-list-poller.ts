@@ -3,7 +3,10 @@ import { hexId } from "../../../operator/types/hex-id.ts";
 import type { Client } from "../../../server/client/client.ts";
 import type { ListedMember } from "./observation.ts";
 
-/** Short, because a new member is a learner only while its server starts, which takes a few tenths of a second. */
+/**
+ * The interval is short because a new member is a learner only while its server starts, which takes a few tenths of a
+ * second.
+ */
 const POLL_INTERVAL_MS = 100;
 const RESPONSE_TIMEOUT_MS = 1000;
 
@@ -47,7 +50,10 @@ export class MemberListPoller {
   }
 }
 
-/** Returns the first successful response from any member. Rejects if all requests fail. */
+/**
+ * Requests a linearizable member list from all members, and returns the first successful response. Rejects if all
+ * requests fail.
+ */
 export async function fetchMemberList(
   clients: readonly Client[],
   timeoutMs: number,

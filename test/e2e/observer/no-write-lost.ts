@@ -1,6 +1,9 @@
 /** A write that the cluster has acknowledged. */
 export interface AcknowledgedWrite {
-  /** Writes in one lane are sequential: each starts after the response to the previous one. */
+  /**
+   * The number of the client's write loop that sent this write. Writes in one lane are sequential: each starts after
+   * the response to the previous write.
+   */
   readonly lane: number;
   readonly key: string;
   readonly value: string;

@@ -33,7 +33,7 @@ export interface ObserverOptions {
 export interface InvariantOptions {
   /** Whether the cluster must still be serving. If false, the data checks are skipped. */
   readonly isAlive?: boolean;
-  /** Invariants that the scenario breaks on purpose, such as I3. */
+  /** The IDs of invariants that the scenario breaks on purpose, such as I3. Their results are omitted. */
   readonly except?: readonly string[];
 }
 
@@ -89,7 +89,10 @@ export class Observer {
     return this.#writer;
   }
 
-  /** Records that the scenario is about to stop these pods, so that this is not counted as a step of the operator. */
+  /**
+   * Records that the scenario is about to stop these pods, so that the quorum check does not attribute the stops to the
+   * operator.
+   */
   markStoppedByScenario(podUids: readonly string[]): void {
     for (const uid of podUids) this.#stoppedByScenario.add(uid);
   }
@@ -103,7 +106,10 @@ export class Observer {
     this.#clients.useTls(tls);
   }
 
-  /** Returns the voters that responded in the latest observation. */
+  /**
+   * Returns the members that responded in the latest observation and whose pods are not terminating. If that
+   * observation has a member list, only voters are returned.
+   */
   servingMembers(): readonly NamedClient[] {
     return this.#servingMembers();
   }
@@ -185,8 +191,8 @@ export class Observer {
   }
 
   /**
-   * Waits for the watcher to reach the revision. The limit exceeds the watch timeout, because a watch may hang on a
-   * deleted pod.
+   * Waits up to 40 seconds for the watcher to reach the revision. This is longer than the watch timeout, because a
+   * watch may hang on a deleted pod.
    */
   async #waitForWatcher(revision: number): Promise<void> {
     for (let n = 0; n < 400 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);

@@ -5,8 +5,9 @@ import type { TimedMemberList } from "./member-list-poller.ts";
 const MAX_GAP_MS = 250;
 
 /**
- * Checks invariant I2: at most one membership change is in progress. No list may contain two learners. Every voter must
- * have been seen as a learner first, except for the members of the first list. Returns the violations.
+ * Checks invariant I2: at most one membership change is in progress. No list may contain two learners. A new voter must
+ * have been seen as a learner first. That rule is skipped for the first list, and for a list that arrived more than
+ * `MAX_GAP_MS` after the previous list. Returns the violations.
  */
 export function oneChangeAtATime(lists: readonly TimedMemberList[]): readonly string[] {
   const violations: string[] = [];

@@ -6,8 +6,9 @@ const MIN_FAULT_TOLERANT_VOTERS = 3;
 /**
  * Checks invariant I3: after every step of the operator, the healthy voters form a quorum. Returns the violations.
  *
- * A step is detected when a voter is added or removed, or when a pod stops that the scenario did not stop. Hibernation
- * and deletion are exempt, because they stop all pods on purpose.
+ * A step is detected when a voter is added or removed, or when a voter's pod stops and the scenario did not stop it.
+ * Hibernation and deletion are exempt, because they stop all pods on purpose. Stopping a pod is also exempt if the
+ * cluster has fewer than three voters.
  */
 export function quorumPreserved(observations: readonly Observation[]): readonly string[] {
   const violations: string[] = [];

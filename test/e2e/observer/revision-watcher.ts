@@ -6,7 +6,10 @@ const RECONNECT_PAUSE_MS = 200;
 /** After this time the watch is reopened on the next member, even if it still works. */
 const WATCH_TIMEOUT_MS = 30_000;
 
-/** Watches all appended keys, rotating through the members, and records the revision of every event. */
+/**
+ * Watches all keys that `AppendingClient` writes, and records the revision of every event. Each reconnection uses the
+ * next member.
+ */
 export class RevisionWatcher {
   readonly #endpoints: () => readonly Client[];
   readonly #revisions: number[] = [];
@@ -24,7 +27,10 @@ export class RevisionWatcher {
     return this.#revisions;
   }
 
-  /** The compact revisions with which watches were canceled. The watcher resumes after each one. */
+  /**
+   * The compaction revisions that the server reported when it canceled watches. The watcher resumes after each of these
+   * revisions.
+   */
   get compactions(): readonly number[] {
     return this.#compactions;
   }

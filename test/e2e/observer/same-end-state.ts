@@ -6,7 +6,10 @@ export interface EndState {
   readonly learners: readonly string[];
   readonly pods: readonly string[];
   readonly claims: readonly string[];
-  /** The number of distinct member IDs ever observed. A step that ran twice adds an extra one. */
+  /**
+   * The number of distinct member IDs that were ever observed. If the operator wrongly adds a member twice, this number
+   * is too high.
+   */
   readonly everMembers: number;
   readonly isAvailable: boolean;
   /** Whether all operations have finished. */

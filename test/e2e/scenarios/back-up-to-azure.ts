@@ -9,7 +9,10 @@ import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { backUpAndRestoreIn } from "./back-up-and-restore.ts";
 
-/** Uses the Azurite emulator, which listens on the host side of the network link to the node. */
+/**
+ * Backs up to Azure Blob Storage and restores the backup. It uses the Azurite emulator, which listens on the host's end
+ * of the network link to the Kubernetes node.
+ */
 export const backUpToAzure: Scenario = {
   id: "backup-azure",
   title: "a backup to Azure Blob Storage, restored into a second cluster",

@@ -1,6 +1,6 @@
 import type { Scenario } from "../harness/scenario.ts";
 
-/** All pods are deleted at once. */
+/** All pods are deleted at once. The members must restart with the same IDs and volumes. */
 export const deleteAllPods: Scenario = {
   id: "delete-all-pods",
   title: "delete all three pods at once",

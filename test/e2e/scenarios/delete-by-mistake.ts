@@ -8,7 +8,10 @@ import { waitUntil } from "../../support/wait-until.ts";
 const DELETION_TIMEOUT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;
 
-/** A user deletes the cluster, applies the same manifest again, and follows the instructions in the status. */
+/**
+ * A user deletes the cluster and applies the same manifest again. Following the instructions in the status, the user
+ * makes the new EtcdCluster adopt the old volumes.
+ */
 export const deleteByMistake: Scenario = {
   id: "adopt",
   title: "a cluster is deleted by mistake and adopts its volumes again",
@@ -71,7 +74,7 @@ export const deleteByMistake: Scenario = {
       (await test.objects.claims("x")).length === 1,
       "after scaling to 1, the other claims are deleted as usual",
     );
-    // I3 does not apply, because the deletion stopped all pods at once.
+    // The quorum invariant I3 does not apply, because the deletion stopped all pods at once.
     await test.checkInvariants(cluster, { except: ["I3"] });
   },
 };

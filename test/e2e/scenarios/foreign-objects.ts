@@ -7,7 +7,7 @@ const IDENTITY_OUTPUT =
 
 /**
  * An application already has a ServiceAccount `shop` and a Service `shop-client` when a user creates the EtcdCluster
- * `shop`.
+ * `shop`. The operator must report the conflict and leave the application's objects unchanged.
  */
 export const foreignObjects: Scenario = {
   id: "foreign-objects",

@@ -34,7 +34,7 @@ export const healArchive: Scenario = {
     const clients = new EtcdClients();
     if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
     const memberClients = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
-    // The writer keeps using these original members for as long as they respond.
+    // The writer keeps using the original pods for as long as they respond.
     const originalMembers = await memberClients();
     const writer = new AppendingClient({ perSecond: 60, endpoints: () => originalMembers });
     writer.start();
@@ -83,7 +83,8 @@ export const healArchive: Scenario = {
         lost.length === 0,
         `the reversal has lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
       );
-      // Without their store, the archiver and the backups would delay the namespace's deletion by 90 s.
+      // Delete these objects first. Once the backup store is gone, the archiver and the backups would delay the
+      // namespace's deletion by 90 s.
       await test.kubectl("delete", "etcdbackupschedule", "h", "--cascade=foreground");
       await test.kubectl("delete", "etcdbackups", "--all");
     } finally {
@@ -148,8 +149,8 @@ async function loseTwoSegments(test) {
 }
 
 /**
- * Checks that a restore that cannot be scheduled stops no member. With a different hostname label, the node matches no
- * member's volume. Running pods are not affected.
+ * Checks that a restore that cannot be scheduled does not stop any member. The test changes the node's hostname label,
+ * so that the node affinity of the members' volumes matches no node. Running pods are not affected.
  */
 async function checkUnschedulableRestore(test, cluster) {
   const setHostnameLabel = (name) =>

@@ -52,7 +52,7 @@ export const importEtcd: Scenario = {
   },
 };
 
-/** Creates the Secrets of the server and of the user root. */
+/** Creates the certificate Secrets for the source etcd's server and for its root user. */
 async function applyCertificates(test) {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-import-"));
   const sourceCA = await TestCA.make(folder.path, "source");

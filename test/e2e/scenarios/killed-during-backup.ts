@@ -3,7 +3,10 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const FAILPOINT = "after-create-backup-job";
 
-/** Invariant I8 for a backup: the Job outlives the operator, and the restarted operator collects its result. */
+/**
+ * Checks invariant I8 for a backup: killing the operator does not change the result. The Job outlives the operator, and
+ * the restarted operator collects the Job's result.
+ */
 export const killedDuringBackup: Scenario = {
   id: "kill-backup",
   title: `a backup; the operator is killed ${FAILPOINT}`,

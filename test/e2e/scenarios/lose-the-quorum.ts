@@ -23,7 +23,8 @@ export const loseTheQuorum: Scenario = {
     const snapshots = await takeSnapshots(recoveredCluster);
     for (const ordinal of [0, 1])
       await test.kubectl("delete", "persistentvolumeclaim", `data-x-${String(ordinal)}`, "--wait=false");
-    // Delete all pods at once, as in a node failure. The survivor must then report its revision without a leader.
+    // Delete all pods at once, as in a node failure. The surviving member must then report its revision even though
+    // there is no leader.
     await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
     const { status } = await recoveredCluster.waitFor("the survivor is named", (object) => {
       const areLostMembersWaiting =
@@ -34,7 +35,7 @@ export const loseTheQuorum: Scenario = {
     test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
 
     await recoverWithWrongCredentials(test);
-    // The finalizer keeps an unresponsive pod in existence, as an unreachable node would.
+    // The finalizer prevents the unresponsive pod from being removed, as an unreachable node would.
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
     await followRunbook(test, "recovery-blocked.md#try-again");

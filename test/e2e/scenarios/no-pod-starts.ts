@@ -2,8 +2,8 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /**
- * No pod can start, as happens with a memory limit that is too low. The operator must repair the cluster without a
- * quorum.
+ * No pod can start, as would happen with a memory limit that is too low. The test uses a nonexistent image. The
+ * operator must repair the cluster even though it has no quorum.
  */
 export const noPodStarts: Scenario = {
   id: "nothing-runs",

@@ -6,7 +6,8 @@ import type { Scenario } from "../harness/scenario.ts";
 const QUOTA_BYTES = 2 * 1024 * 1024;
 
 /**
- * Three members reach their quota. The user's etcdctl connects to only one of them, as it would through the Service.
+ * Three members reach their quota, and a user follows the NoSpace runbook. The user's etcdctl connects to only one
+ * member, as it would through the Service.
  */
 export const noSpace: Scenario = {
   id: "no-space",

@@ -12,7 +12,10 @@ interface Interruption {
   readonly startOperation: (test: TestCase, cluster: ClusterUnderTest) => Promise<void>;
   /** The number of members at the end. The cluster starts with three. */
   readonly replicas: number;
-  /** The expected number of distinct member IDs over the whole scenario. A step that runs twice adds an extra one. */
+  /**
+   * The expected number of distinct member IDs over the whole scenario. If the operator wrongly adds a member twice,
+   * the actual number is higher.
+   */
   readonly everMembers: number;
 }
 

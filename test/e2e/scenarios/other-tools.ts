@@ -19,8 +19,8 @@ const KVORUM_KINDS = "etcdclusters,etcdusers,etcdrestores,etcdbackups,etcdbackup
 const OWNED_KINDS = "secrets,serviceaccounts,configmaps,services,networkpolicies,poddisruptionbudgets,statefulsets";
 
 /**
- * Simulates what GitOps tools and namespace backups do to a cluster. It runs with the chart's Role and a ResourceQuota,
- * while clients write.
+ * Simulates how GitOps tools and namespace backup tools delete and re-create a cluster's objects. Clients write
+ * throughout. The operator has only the chart's Role, and the namespace has a ResourceQuota.
  */
 export const otherTools: Scenario = {
   id: "other-tools",
@@ -44,7 +44,8 @@ export const otherTools: Scenario = {
       const action = (): Promise<void> => deleteAndRestore(test, cluster, cascade);
       await checkWritesSurvive(test, cluster, `SnapshotThenDelete, --cascade=${cascade}`, action);
     }
-    // I3 and I4 do not apply: the scenario itself stops all pods, and each restore creates a new cluster ID.
+    // The invariants I3 (quorum) and I4 (one cluster ID) do not apply. The scenario itself stops all pods, and each
+    // restore creates a new cluster ID.
     await test.checkInvariants(cluster, { isAlive: false, except: ["I3", "I4"] });
   },
 };

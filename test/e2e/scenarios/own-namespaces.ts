@@ -30,7 +30,11 @@ export const ownNamespaces: Scenario = {
   },
 };
 
-/** Checks that both shortcuts are rejected, and then removes the namespace as docs/operator/install.md describes. */
+/**
+ * Removes the namespace as docs/operator/install.md describes. First checks that the steps cannot be skipped: the
+ * namespace cannot be deleted while the operator watches it, and it cannot be removed from `watchNamespaces` while it
+ * contains a cluster.
+ */
 async function stopWatchingNamespace(test: TestCase): Promise<void> {
   const tryDeleteNamespace = (...flags: readonly string[]) =>
     test.refusal("delete", "namespace", test.namespace, ...flags);

@@ -3,8 +3,8 @@ import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /**
- * The StorageClass allows expansion, but the harness's provisioner expands only claims that are annotated with its
- * name.
+ * Requests a volume expansion that is accepted but never performed. The StorageClass allows expansion, but the test
+ * provisioner expands only claims that are annotated with its name. The scenario overwrites that annotation.
  */
 export const unexpandedVolume: Scenario = {
   id: "unexpanded",

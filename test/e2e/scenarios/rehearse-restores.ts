@@ -50,7 +50,7 @@ export const rehearseRestores: Scenario = {
       });
       test.check(true, `${reason}: ${message}`);
     };
-    // The members of a paused cluster keep their resources.
+    // The cluster is paused, so its members keep their resources and the change affects only the rehearsal's Job.
     await cluster.patch({ paused: true, resources: { requests: { cpu: "900" } } });
     await expectRehearsalResult(/Unknown Unschedulable/);
     await cluster.patch({ resources: { requests: null, limits: { memory: "256Mi" } } });

@@ -97,8 +97,8 @@ export const rotateCA: Scenario = {
 };
 
 /**
- * Backdates the Secrets so that the CA has been active for a year and each certificate has used three quarters of its
- * lifetime.
+ * Backdates the Secrets so that the CA has been active for a year and each certificate has reached three quarters of
+ * its lifetime.
  */
 async function simulateOneYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   const activeSince = new Date(Date.now() - CERTIFICATE_LIFETIME_MS - DAY_MS).toISOString();
@@ -109,7 +109,7 @@ async function simulateOneYear(test: TestCase, cluster: ClusterUnderTest): Promi
     hasShared: false,
     ordinals: [0, 1, 2],
   });
-  // Start with the backup Jobs' certificate, because it is the last one that the old CA signed.
+  // Start with the backup Jobs' certificate, because it is the last remaining certificate that the old CA signed.
   for (const desired of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
     const agedSecret = await issueSecret(desired, { caSecret, former: undefined, nowMs });
     await writeSecret(test, desired.secret, { "tls.crt": agedSecret["tls.crt"], "tls.key": agedSecret["tls.key"] });
@@ -150,8 +150,9 @@ async function firstTwoPodUids(cluster: ClusterUnderTest): Promise<string> {
 }
 
 /**
- * Waits for the two running members one at a time, so that their certificates differ for a while. It annotates each
- * pod, because the kubelet refreshes a pod's Secrets when the pod changes.
+ * Waits until each of the two running members satisfies the predicate. It annotates each pod, because the kubelet
+ * refreshes a pod's Secrets when the pod changes. The members are handled one at a time, so that their certificates
+ * differ for a while.
  */
 async function waitForMembers(
   test: TestCase,

@@ -16,7 +16,10 @@ const SPEC = {
   scheduling: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
 } as const;
 
-/** Adds a container that never exits, as a service mesh does. Its name sorts before those of the operator's containers. */
+/**
+ * A JSON patch that injects a sidecar container that keeps running until it is terminated, as a service mesh does. The
+ * sidecar's name sorts before the names of the operator's containers.
+ */
 const SIDECAR_PATCH = `[JSONPatch{op: "add", path: "/spec/containers/0", value: Object.spec.containers{
   name: "a-proxy",
   image: object.spec.containers[0].image,
@@ -29,7 +32,10 @@ const SIDECAR_PATCH = `[JSONPatch{op: "add", path: "/spec/containers/0", value: 
   }
 }}]`;
 
-/** Requires MutatingAdmissionPolicy, which is available from Kubernetes 1.36. */
+/**
+ * Backs up and restores a cluster in a namespace with a ResourceQuota and injected sidecars. It requires
+ * MutatingAdmissionPolicy, which is available from Kubernetes 1.36.
+ */
 export const sharedNamespace: Scenario = {
   id: "shared-namespace",
   title: "backup and restore under a quota that requires limits, with a sidecar in every pod",
@@ -99,8 +105,8 @@ async function injectSidecars(test: TestCase): Promise<void> {
   await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicy", spec });
   await test.apply({ ...commonFields, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY_NAME } });
   const pod = ["run", "probe", "--image=none", "--labels=mesh=on", "--dry-run=server"];
-  // The namespace's security profile rejects this pod with an error that lists all its containers, including an
-  // injected one.
+  // The namespace's security profile rejects this pod. The error lists all of the pod's containers, so it shows whether
+  // the sidecar was injected.
   await waitUntil(
     "the policy is in effect",
     async () => (await test.refusal(...pod))?.includes("a-proxy") || undefined,

@@ -19,7 +19,10 @@ const LEASE_SECONDS = 30n;
 const LEASED_KEY = Buffer.from("leased");
 const WAIT_OPTIONS = { timeoutMs: 300_000, everyMs: 1000 };
 
-/** A simulated application that writes, watches and renews a lease through the members passed to `moveTo`. */
+/**
+ * A simulated application that writes, watches and keeps a lease alive. It connects to the members whose addresses were
+ * last passed to `moveTo`.
+ */
 class Application {
   clients = [];
   writer = new AppendingClient({ perSecond: 20, endpoints: () => this.clients });

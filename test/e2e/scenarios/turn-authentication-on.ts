@@ -7,8 +7,8 @@ const ROOT = { name: "root", password: "secret" } as const;
 
 /**
  * Enables authentication as `etcdctl auth enable` does, on a healthy cluster without TLS. The cluster keeps serving,
- * and the status reports that the operator needs a login. The scenario runs without an observer, because the observer
- * has no login either.
+ * and the status reports that the operator needs credentials. The scenario runs without the background observer,
+ * because the observer has no credentials either.
  */
 export const turnAuthenticationOn: Scenario = {
   id: "authentication",

@@ -16,8 +16,8 @@ const MEMBER_DOWN_MS = 5000;
 const ROOT = { name: "root", password: "secret" } as const;
 
 /**
- * Moves a cluster from Disabled through Optional to Required TLS and back, under continuous writes and a watch. With
- * certificates, the operator needs no login. Each change starts while one member is down.
+ * Moves a cluster from Disabled through Optional to Required TLS and back, under continuous writes and a watch. The
+ * operator authenticates with its certificate, so it needs no password. Each change starts while one member is down.
  */
 export const turnTlsOn: Scenario = {
   id: "tls",
@@ -88,8 +88,8 @@ async function canRead(cluster: ClusterUnderTest, scheme: "http" | "https", tls?
 }
 
 /**
- * Checks that the peer port, through which a caller can change the cluster, requires a certificate issued for that
- * purpose. Application certificates must be rejected even though the same CA signs them.
+ * Checks that the peer port requires a certificate that was issued for peer access, because a caller can change the
+ * cluster through that port. Application certificates must be rejected even though the same CA signs them.
  */
 async function checkPeerPortAccess(
   test: TestCase,

@@ -134,7 +134,10 @@ export const changeWithPlugin: Scenario = {
   },
 };
 
-/** An EtcdUser of `x` copies a key from `x-restored`, which has a different CA and different users. */
+/**
+ * Checks that an EtcdUser of `x` can copy a key from `x-restored` with the undo command. That cluster has a different
+ * CA and different users.
+ */
 async function undoFromOtherCluster(test) {
   if (test.isPlain) return;
   await etcdctlAsRoot(test, "x-restored", "put", "/shop/a", "lost");

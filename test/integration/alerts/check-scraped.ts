@@ -92,8 +92,8 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
 }
 
 /**
- * Returns a scrape target with the labels that the Prometheus Operator gives a pod, and those that the PodMonitor
- * reads.
+ * Returns a scrape target for a pod. It has the labels that the Prometheus Operator adds, and the meta labels that the
+ * PodMonitor's relabelings read.
  */
 function scrapeTarget(address: string, namespace: string, name: string): object {
   const meta = { __meta_kubernetes_namespace: namespace, __meta_kubernetes_pod_label_kvorum_io_cluster: CLUSTER_NAME };

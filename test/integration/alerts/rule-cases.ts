@@ -1,4 +1,7 @@
-/** The values of series at each minute, in promtool's notation. Undefined removes a series of the healthy cluster. */
+/**
+ * The values of each series at each minute, in promtool's notation. A value of undefined removes that series from
+ * `HEALTHY`.
+ */
 export type Series = Readonly<Record<string, string | undefined>>;
 
 export interface RuleCase {

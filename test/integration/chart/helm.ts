@@ -16,7 +16,9 @@ export function helm(...args: readonly string[]): KubectlResult {
   return { isDone: status === 0, text: status === 0 ? stdout : `${stdout}${stderr}` };
 }
 
-/** Renders a chart. Each value is an argument of `--set`, or a flag of its own if it begins with a dash. */
+/**
+ * Renders a chart. Each value is passed to `--set`, unless it begins with a dash, in which case it is passed as a flag.
+ */
 export function template(values: readonly string[], chart = CHART): KubectlResult {
   const flags = values.map((value) => (value.startsWith("-") ? value : `--set=${value}`));
   return helm("template", "kvorum", chart, `--namespace=${NAMESPACE}`, KUBE_VERSION, ...flags);

@@ -22,9 +22,9 @@ export interface Comparison {
 }
 
 /**
- * Compares a watcher's state and a list from the watch cache with a quorum list. Some objects, such as leases, keep
- * changing, so a comparison that finds differences is retried. An object that one view has lost or never received stays
- * different.
+ * Compares a watcher's state, and a list from the watch cache, with a quorum list. Some objects, such as leases, keep
+ * changing, so a comparison that finds differences is retried. A real loss still shows, because an object that one view
+ * lacks differs in every attempt.
  */
 export async function compareWatcher(api: KubeApi, { resource, state }: ResourceWatcher): Promise<Comparison> {
   for (let attempt = 1; ; attempt++) {
@@ -76,8 +76,8 @@ export async function compareAllKeys(members: readonly ClusterMember[], revision
 }
 
 /**
- * Returns the keys under a prefix with their modification revisions. Reads from this member alone, once it has reached
- * the revision.
+ * Returns the keys under a prefix with their modification revisions. Reads only this member's own data, and waits until
+ * the member has reached the revision.
  */
 async function readKeysAtRevision(member: ClusterMember, revision: bigint, prefix: string): Promise<View> {
   const view = new Map<string, string>();

@@ -42,7 +42,7 @@ export class ObjectChurn {
     this.#options = options;
   }
 
-  /** The responses that are impossible for an object that has a single writer. */
+  /** Descriptions of the responses that should be impossible, given that each object has a single writer. */
   get violations(): readonly string[] {
     return this.#violations;
   }
@@ -62,8 +62,8 @@ export class ObjectChurn {
   }
 
   /**
-   * Reads every object that was ever written with a quorum read, and returns the states and objects that no write
-   * explains.
+   * Reads every object that was ever written, with a quorum read. Returns the number of objects, and a mismatch for
+   * each state or object that no write can have produced.
    */
   async verify(): Promise<{ readonly objects: number; readonly mismatches: readonly string[] }> {
     const { api, namespace } = this.#options;
@@ -144,8 +144,8 @@ export class ObjectChurn {
       const problem = this.#model.recordRead(key, found);
       if (problem !== undefined) this.#recordViolation(problem);
       if (this.#model.isCertain(key)) return;
-      // The unanswered write may still take effect. Overwrite the version that was read. Once that is acknowledged, the
-      // earlier write cannot succeed.
+      // The unanswered write may still take effect, so overwrite the version that was read. Once the overwrite is
+      // acknowledged, the earlier write cannot succeed.
       await this.#overwrite(key, found);
     } catch (error) {
       if (!(error instanceof KubeFailure)) throw error;

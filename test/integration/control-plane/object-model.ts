@@ -1,4 +1,4 @@
-/** A possible state of an object: its content, which is unique to one write, and its version if that is known. */
+/** A possible state of an object. The content is unique to one write. The version is set if it is known. */
 export interface ObjectState {
   readonly content: string;
   readonly resourceVersion?: string;

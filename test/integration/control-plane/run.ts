@@ -42,7 +42,7 @@ export interface Run {
   readonly churn: ObjectChurn;
   readonly killer: MemberKiller;
   readonly times: WriteTimes;
-  /** How often each watch cache had been filled before anything was killed. */
+  /** The number of times that each watch cache had been initialized before the first member was killed. */
   readonly cachesAtStart: ReadonlyMap<string, number>;
 }
 
@@ -99,7 +99,7 @@ function createWatcher(api: KubeApi, resource: WatchedResource, random: Random, 
   return new ResourceWatcher(api, resource, { random, ...(resource.name === "pods" && { onObject }) });
 }
 
-/** Returns how many times each watch cache has been filled. */
+/** Returns the number of times that each of the API server's watch caches has been initialized. */
 export async function cacheInitializationCounts(api: KubeApi): Promise<ReadonlyMap<string, number>> {
   return metricValues(await api.text("GET", "/metrics"), "apiserver_watch_cache_initializations_total");
 }

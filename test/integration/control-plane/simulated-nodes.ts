@@ -5,7 +5,7 @@ import { PodLedger } from "./pod-ledger.ts";
 const LEASE_RENEWAL_MS = 10_000;
 const LEASE_SECONDS = 40;
 const RETRY_PAUSE_MS = 200;
-/** The number of pods that are processed at once. The others wait. */
+/** The maximum number of pods that are processed at once. The others wait. */
 const MAX_CONCURRENT_PODS = 32;
 const NOT_FOUND = 404;
 const CONFLICT = 409;

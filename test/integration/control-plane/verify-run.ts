@@ -51,8 +51,8 @@ export async function verifyDeploymentSizes(verdicts: Verdicts, { scaling }: Run
 }
 
 /**
- * Stops killing members, checks that there were enough kills, including a leader, and reports which members were
- * killed.
+ * Stops killing members and reports which ones were killed. Checks that there were enough kills, and that at least one
+ * of them hit a leader.
  */
 export async function stopAndVerifyKills(verdicts: Verdicts, { killer, options }: Run): Promise<void> {
   await killer.stop();

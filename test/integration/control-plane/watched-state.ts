@@ -3,7 +3,7 @@ import type { KubeEvent, KubeList, KubeObject } from "./kube-api.ts";
 /** Objects by `namespace/name` (or `name`), each with its resourceVersion. */
 export type View = ReadonlyMap<string, string>;
 
-/** This many violations are enough to diagnose a failed run. */
+/** The maximum number of recorded violations, which is enough to diagnose a failed run. */
 const MAX_VIOLATIONS = 100;
 
 /**
@@ -64,8 +64,8 @@ export class WatchedState {
   }
 
   /**
-   * Checks that versions increase. Only an expiring lease deletes several objects at once, and those events share one
-   * version.
+   * Checks that versions increase. A bookmark may repeat the last version. Consecutive deletions may also share a
+   * version, because an expiring lease deletes several objects at once.
    */
   #checkOrder(type: KubeEvent["type"], resourceVersion: number): void {
     const last = this.#last;

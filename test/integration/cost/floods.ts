@@ -6,8 +6,8 @@ const CONNECTIONS = 60;
 const FLOOD_MS = 3000;
 
 /**
- * Returns floods in which 60 connections each repeat the same small HTTP request as soon as the response arrives. One
- * request takes a millisecond or two. Together they must not monopolize the event loop.
+ * Returns request floods. In each flood, 60 connections repeat the same small HTTP request as soon as its response
+ * arrives. One request takes a millisecond or two, but together the requests must not monopolize the event loop.
  */
 export function floods(): readonly ExpensiveRequest[] {
   return [

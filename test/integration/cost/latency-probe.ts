@@ -1,10 +1,7 @@
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { EtcdClient } from "../../support/etcd-client.ts";
 
-/**
- * The interval between the probe's calls, and how long it continues after the expensive request, which may still delay
- * later calls.
- */
+/** The interval between the probe's calls. */
 const INTERVAL_MS = 20;
 /** How long the probe continues after `stop`, because the expensive request may still delay later calls. */
 const LINGER_MS = 500;

@@ -20,7 +20,9 @@ const CONCURRENCY = 64;
 /** How long a streaming call stays open. The server has sent its responses by then. */
 const STREAM_MS = 30;
 const TIMEOUT_MS = 20_000;
-/** Headers that a client should not send. One call in `UNUSUAL_HEADER_ONE_IN` includes one of them. */
+/**
+ * Headers that a client should not send. On average, one of every `UNUSUAL_HEADER_ONE_IN` calls includes one of them.
+ */
 const UNUSUAL_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "grpc-timeout": "-1S" },
   { "grpc-timeout": "99999999H" },
@@ -37,7 +39,7 @@ const UNUSUAL_HEADERS: readonly Readonly<Record<string, string>>[] = [
   { "content-type": "text/plain" },
 ];
 const UNUSUAL_HEADER_ONE_IN = 8;
-/** One call in this many also has its gRPC frame mutated. */
+/** On average, one of every `CORRUPT_FRAME_ONE_IN` calls also has its gRPC frame mutated. */
 const CORRUPT_FRAME_ONE_IN = 10;
 
 /** Calls every gRPC method with mutated messages. */

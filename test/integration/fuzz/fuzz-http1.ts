@@ -3,7 +3,7 @@ import type { FuzzStats } from "./fuzz-stats.ts";
 
 const TIMEOUT_MS = 20_000;
 
-/** One request over plain HTTP. */
+/** One HTTP/1.1 request. */
 export interface Http1Request {
   readonly method: string;
   readonly path: string;

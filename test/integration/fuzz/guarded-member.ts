@@ -16,7 +16,10 @@ const KEYS = 100;
 const PASSWORD = "root's";
 const TIMEOUT_MS = 60_000;
 
-/** A member with some data and with authentication enabled, so that a client without a token cannot change anything. */
+/**
+ * A client for the member under test. It writes some data and enables authentication, so that a fuzzer without a token
+ * cannot change anything.
+ */
 export class GuardedMember {
   readonly #client: Client;
 

@@ -6,7 +6,10 @@ import { openFiles } from "../../support/open-files.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** Larger than all the socket buffers together, so a member that does not read it never sees the bytes that follow. */
+/**
+ * Padding that is larger than all the socket buffers together. A member that does not read the padding never sees the
+ * bytes that follow it.
+ */
 const PADDING = " ".repeat(300_000);
 const ELECTION_BODY = '{"name":"YQ=="}';
 const VERSION_REQUEST = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";

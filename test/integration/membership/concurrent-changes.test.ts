@@ -8,8 +8,8 @@ import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
 /**
- * A member that has been connected for less time does not count as healthy when a change is validated (etcd's
- * HealthInterval).
+ * How long a member must be connected before it counts as healthy when a membership change is validated (etcd's
+ * HealthInterval), plus a margin.
  */
 const HEALTHY_AFTER_MS = 5500;
 const CALL_TIMEOUT_MS = 15_000;

@@ -7,12 +7,14 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { timeLimit } from "../../support/time-limit.ts";
 
-/** An election takes at least one second, and a lost request times out after seven. */
+/**
+ * The latency above which a write counts as slow. For comparison, an election takes at least one second, and a lost
+ * request times out after seven.
+ */
 const MAX_LATENCY_MS = timeLimit(2000);
 const CALL_TIMEOUT_MS = 12_000;
 /**
- * A member that has been connected for less time does not count as healthy when a removal is validated (etcd's
- * HealthInterval).
+ * How long a member must be connected before it counts as healthy when a removal is validated (etcd's HealthInterval).
  */
 const HEALTHY_AFTER_MS = 5000;
 

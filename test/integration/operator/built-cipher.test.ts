@@ -35,7 +35,8 @@ test("the age library's own cipher decrypts a backup that the built operator enc
   decrypter.addIdentity(identity);
   const plaintext = await decrypter.decrypt(readFileSync(join(store, KEY)));
   expect(Buffer.compare(plaintext, goldenFile("snapshots/keys100.db"))).toBe(0);
-  // Both ciphers write the same bytes, so only the count shows that the build uses the native one.
+  // The native cipher and age's own cipher write the same bytes, so only the byte counts show that the build uses the
+  // native one.
   expect(JSON.parse(readFileSync(countFile, "utf8"))).toEqual({
     createCipheriv: plaintext.length,
     createDecipheriv: plaintext.length,

@@ -20,13 +20,13 @@ import {
 } from "./greedy-clients.ts";
 
 /**
- * Allows for the clients' memory budget on the small machine, plus garbage, because V8's heap is unaware of the
- * simulated limit.
+ * The maximum growth of the member's memory. It covers the memory that a member on `SMALL_MACHINE` may use for its
+ * clients. It also covers uncollected garbage, because the simulated memory limit does not apply to V8's heap.
  */
 const MAX_GROWTH_MEGABYTES = 500;
 /**
- * How long a busy member is observed. This is the member's CPU time, so a loaded machine observes as much work as an
- * idle one.
+ * The maximum time for which a busy member is observed. It is measured in the member's CPU time, so that the test
+ * observes as much work on a loaded machine as on an idle one.
  */
 const OBSERVED_CPU_SECONDS = 10;
 
@@ -45,7 +45,7 @@ async function startSmallMember(greedyAddress?: string) {
   return { member, host };
 }
 
-/** Returns a process's peak memory until it becomes idle or has used `WATCHED_CPU_SECONDS` of CPU time. */
+/** Returns a process's peak memory until it becomes idle or has used `OBSERVED_CPU_SECONDS` of CPU time. */
 async function measurePeakMemory(pid: number): Promise<number> {
   const start = processCpuSeconds(pid);
   const cpuSamples: number[] = [];

@@ -15,7 +15,8 @@ export const WATCH = rawCall(Watch.method.watch, {
 type Loads = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
 
 /**
- * Loads that would make a member hold a gigabyte or more in responses, which it can defer until memory is available.
+ * Client loads whose responses would take a gigabyte or more of a member's memory. The member can defer these responses
+ * until memory is available.
  */
 export const DEFERRABLE_LOADS: Loads = {
   async "unread watches with previous values"(host, client) {
@@ -63,7 +64,7 @@ export const DEFERRABLE_LOADS: Loads = {
   },
 };
 
-/** Loads that would make a member hold a gigabyte or more in data that it cannot defer. */
+/** Client loads that would take a gigabyte or more of a member's memory, and that the member cannot defer. */
 export const NON_DEFERRABLE_LOADS: Loads = {
   async "small unread responses on many connections"(host, client) {
     await client.put("key", "x".repeat(60_000));

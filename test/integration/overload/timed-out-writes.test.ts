@@ -31,7 +31,7 @@ function putWithRetry(members: readonly ClusterMember[], key: string, value: str
 test("a write that timed out on an isolated member does not overwrite a newer value later", async () => {
   const [isolated, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   for (const other of others) other.signal("SIGSTOP");
-  // The member may still have a leader during the first put, so that put may reach a log or a socket buffer.
+  // The member may still have a leader during the first put, so that first put may end up in a log or a socket buffer.
   for (let i = 0; i < 4; i++)
     await expect(isolated.client.put("x", `old ${String(i)}`, 1000)).rejects.toThrow("DEADLINE");
   isolated.signal("SIGSTOP");

@@ -60,7 +60,10 @@ export class LeaseOwner {
   }
 }
 
-/** Renews a lease and returns its TTL: 0 if the lease does not exist, or undefined if the member does not respond. */
+/**
+ * Renews a lease and returns its TTL, which is 0 if the lease does not exist. Returns undefined if the request fails or
+ * times out.
+ */
 async function renew(client: Client, ID: bigint): Promise<bigint | undefined> {
   const stream = client.lease.leaseKeepAlive();
   const timer = setTimeout(() => stream.cancel(), RESPONSE_TIMEOUT_MS);

@@ -3,7 +3,10 @@ import { Client } from "../../../server/client/client.ts";
 import { bytes } from "../../support/etcd-client.ts";
 
 const LOCK_NAME = bytes("the one lock");
-/** Long enough that no lease expires while its lock is held, so the holder is always certain. */
+/**
+ * The lease TTL. It is long enough that no lease expires while its lock is held, so a client never loses the lock
+ * unknowingly.
+ */
 const LEASE_SECONDS = 600n;
 const LOCK_TIMEOUT_MS = 15_000;
 const HELD_MS = 50;

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-/** etcd's own help does not list these. */
+/** Subcommands that etcd's own help does not list. */
 const UNLISTED_COMMANDS = [
   ["etcd", "gateway"],
   ["etcd", "grpc-proxy"],

@@ -7,8 +7,8 @@ import { breakingChanges, listInterfaces, interfaceListPath } from "./interfaces
 import { RELEASES } from "./releases.ts";
 
 /**
- * This quick test compares the current build with the committed lists. `test/package/releases.test.ts` builds the
- * releases.
+ * The interfaces of the current build. This quick test compares them with the committed list of each release, whereas
+ * `test/package/releases.test.ts` builds the releases.
  */
 const current = forAll(() => listInterfaces(repositoryRoot));
 

@@ -9,7 +9,10 @@ import { tempFolder } from "../../support/temp-folder.ts";
 
 export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
 
-/** Starts the `etcd` of a built tree as a cluster of one, on `FOLDER/data`. */
+/**
+ * Starts the `etcd` program of the built source tree at `root` as a single-member cluster. Its data directory is `data`
+ * in `folder`.
+ */
 export async function startBuiltMember(
   root: string,
   folder = tempFolder(),
@@ -40,7 +43,9 @@ export function podCluster(root: string, { signer }: ManualOperator): PodCluster
   return { clusterUid: CLUSTER_UID, publicKey: signer.publicKey, folder: tempFolder(), command, lacksProbePorts };
 }
 
-/** Starts `kvorum member` and gives it the permit for a new cluster. */
+/**
+ * Starts `kvorum member` and sends it a permit, which is the operator's signed permission, to bootstrap a new cluster.
+ */
 export async function bootstrapPod(root: string, operator = new ManualOperator(CLUSTER_UID, () => [])): Promise<Pod> {
   const pod = await Pod.create(podCluster(root, operator), "x-0", "first");
   killAtEnd(pod.server);

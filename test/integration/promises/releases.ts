@@ -5,13 +5,19 @@ export interface Release {
   readonly commit: string;
   /** The npm command that installs its dependencies. */
   readonly install: "ci" | "install";
-  /** Whether a user can roll back to it: it must open the data dirs that the current code writes. */
+  /**
+   * Whether a user can roll back to this release. If so, the release must open the data directories that the current
+   * code writes.
+   */
   readonly opensCurrentData: boolean;
-  /** Whether it has an archiver. */
+  /** Whether the release has an archiver, which writes every change of a cluster to a backup store. */
   readonly hasArchive?: boolean;
 }
 
-/** Oldest first. After adding one, record its interfaces: `npm run suite -- files test/package/releases --update`. */
+/**
+ * The releases, oldest first. After adding one, record its interfaces: `npm run suite -- files test/package/releases
+ * --update`.
+ */
 export const RELEASES: readonly Release[] = [
   // `npm ci` refuses this commit's lock file.
   { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },

@@ -4,7 +4,10 @@ import type { EtcdClient } from "../../support/etcd-client.ts";
 const TIMEOUT_MS = 60_000;
 export const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
-/** Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` keeps several rounds apart. */
+/**
+ * Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` is the key prefix and the
+ * name of the user and the role, so that several samples can coexist.
+ */
 export async function writeSample(client: EtcdClient, name: string): Promise<void> {
   const keyOf = (index: number): Buffer => Buffer.from(`${name}/${String(index)}`);
   for (let round = 0; round < 150; round++) {

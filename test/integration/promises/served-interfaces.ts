@@ -38,8 +38,8 @@ export async function servedInterfaces(root: string): Promise<readonly string[]>
 }
 
 /**
- * Returns every string in the sources that looks like a path. Only the programs' responses show which of them are
- * routes.
+ * Returns every string in the sources that looks like a path, plus `COMPOSED_PATHS`. The caller finds out which of them
+ * are routes by requesting each one.
  */
 function findPaths(root: string): readonly string[] {
   const sources = globSync(["server/**/*.ts", "operator/observability/*.ts"], { cwd: root });

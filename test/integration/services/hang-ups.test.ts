@@ -7,8 +7,8 @@ import { tempFolder } from "../../support/temp-folder.ts";
 import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
 /**
- * The number of random offsets at which each exchange is truncated. `KVORUM_HANG_UPS=all` truncates it after every byte
- * instead.
+ * The number of random offsets at which each request is truncated. With `KVORUM_HANG_UPS=all`, each request is
+ * truncated after every byte instead.
  */
 const SAMPLED_OFFSETS = 6;
 const SEED = 1;

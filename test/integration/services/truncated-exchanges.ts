@@ -21,7 +21,10 @@ export interface Exchange {
   readonly bytes: Uint8Array;
 }
 
-/** Returns a valid exchange for every path of both ports, every kind of WebSocket, and every gRPC method. */
+/**
+ * Returns a well-formed request for each gateway route and gRPC method, for the listed probe and peer paths, and for a
+ * streaming and a unary WebSocket.
+ */
 export function exchanges(): readonly Exchange[] {
   return [
     ...[...GATEWAY_ROUTES.keys()].map((path) => clientExchange(`POST ${path}`, http("POST", path, '{"key":"Zm9v"}'))),

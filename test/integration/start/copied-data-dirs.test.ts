@@ -94,7 +94,8 @@ test("--force-new-cluster on an older copy is rejected while a member that joine
   await newcomer.ready();
   await Promise.all([copied.kill(), former.kill()]);
   restoreCopy(backup, copied);
-  // A member listens for its peers for longer if its own peer URL is not on loopback. A busy machine needs that time.
+  // With --force-new-cluster, a member waits longer for its peers to connect if its own peer URL is not on loopback. A
+  // busy machine needs that extra time.
   copied.start("--force-new-cluster", "--initial-advertise-peer-urls=http://192.0.2.1:2380");
   await expect(copied.ready()).rejects.toThrow(`the member at ${newcomer.peerUrl} has applied`);
 });

@@ -69,7 +69,7 @@ test("an initial member with an empty disk never serves alongside its cluster, a
   await start(others);
   await expectDifferentDiskExit(initialMember);
   await expectKeys(others, ["old"]);
-  // Its new log lists no other member, but it must still wait for its former peers.
+  // The member's new log lists no other member, but the member must still wait for its former peers.
   for (const member of others) await member.kill();
   initialMember.start();
   await initialMember.logged("until they are reachable again");

@@ -24,7 +24,7 @@ const CLIENTS = 4;
 /** The time in which the cluster must fully recover once all faults have been repaired. */
 const RECOVERY_MS = 90_000;
 /**
- * How long a lease that is not renewed may outlive its TTL. Elections extend leases, and the lessor only expires them
+ * How long a lease that is not renewed may outlive its TTL. Elections extend leases, and the lessor expires leases only
  * on a tick.
  */
 const EXPIRY_SLACK_MS = 20_000;
@@ -207,7 +207,7 @@ export class ClusterSimulation {
 
   /**
    * Waits for the cluster to recover after all faults have been repaired. All members must run and apply the same log,
-   * and the cluster must accept a write.
+   * and the cluster must accept a write. Then checks that all members have the same data.
    */
   async #waitForRecovery(driver: MembershipDriver): Promise<void> {
     const deadlineMs = this.#time.nowMs + RECOVERY_MS;

@@ -80,7 +80,8 @@ export class History {
   }
 
   /**
-   * Visits the state after every revision, in order. `isExact` is false from the first revision that no watcher saw.
+   * Visits the state after every revision, in order. `isExact` becomes false at the first revision that no watcher saw,
+   * because the state may be incomplete from then on.
    */
   replay(visit: (revision: Revision, state: ReadonlyMap<string, KeyState>, isExact: boolean) => void): void {
     const state = new Map<string, KeyState>();

@@ -2,8 +2,8 @@ import type { LeaseId } from "../../../server/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
 /**
- * The fraction of its TTL that a lease must survive. The margin allows for member clocks that run fast, and for the
- * lessor counting time in whole ticks.
+ * The fraction of its TTL that a lease must survive. The margin is needed because a member's clock may run fast, and
+ * because the lessor counts time in whole ticks.
  */
 const MIN_TTL_FRACTION = 0.95;
 
@@ -37,13 +37,16 @@ export class LeaseChecker {
     return `lease/${String(id)}`;
   }
 
-  /** Must be called for every observed deletion. A lease's key is only ever deleted together with the lease. */
+  /**
+   * Checks that a deleted key's lease did not expire early. It must be called for every observed deletion. A lease's
+   * key is only ever deleted together with the lease.
+   */
   recordKeyDeletion(key: string, nowMs: number): void {
     const id = /^lease\/(\d+)$/.exec(key)?.[1];
     if (id !== undefined) this.#checkNotExpiredEarly(BigInt(id), "was deleted", nowMs);
   }
 
-  /** Records that a member reported the lease as not found. */
+  /** Checks that a lease that a member has reported as not found did not expire early. */
   recordNotFound(id: LeaseId, nowMs: number): void {
     this.#checkNotExpiredEarly(id, "was not found", nowMs);
   }

@@ -11,14 +11,14 @@ export interface CompletedCall {
   readonly changes: readonly Change[];
   /** The values that the call observed at its revision, before its own changes. */
   readonly saw: readonly { readonly key: string; readonly value: string | undefined }[];
-  /** The values that the call observed a key not to have, as in a failed comparison. */
+  /** The values that the call found a key not to have, for example because a comparison failed. */
   readonly sawNot: readonly { readonly key: string; readonly value: string }[];
 }
 
 /**
- * Checks that calls are linearizable. Revisions give a total order of all writes, so two conditions suffice. Each call
- * must be consistent with the history at the revision that it reports. No call may be ordered before a call that had
- * already completed when it was issued.
+ * Checks that calls are linearizable. Revisions give a total order of all writes, so two conditions suffice. First,
+ * each call must be consistent with the history at the revision that it reports. Second, if one call completed before
+ * another was issued, the later call must not be ordered before the earlier one.
  */
 export class LinearizabilityChecker {
   readonly #history: History;

@@ -2,8 +2,8 @@ import { Violation } from "./history.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 
 /**
- * Returns the members in the leader's member list, and whether they are all running and have applied the leader's
- * committed log.
+ * Checks whether all members in the leader's member list are running and have applied the leader's committed log. If
+ * so, the result lists those members. If not, it gives the reason.
  */
 export function getConvergenceStatus(allMembers: readonly SimulatedMember[]): {
   readonly isSettled: boolean;

@@ -21,9 +21,9 @@ export interface ObserversOptions {
 }
 
 /**
- * Runs the simulation's watchers. Every member has a watcher of all keys, which records the history. A single slow
- * watcher covers some of the keys. When its member dies, it resumes from the same revision on the next member that
- * starts.
+ * Runs the simulation's watchers. Every member has a watcher of all keys, which records the history. There is also one
+ * slow watcher of a partial key range. When the slow watcher's member dies, that watcher resumes where it left off, on
+ * the next member that starts.
  */
 export class Observers {
   readonly #options: ObserversOptions;
@@ -35,7 +35,7 @@ export class Observers {
   }
 
   onStarted(member: SimulatedMember, node: Node): void {
-    // Watch from the first revision, to check that the data that the member recovered matches the earlier history.
+    // Watch from the first revision, to check that the member's recovered data matches the earlier history.
     this.#watchAllKeys(member, node, 1);
     if (this.#slowWatcherMember?.isAlive !== true) this.#startSlowWatcher(member, node);
   }

@@ -9,8 +9,8 @@ import type { PlantedFaults } from "./simulated-member.ts";
 const SEEDS = 25;
 
 /**
- * Runs the first seeds with a planted fault, and returns the first violation message that contains `expected`. If none
- * does, returns the last violation message.
+ * Runs the simulation with a deliberate bug, for one seed after another. Returns the first violation message that
+ * contains `expected`. If none does, returns the last violation message, or undefined if there was no violation.
  */
 async function findViolation(planted: PlantedFaults, expected = "", circumstances = {}): Promise<string | undefined> {
   let lastMessage: string | undefined;
@@ -50,8 +50,8 @@ const skipSomeEntries = (node: Node): Node => {
 const isPartialRange = ({ key }: Parameters<Node["watch"]>[0]): boolean => key[0] !== 0;
 
 /**
- * Drops events, but only for watchers of a partial key range. The watchers of all keys record the history that the
- * others are compared with.
+ * Drops events, but only for watchers of a partial key range. The watchers of all keys must stay correct, because they
+ * record the history against which the other watchers are checked.
  */
 const dropWatchEvents = (node: Node): Node =>
   withOverrides(node, {
@@ -68,7 +68,7 @@ const dropWatchEvents = (node: Node): Node =>
       }),
   });
 
-/** Makes the node always return the first non-empty member list that it returned. */
+/** Makes the node keep returning its first non-empty member list. */
 const freezeMemberList = (node: Node): Node => {
   const { members } = node;
   const list = members.list.bind(members);
@@ -89,7 +89,7 @@ const proposeAfterFailure = (node: Node): Node => {
   });
 };
 
-/** Makes a leader assume that it still leads after a process pause. */
+/** Makes a leader assume that it is still the leader after a process pause. */
 const skipLeaderConfirmation = (node: Node): Node => {
   const { leadership } = node;
   Object.defineProperty(leadership, "isConfirmedLeader", { get: () => leadership.isLeader });

@@ -1,7 +1,7 @@
 import type { Disk, DiskFile, DiskLock } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
-/** Faults that can be planted in a disk, to verify that the checkers detect them. */
+/** Deliberate bugs that can be added to a disk, to verify that the checkers detect them. */
 export interface DiskFaults {
   /** Whether `datasync` reports success without syncing anything. */
   readonly doesSyncLie: boolean;

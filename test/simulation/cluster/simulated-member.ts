@@ -34,7 +34,7 @@ export interface MemberWorld {
   readonly network: SimulatedNetwork;
   readonly planted: PlantedFaults;
   readonly circumstances: Circumstances;
-  /** Replaces settings of the usual configuration. */
+  /** Overrides for the default node configuration. */
   readonly config?: Partial<NodeConfig>;
   readonly onLog: (member: SimulatedMember, message: string, fields: LogFields) => void;
   /** Called when a member exits although the simulation did not stop it, which indicates a bug. */
@@ -243,8 +243,8 @@ export class SimulatedMember {
 }
 
 /**
- * Checks whether a joining member failed because it could not get its identity from any peer. Such a member exits and
- * is restarted.
+ * Checks whether a start failed with a bootstrap error other than "already been bootstrapped". That happens when a
+ * joining member cannot get its identity from any peer. Such a member exits and is restarted.
  */
 function isRetryableBootstrapError(error: unknown): boolean {
   return (

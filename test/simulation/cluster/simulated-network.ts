@@ -19,8 +19,8 @@ interface ConnectedListener extends Listener {
 }
 
 /**
- * How unreliable the network currently is. `dropped` and `late` are rates per thousand messages, and `latestMs` limits
- * the extra delay of a late message.
+ * How unreliable the network currently is. `dropped` and `late` are the numbers of messages per thousand that are
+ * dropped and delayed. `latestMs` is the upper limit on a delayed message's extra delay.
  */
 export interface NetworkConditions {
   dropped: number;
@@ -183,7 +183,7 @@ export class SimulatedNetwork {
 
   #deliver(from: ConnectedListener, target: ConnectedListener, message: Message): void {
     // The sender can differ from `message.from`, because a message that is forwarded to the leader keeps its original
-    // author.
+    // `from` field.
     const sender = from.handlers.selfId;
     if (target.handlers.isRemoved(sender)) {
       from.process.run(() => from.handlers.onRemoved(message.to));

@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../../../server/ports/clock.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
-/** One in this many I/O calls is delayed. The others complete in the same event-loop iteration. */
+/** One in this many I/O calls is delayed. The others complete without advancing the simulation's time. */
 const SLOW_IO_ONE_IN = 6;
 const MAX_IO_DELAY_MS = 8;
 
@@ -105,7 +105,10 @@ export class SimulatedProcess implements Clock {
     this.#death.reject(new PeerCallError("connection reset by peer"));
   }
 
-  /** Must be awaited before each I/O effect. It occasionally adds a delay, and never resolves in a dead process. */
+  /**
+   * Must be awaited before each I/O call. It occasionally adds a delay, waits for a pause to end, and may kill the
+   * process. It never resolves in a dead process.
+   */
   async beforeIo(operation: string, path: string): Promise<void> {
     const { time, random, diesAt } = this.#options;
     if (this.#isAlive && random.below(SLOW_IO_ONE_IN) === 0) await time.sleep(random.below(MAX_IO_DELAY_MS));

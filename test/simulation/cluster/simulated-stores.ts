@@ -7,8 +7,8 @@ import type { Disk } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
 /**
- * The file in a store's folder that holds the store's ID. It lets the folder be renamed, removed and lost like a real
- * one.
+ * The file in a store's folder that holds the store's ID. The rows are kept in memory under that ID, so the folder can
+ * be renamed, removed or lost like the folder of a real store.
  */
 const ID_FILE = "CURRENT";
 
@@ -19,7 +19,7 @@ interface StoreData {
   unsynced: (readonly StoreOperation[])[];
 }
 
-/** Faults that can be planted in a store, to verify that the checkers detect them. */
+/** Deliberate bugs that can be added to a store, to verify that the checkers detect them. */
 export interface StoreFaults {
   /** Whether a synced write reports success without making the batch durable. */
   readonly doesSyncLie: boolean;

@@ -75,7 +75,9 @@ class SmallCluster {
     await this.advanceUntil(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
   }
 
-  /** Resolves with the fault of a client's write, or with undefined if it succeeds. */
+  /**
+   * Makes a client write. Resolves with the error's fault code if the write fails, and with undefined if it succeeds.
+   */
   async write(command: Command, index = 0): Promise<string | undefined> {
     try {
       await this.runToCompletion(writeAs(this.node(index), undefined, INTERNAL_CONTEXT, command));
@@ -107,7 +109,7 @@ class SmallCluster {
 
   async deleteAll(): Promise<void> {
     await this.write({ deleteRange: { key: bytes("/"), rangeEnd: bytes("0") } });
-    // A compaction keeps the deletions of its own revision.
+    // A compaction keeps the tombstones of its own revision, so add one more revision after the large deletion.
     await this.write({ deleteRange: { key: bytes("last") } });
   }
 

@@ -1,14 +1,17 @@
 import type { Revision } from "../../../server/base/ids.ts";
 import { formatChanges, Violation, type Change, type History } from "./history.ts";
 
-/** The events delivered to one watcher, up to the first interruption that it was notified of. */
+/**
+ * The events that were delivered to one watcher. If the watch is interrupted, for example by a compaction, the resumed
+ * watch gets a new record.
+ */
 export class WatchRecord {
   readonly watcherName: string;
   readonly from: Revision;
   readonly matchesKey: (key: string) => boolean;
   readonly watchesAllKeys: boolean;
   readonly deliveries: { readonly revision: Revision; readonly changes: readonly Change[] }[] = [];
-  /** The revision up to which the watcher must have received all matching events, even if there were none. */
+  /** The revision of the last delivery. The watcher must have received every matching event up to this revision. */
   lastRevision: Revision;
 
   constructor(watcherName: string, from: Revision, matchesKey?: (key: string) => boolean) {

@@ -117,7 +117,7 @@ export class Workload {
     return running[this.#options.random.below(running.length)];
   }
 
-  /** The first error that no client expects, or the first violation. */
+  /** The first violation or unexpected error that a call has thrown. */
   unexpectedError: unknown;
 
   async #call(clientName: string, member: SimulatedMember, operation: (call: Call) => Promise<void>): Promise<void> {

@@ -3,8 +3,9 @@ import { mustHold } from "./violation.ts";
 import type { World } from "./world.ts";
 
 /**
- * Checks that at most one incarnation serves, so that clients of the Service never reach two clusters however late a
- * pod stops. Also checks that no disk backs members of two incarnations.
+ * Checks that at most one incarnation serves requests. An incarnation is a cluster's data from its creation or an
+ * in-place restore until the next such restore. This rule ensures that clients of the Service never reach two clusters,
+ * however late a pod stops. Also checks that no disk is used by running members of two incarnations.
  */
 export function checkIncarnations(world: World): void {
   const incarnations = [world.recorded.incarnation, ...world.otherIncarnations.map(({ incarnation }) => incarnation)];
@@ -17,7 +18,10 @@ export function checkIncarnations(world: World): void {
   mustHold(serving.length <= 1, `incarnations ${serving.join(" and ")} serve at once`);
 }
 
-/** Checks that the data that an in-place restore replaces is kept until the restored cluster serves. */
+/**
+ * Checks that a claim with data from before an in-place restore is deleted only once the restored cluster serves
+ * requests.
+ */
 export function checkFormerDataKept(world: World, claimUid: string): void {
   const ordinal = world.slots.findIndex(({ claim }) => claim?.uid === claimUid);
   const disk = world.slots[ordinal]?.claim?.disk;

@@ -28,15 +28,17 @@ export interface ModelEvent {
 }
 
 /**
- * Returns the next event in the absence of faults: the first possible one, in a fixed order. Other orders arise when a
- * node is temporarily down, which is a fault, and when the operator acts before or after any of these events.
+ * Returns the next event that occurs without a fault. If several events are possible, a fixed order selects one. The
+ * explorer still covers other orders, because a node can be temporarily down, which is a fault, and the operator can
+ * act before or after any of these events.
  */
 export function nextEnvironmentEvent(world: World): ModelEvent | undefined {
   return nextRaftEvent(world) ?? nextSlotEvent(world) ?? nextJobEvent(world) ?? nextRecoveryEvent(world);
 }
 
 /**
- * Completes the restore Job. The Job writes its data next to the existing data on the disk, and leaves that unchanged.
+ * Completes the restore Job. The Job writes the restored data next to the existing data on the disk, which it leaves
+ * unchanged.
  */
 function nextJobEvent(world: World): ModelEvent | undefined {
   const { job, slots } = world;
@@ -74,7 +76,10 @@ function nextRaftEvent(world: World): ModelEvent | undefined {
   });
 }
 
-/** Returns the next pod or claim event. Teardown starts at the highest ordinal, and startup at the lowest. */
+/**
+ * Returns the next pod or claim event. A slot holds the pod and the claim of one ordinal. Teardown starts at the
+ * highest ordinal, and startup at the lowest.
+ */
 function nextSlotEvent(world: World): ModelEvent | undefined {
   const ordinals = world.slots.map((_, ordinal) => ordinal);
   for (const ordinal of ordinals.toReversed()) {
@@ -129,7 +134,10 @@ function isServingAt(world: World, ordinal: number): boolean {
   );
 }
 
-/** Removes the other data on a volume, which is unnecessary once its member serves. */
+/**
+ * Removes the data that a restore has set aside or prepared on a volume. That data is unnecessary once the volume's
+ * member serves requests.
+ */
 function discardLeftovers(_: World, { claim }: Slot): void {
   if (claim) Object.assign(claim, { setAside: undefined, prepared: undefined });
 }
@@ -150,7 +158,10 @@ function startProcess(_: World, { pod }: Slot): void {
   }
 }
 
-/** Bootstraps or joins the cluster. A permit for a member that was removed has no effect. */
+/**
+ * Bootstraps or joins the cluster with a permit, which is the operator's single-use permission to start a member. A
+ * permit for a member that was removed has no effect.
+ */
 function usePermit(world: World, { pod, claim }: Slot): void {
   if (claim?.disk.kind !== "Granted") return;
   const { memberId, incarnation } = claim.disk;
@@ -180,7 +191,8 @@ function bootstrap(world: World, incarnation: number, member: ModelMember): void
   }
   world.members = [member];
   world.leader = member.id;
-  // Any pending change was proposed to the members of another incarnation.
+  // Any pending change was proposed to the members of another incarnation, that is, to the cluster that a restore has
+  // replaced.
   world.pending = undefined;
 }
 

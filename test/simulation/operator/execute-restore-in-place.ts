@@ -4,7 +4,10 @@ import { RECOVERED_INCARNATION, requestVolumeBackups } from "./recovery-model.ts
 import { mustHold } from "./violation.ts";
 import { type OtherIncarnation, type World, slotAt } from "./world.ts";
 
-/** Applies the status write of an in-place restore step. `cached` is the state that the operator read. */
+/**
+ * Applies the status write of an in-place restore step. Each such restore starts a new incarnation of the cluster's
+ * data. `cached` is the state that the operator read.
+ */
 export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
@@ -64,8 +67,9 @@ function formerIncarnations({
 }
 
 /**
- * Models a permit that replaces the former data with the prepared data. The former data is set aside if its member was
- * ever started and no data is set aside yet. A member removes that data once it serves.
+ * Models a pod that accepts a permit, which is the operator's permission to start a member, and replaces the former
+ * data with the restored data. The former data is set aside if its member was ever started and no data is set aside
+ * yet. The new member removes the former data once it serves requests.
  */
 export function replaceDisk(world: World, ordinal: number, podUid: string): void {
   const { claim } = slotAt(world, ordinal);

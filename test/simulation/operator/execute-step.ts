@@ -19,8 +19,8 @@ export interface Execution {
   /** The state in which a membership change was proposed and got no response, but may still take effect. */
   readonly late: World | undefined;
   /**
-   * The state in which the API server rejects the write and keeps rejecting it. Undefined if the step is not such a
-   * write, or is already being rejected.
+   * The state in which the API server rejects the step's write and keeps rejecting it. Undefined if the model never
+   * rejects this kind of step, or if the step is already being rejected.
    */
   readonly refused: World | undefined;
 }
@@ -222,17 +222,17 @@ function recordSeedStarted({ recorded }: World): void {
   if (recorded.seed) recorded.seed = { ...recorded.seed, started: true };
 }
 
-/** The member that a permit is for. */
+/** The member that a permit is for. A permit is the operator's single-use permission for a pod to start a member. */
 interface PermitTarget {
   /** The generation of the cluster's data. Each in-place restore starts a new incarnation. */
   readonly incarnation: number;
-  /** Undefined for the seed, which bootstraps the cluster. */
+  /** Undefined for the seed, which is the first member and bootstraps the cluster. */
   readonly memberId: string | undefined;
 }
 
 /**
- * Models how the server accepts a permit. The permit must be for that pod, and the volume must hold no data of its
- * incarnation.
+ * Models how the server accepts a permit, and returns whether it did. The pod must be running and belong to the
+ * permit's incarnation. Its volume must hold restored data that is prepared for the seed, or pass `canAcceptPermit`.
  */
 function grantPermit(world: World, podUid: string, { incarnation, memberId }: PermitTarget): boolean {
   const ordinal = ordinalOfPod(world, podUid);
@@ -250,7 +250,10 @@ function grantPermit(world: World, podUid: string, { incarnation, memberId }: Pe
   return true;
 }
 
-/** Assigns the disk's contents to the pod's incarnation, whatever they are. */
+/**
+ * Assigns a non-empty disk to the incarnation of its running pod, regardless of whose data the disk holds. Returns
+ * whether the disk changed.
+ */
 function adopt(world: World, podUid: string): boolean {
   const { pod, claim, isDown } = world.slots[ordinalOfPod(world, podUid)] ?? {};
   if (!pod?.isUp || isDown || !claim || claim.disk.kind === "Empty" || claim.disk.incarnation === pod.incarnation)

@@ -25,7 +25,7 @@ export interface ExplorationStats {
   readonly transitions: number;
   /** The number of events on the longest path that was taken to a state. */
   readonly depth: number;
-  /** The number of states that need no fault to reach, one fault, and so on. */
+  /** The number of states by the number of faults that are needed to reach them: none, one, and so on. */
   readonly perFaults: readonly number[];
 }
 
@@ -55,7 +55,7 @@ export interface RandomWalks {
 
 /** An upper bound on the events that a cluster needs to settle after its faults. */
 const MAX_EVENTS = 400;
-/** The probability that the next event is a fault, as long as faults remain. */
+/** The probability, in percent, that the next event of a random walk is a fault, as long as faults remain. */
 const FAULT_PERCENT = 5;
 
 interface Edge {

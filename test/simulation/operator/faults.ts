@@ -22,7 +22,7 @@ export type FaultKind =
   | "eviction"
   /** The pod and its claim are lost. */
   | "disk gone"
-  /** The data is lost, but the owner file remains. */
+  /** The member's data is lost, but the file that records the volume's owner remains. */
   | "disk wiped"
   /** A third party deletes the claim while the pod uses it. */
   | "claim deleted"
@@ -48,7 +48,10 @@ export type FaultKind =
   | "restore asked"
   /** The EtcdRestore fails or is deleted. */
   | "restore given up"
-  /** A recovery is withdrawn, or one of its backups fails. */
+  /**
+   * The request to rebuild the cluster from a surviving member is withdrawn, or one of the backups for that recovery
+   * fails.
+   */
   | "recovery upset"
   /** The Job that fetches the backup fails. */
   | "job failed";
@@ -129,8 +132,9 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
 }
 
 /**
- * Returns a copy in which all faults have stopped and the template is usable. Rejected writes to objects that nothing
- * else depends on stay rejected, so the rest of the cluster has to converge without them.
+ * Returns a copy in which all faults have stopped and the template is usable. As an exception, nonessential writes stay
+ * rejected unless the StatefulSet has an unusable template. The rest of the cluster has to converge without those
+ * writes.
  */
 export function endFaults(world: World): World {
   const next = copyWorld(world);
@@ -146,7 +150,7 @@ const isUnusable = (template: number): boolean => template === TEMPLATES.bad || 
 
 /**
  * Checks whether the cluster can converge without the rejected write. An in-place restore needs the StatefulSet's
- * template, because the template determines which incarnation a pod serves.
+ * template, because the template determines whether a pod serves the former or the restored data.
  */
 function isNonessential({ restore, recovery, recorded, appliedIncarnation }: World, refusal: string): boolean {
   const isChangingIncarnation =

@@ -4,8 +4,8 @@ import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";
 
 /**
- * Executes one step of restoring a backup into the first volume for that incarnation. Returns whether the step
- * succeeded.
+ * Executes one step of restoring a backup into the first member's volume, and returns whether the step succeeded.
+ * `incarnation` identifies the restored data. Each in-place restore starts a new incarnation.
  */
 export function fillVolume(world: World, step: SeedRestoreStep, incarnation: number): boolean {
   const slot = slotAt(world, 0);

@@ -93,7 +93,7 @@ const BLOCKED_REASONS: readonly string[] = [
   "MembershipBlocked",
 ];
 
-/** Checks whether an in-place restore is pending. A restore repairs a cluster that nothing else can. */
+/** Checks whether an in-place restore is pending. A restore can repair a cluster that is otherwise beyond repair. */
 function isRestoreDue({ restore, recorded, desiredSize }: World): boolean {
   return desiredSize > 0 && restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
 }
@@ -105,8 +105,8 @@ function hasLostQuorumOfDisks(world: World): boolean {
 }
 
 /**
- * Checks whether the operator cannot restart the pods that the quorum needs, or must not because a restart would lose a
- * disk.
+ * Checks whether a person has to intervene. That is the case if pods that the quorum needs cannot start, or if a
+ * restart would lose a disk that the cluster needs.
  */
 function needsIntervention(world: World): boolean {
   return isStuckOnBadTemplate(world) || wouldLoseQuorumOnRestart(world);
@@ -119,7 +119,8 @@ function isStuckOnBadTemplate(world: World): boolean {
 }
 
 /**
- * Checks whether terminating claims hold disks that the quorum needs, which would be lost as soon as their pods stop.
+ * Checks whether a pending restart or hibernation would destroy a disk that the cluster needs. The disk of a
+ * terminating claim is lost as soon as its pod stops.
  */
 function wouldLoseQuorumOnRestart(world: World): boolean {
   const { slots, members, desiredSize, appliedTemplate } = world;

@@ -2,8 +2,8 @@ import type { SeedRestore, InPlaceRestore } from "../../../operator/plan/cluster
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /**
- * Returns the progress of restoring the backup into the first volume, until the in-place restore has produced a
- * cluster.
+ * Returns the progress of restoring the backup into the volume of the seed, which is the first member. Returns
+ * undefined unless an in-place restore is in progress and has not produced a cluster yet.
  */
 export function observedSeedRestore({ recorded, job }: World): SeedRestore | undefined {
   if (!recorded.restoring || recorded.hasClusterId) return undefined;

@@ -82,14 +82,17 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
   };
 }
 
-/** Returns the cluster ID of an incarnation. */
+/**
+ * Returns the cluster ID of an incarnation. An incarnation is a cluster's data from its creation or an in-place restore
+ * until the next such restore.
+ */
 export function clusterIdOf(incarnation: number): string {
   return `c${String(incarnation)}`;
 }
 
 /**
- * Returns the member list from the recorded cluster. Until a cluster ID is recorded, returns it from any incarnation
- * that serves.
+ * Returns the members of the incarnation that the status records. Until a cluster ID is recorded, any incarnation may
+ * respond. Returns undefined if none of them serves requests through a reachable voter.
  */
 function listMembers(world: World, { recorded }: World): World["members"] | undefined {
   const incarnations = recorded.hasClusterId

@@ -3,7 +3,7 @@ import { plan } from "../../../operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
 import { DEFAULT_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 
-/** For the long form, run `node test/simulation/operator/explore.ts`. */
+/** The short runs. For a longer exploration, run `node test/simulation/operator/explore.ts`. */
 const RUNS = [
   { members: 1, faults: 3, removed: "Tell", statesMin: 7000 },
   { members: 2, faults: 2, removed: "Crash", statesMin: 20_000 },
@@ -19,8 +19,8 @@ const RESTORES = [
 ] as const;
 
 /**
- * Runs that start with the volumes of a deleted EtcdCluster. Every release that can adopt volumes also reports a
- * member's removal.
+ * Runs that start with the volumes of a deleted EtcdCluster. They use only `Tell`, in which a removed member's process
+ * reports its removal, because every release that can adopt volumes does so.
  */
 const ADOPTIONS = [
   { members: 1, faults: 2, removed: "Tell", statesMin: 100 },

@@ -41,12 +41,15 @@ export class PlanRunner {
     return this.#run(() => false);
   }
 
-  /** Like `untilSettled`, but stops once the given step has been executed. */
+  /** Like `runUntilSettled`, but stops once the given step has been executed. */
   runThrough(step: string): readonly string[] {
     return this.#run((description) => description === step);
   }
 
-  /** Like `untilSettled`, but crashes the operator after it has recorded the given step and before it executes it. */
+  /**
+   * Like `runUntilSettled`, but crashes the operator after it has recorded the given step and before it executes that
+   * step.
+   */
   crashBefore(step: string): readonly string[] {
     return this.#run((description) => description === step, true);
   }

@@ -14,12 +14,15 @@ export function isAlive(world: World, { id, ordinal }: ModelMember): boolean {
   return claim?.disk.kind === "Owned" && claim.disk.memberId === id;
 }
 
-/** Returns the incarnation that the volume's data belongs to. */
+/**
+ * Returns the incarnation that the volume's data belongs to. An incarnation is a cluster's data from its creation or an
+ * in-place restore until the next such restore.
+ */
 export function diskIncarnation(claim: ModelClaim | undefined): number | undefined {
   return claim && claim.disk.kind !== "Empty" ? claim.disk.incarnation : undefined;
 }
 
-/** Returns the state as the members of one incarnation see it, without the members of the others. */
+/** Returns a view of the state that contains only the members of one incarnation. */
 export function incarnationView(world: World, incarnation: number): World {
   if (incarnation === world.recorded.incarnation) return world;
   const members = world.otherIncarnations.find((other) => other.incarnation === incarnation)?.members ?? [];
@@ -27,12 +30,12 @@ export function incarnationView(world: World, incarnation: number): World {
   return { ...world, members: [...members], leader: leader?.id, pending: undefined };
 }
 
-/** Checks whether a restore has prepared data for the pod's incarnation that has not replaced the old data yet. */
+/** Checks whether a restore has prepared data for the pod's incarnation, and the old data is still in place. */
 export function hasPreparedRestore({ incarnation }: ModelPod, claim: ModelClaim): boolean {
   return claim.prepared === incarnation && diskIncarnation(claim) !== incarnation;
 }
 
-/** Checks whether the data that the member voted with still exists. */
+/** Checks whether the member's data still exists on its disk. */
 export function hasDisk({ slots }: World, { id, ordinal }: ModelMember): boolean {
   const disk = slots[ordinal]?.claim?.disk;
   return disk?.kind === "Owned" && disk.memberId === id;
@@ -162,7 +165,8 @@ function moveLeader(world: World, from: string, to: string): boolean {
 }
 
 /**
- * Enters a joint configuration with the old quorum, and leaves it as soon as the new configuration also has a quorum.
+ * Enters a joint configuration, which needs only the old quorum. Leaves it immediately if the new configuration also
+ * has a quorum.
  */
 function enterJoint(world: World, incoming: readonly ModelMember[], outgoing: readonly ModelMember[]): void {
   for (const member of incoming) {

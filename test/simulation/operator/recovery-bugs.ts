@@ -2,7 +2,10 @@ import type { Observation, Recovery, SurvivorBackup } from "../../../operator/pl
 import { plan } from "../../../operator/plan/plan.ts";
 import type { PlantedBug } from "./planted-bugs.ts";
 
-/** Bugs that a recovery from a survivor could have. */
+/**
+ * Bugs that the planner could have in a recovery, which rebuilds a cluster from one surviving member after the quorum
+ * is lost.
+ */
 export const RECOVERY_BUGS: readonly PlantedBug[] = [
   {
     name: "acts on a request from an earlier outage",

@@ -4,12 +4,16 @@ import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
 
-/** The incarnation that a recovery starts. */
+/**
+ * The incarnation that a recovery starts. A recovery rebuilds a cluster from one surviving member after the quorum is
+ * lost. Like an in-place restore, it starts a new incarnation of the cluster's data.
+ */
 export const RECOVERED_INCARNATION = 1;
 
 /**
- * Returns clusters without a quorum whose owner has named the first or the last member as the survivor. None, one or
- * all of the missing members are on unresponsive nodes and may return at any moment. The rest have lost their disks.
+ * Returns clusters that have lost their quorum, and in which the user has named the first or the last member as the
+ * survivor. None, one or all of the missing members are on unresponsive nodes and may return at any moment. The other
+ * missing members have lost their disks.
  */
 export function lostQuorumWorlds(size: number): readonly World[] {
   const lostCount = Math.ceil(size / 2);
@@ -133,8 +137,8 @@ export function checkRecovery(world: World, survivor: number): void {
 }
 
 /**
- * Checks that all former data is backed up when the new cluster gets its permit, because that data is deleted
- * afterward.
+ * Checks that all former data is backed up when the operator permits the new cluster to start, because that data is
+ * deleted afterward.
  */
 export function checkVolumesBackedUp({ recovery, slots, recorded }: World): void {
   if (recovery?.isCurrent !== true || recorded.incarnation !== RECOVERED_INCARNATION) return;

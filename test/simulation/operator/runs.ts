@@ -26,7 +26,10 @@ export const DEFAULT_FAULTS: readonly FaultKind[] = [
 /** The additional faults of an in-place restore. */
 export const RESTORE_FAULTS: readonly FaultKind[] = ["restore asked", "restore given up", "job failed"];
 
-/** Changes that the operator must refuse before it restarts a pod, and the faults that interfere with its checks. */
+/**
+ * Faults whose effect the operator can foresee and must not roll out: a quota below the data size, and pods that would
+ * be rejected. The list also has the faults that interfere with the operator's checks for them.
+ */
 export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
   "quota lowered",
   "pods refused",

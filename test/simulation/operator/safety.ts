@@ -60,8 +60,7 @@ export function checkDecision(world: World, { step, reason, message, operation }
 
 /**
  * Checks that a scale-down leaves no member without a pod, except for hibernation. Until the cluster ID is recorded,
- * the seed does not count as a member if it has lost its disk, or if it is not running while its claim is being
- * deleted.
+ * the first member does not count if it has lost its disk, or if it is not running while its claim is being deleted.
  */
 function checkScale(world: World, size: number): void {
   const { members, replicas, desiredSize, recorded } = world;
@@ -73,7 +72,10 @@ function checkScale(world: World, size: number): void {
   mustHold(desiredSize === 0 || !dropsMember, `ScaleStatefulSet ${size} cuts off a member`);
 }
 
-/** Checks that new data replaces the former data only on request, and only once no pod can run with the former data. */
+/**
+ * Checks that new data replaces the former data only on request, and only once no pod can run with the former data.
+ * Each such replacement starts a new incarnation of the cluster.
+ */
 function checkNewIncarnation(world: World, step: Step): void {
   if (step.kind === "BeginReplacement" && step.survivor !== undefined) checkRecovery(world, step.survivor);
   if (step.kind !== "GrantSeed") return;
@@ -101,7 +103,10 @@ function checkForeseeableFailures(world: World, step: Step): void {
   mustHold(!isApply || template !== LOW_QUOTA_TEMPLATE, "the StatefulSet gets a quota below the data");
 }
 
-/** Checks that no second cluster is bootstrapped. A permit that was accepted but never used may be granted again. */
+/**
+ * Checks that no second cluster is bootstrapped. A permit is the operator's single-use permission for a pod to start a
+ * member. A permit that was accepted but never used may be granted again.
+ */
 function checkNoSecondBootstrap({ members, recorded, slots, isAdopting }: World): void {
   mustHold(!isAdopting, "a cluster is founded that was to go on with what there is");
   const isUnused = slots[0]?.claim?.disk.kind === "Granted";
@@ -133,8 +138,8 @@ function isCreatedByRollout({ recorded, slots }: World, uid: string): boolean {
 }
 
 /**
- * Checks that only one membership change is in progress. The operator cannot observe a joint configuration, so that
- * case is left to the server, which accepts no change until it has left the configuration.
+ * Checks that only one membership change is in progress. The operator cannot observe a joint configuration, so the
+ * server handles that case: it accepts no change until it has left the joint configuration.
  */
 function checkSingleMembershipChange(world: World, step: Step): void {
   const learner = world.members.find(({ isLearner }) => isLearner);
@@ -146,9 +151,9 @@ function checkSingleMembershipChange(world: World, step: Step): void {
 }
 
 /**
- * Checks that a live voter is restarted only while all other voters are alive. The exception is the rollout's own pod,
- * if it is unresponsive and there is no quorum. Also checks that a restart does not destroy a disk that cannot be
- * replaced.
+ * Checks that a live voter is restarted only while all other voters are alive. As an exception, a pod that the rollout
+ * created may be restarted if the operator cannot reach it and the cluster is not serving. Also checks that a restart
+ * does not destroy a disk that cannot be replaced.
  */
 function checkRestart(world: World, uid: string): void {
   const slot = world.slots.find(({ pod }) => pod?.uid === uid);

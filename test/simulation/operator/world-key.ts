@@ -3,9 +3,9 @@ import type { MemberStep } from "./raft-model.ts";
 import { type Disk, LONG_AGO_MS, type ModelMember, type Slot, type World } from "./world.ts";
 
 /**
- * Returns the canonical key of a state. Two states have the same key if they are indistinguishable. IDs matter only by
- * what they refer to, so a member is encoded by its position in the list and a pod by its slot, with "x" for one that
- * is gone. This runs for millions of states, hence the plain loops.
+ * Returns the canonical key of a state. Two states have the same key if they are indistinguishable. The value of an ID
+ * is irrelevant, so a member is encoded by its position in the list, and a pod by its ordinal. "x" stands for a member
+ * or pod that is gone. This function runs for millions of states, so it uses plain loops.
  */
 export function worldKey(world: World): string {
   const { desiredSize, template, appliedTemplate, replicas, slots, members, recorded, pending, leader } = world;
@@ -26,7 +26,10 @@ export function worldKey(world: World): string {
   return pending ? `${key}~${stepKey(world, pending)}` : key;
 }
 
-/** Returns the part of the key that exists only if there is more than one incarnation. */
+/**
+ * Returns the part of the key that describes incarnations, which are the generations of a cluster's data. Only a
+ * restore, a recovery or an adoption leads to more than one incarnation.
+ */
 function incarnationKey({ recorded, restore, job, appliedIncarnation, slots, otherIncarnations }: World): string {
   const { incarnation, restoring } = recorded;
   let key = `|${incarnation}${appliedIncarnation}${restoring?.formerIncarnation ?? "-"}${restore?.incarnation ?? "-"}${restore?.isAbandoned ? "x" : ""}`;

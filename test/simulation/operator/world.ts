@@ -4,7 +4,7 @@ import type { MemberStep } from "./raft-model.ts";
 /** Pod templates. A pod with the bad template never starts, and the others run. */
 export const TEMPLATES = { first: 0, bad: 1, next: 2 } as const;
 
-/** A template that runs, with a quota that the data exceeds. */
+/** A pod template that starts normally, but has a quota below the size of the data. */
 export const LOW_QUOTA_TEMPLATE = 3;
 
 /** The fixed current time of the model. Anything that counts as old started at `LONG_AGO_MS`. */
@@ -17,7 +17,7 @@ export const LONG_AGO_MS = -660_000;
  */
 export interface World {
   desiredSize: number;
-  /** The template that follows from the spec. */
+  /** The desired pod template, which is derived from the spec. */
   template: number;
   /** The template of the StatefulSet. */
   appliedTemplate: number;
@@ -36,7 +36,10 @@ export interface World {
   /** The members by ordinal, with a voter before its successor. Empty until the cluster is bootstrapped. */
   members: ModelMember[];
   leader: string | undefined;
-  /** The members of other incarnations, whose data may still be on disks, and whose pods may still run. */
+  /**
+   * The members of other incarnations, whose data may still be on disks, and whose pods may still run. An incarnation
+   * is a cluster's data from its creation or an in-place restore until the next such restore.
+   */
   otherIncarnations: readonly OtherIncarnation[];
   /** The incarnation that the StatefulSet's template is for. */
   appliedIncarnation: number;
@@ -103,7 +106,7 @@ export interface ModelPod {
   uid: string;
   isTerminating: boolean;
   template: number;
-  /** The incarnation whose data it serves. */
+  /** The incarnation whose data the pod serves. */
   incarnation: number;
   /** Whether its process is running. */
   isUp: boolean;
@@ -121,13 +124,16 @@ export interface ModelClaim {
   prepared: number | undefined;
   /** The incarnation whose data is set aside until the data that replaced it is being served. */
   setAside: number | undefined;
-  /** The incarnation for which the claim is marked as filled. */
+  /** The incarnation for which the operator has recorded on the claim that the backup is restored. */
   filledFor: number | undefined;
 }
 
 /**
- * The contents of a disk, and their incarnation. Granted means that a permit was accepted but the member has not
- * started. Its `memberId` is undefined for a permit to bootstrap the cluster.
+ * The contents of a disk, and their incarnation.
+ * - Granted: the pod has accepted a permit, which is the operator's permission to start a member, but the member has
+ *   not started. `memberId` is undefined for a permit to bootstrap the cluster.
+ * - Owned: the disk holds a member's data.
+ * - Lost: the disk still records its member, but the data is gone.
  */
 export type Disk =
   | { readonly kind: "Empty" }
@@ -144,9 +150,9 @@ export interface ModelMember {
   id: string;
   ordinal: number;
   isLearner: boolean;
-  /** Whether the leader considers it caught up. */
+  /** Whether the member has caught up with the leader. */
   isCaughtUp: boolean;
-  /** Whether it has ever participated. If so, the other members rely on the entries that it has acknowledged. */
+  /** Whether the member has ever run. If so, the other members rely on the entries that it has acknowledged. */
   hasRun: boolean;
   /** The half of a joint configuration that the member belongs to: the outgoing one, the incoming one, or both. */
   joint: "outgoing" | "incoming" | "both";

@@ -11,7 +11,10 @@ export interface VisibleLog {
 
 interface CommittedEntry {
   readonly term: Term;
-  /** A term in which the entry was known to be committed; it was committed in this term or an earlier one. */
+  /**
+   * The earliest term in which a member knew that the entry was committed. The entry was committed in this term or an
+   * earlier one.
+   */
   readonly knownInTerm: Term;
 }
 

@@ -11,9 +11,9 @@ import type { Configuration } from "../../../server/raft/configuration.ts";
  * How disruptive the changes are. A "gentle" change keeps a majority of the previous voters. A "rough" change may
  * remove any of them.
  *
- * After rough changes, only safety can be checked. Configurations take effect when they are applied, not when they are
- * appended. Every candidate may therefore need the vote of a removed leader whose log is longer, so that no member can
- * be elected.
+ * After rough changes, the simulation can check safety but not liveness. A configuration takes effect when it is
+ * applied, not when it is appended. Every candidate may therefore still need the vote of a removed leader. If that
+ * leader's log is longer, no member can be elected.
  */
 export type ConfChangeMode = "gentle" | "rough";
 
@@ -22,8 +22,8 @@ const types = [ConfChangeType.AddNode, ConfChangeType.RemoveNode, ConfChangeType
 const transitions = Object.values(ConfChangeTransition);
 
 /**
- * Returns a random change of any kind and encoding that leaves enough voters, or undefined if this attempt produced
- * none.
+ * Returns a random configuration change of any kind and encoding that leaves enough voters. Returns undefined if this
+ * attempt did not produce a suitable change.
  */
 export function randomConfChange(
   configuration: Configuration,

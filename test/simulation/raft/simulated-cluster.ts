@@ -35,7 +35,7 @@ export class SimulatedCluster {
   #cutLinks = new Set<string>();
   #isHealthy = false;
   #proposals = 0;
-  /** The minimum index that each read must see, by its context. */
+  /** The minimum index that each read must see, keyed by the number in the read's context. */
   readonly #reads = new Map<number, Index>();
   #stats = { confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
 
@@ -167,8 +167,10 @@ export class SimulatedCluster {
    * Stops injecting faults, restarts all members and repairs the network. Members that have left the configuration are
    * stopped, as an administrator would stop them.
    *
-   * A proposal must then be applied on all members, under two conditions. The changes must have been gentle. Members
-   * must also report their term to a stale leader, which they do if pre-vote or the quorum check is enabled.
+   * The cluster must then recover, with a leader that accepts proposals and the same applied index on all members. This
+   * is required only under two conditions. First, each configuration change must have kept a majority of the previous
+   * voters (the "gentle" mode). Second, members must report their term to a stale leader, which they do if pre-vote or
+   * the quorum check is enabled.
    */
   #heal(): void {
     this.#isHealthy = true;
@@ -199,7 +201,7 @@ export class SimulatedCluster {
     const { votersOutgoing } = mostAdvanced.confState;
     const ids = memberIds(mostAdvanced.confState);
     const members = this.#members.filter(({ id }) => ids.has(id));
-    // A removed member is needed until no remaining member counts its vote.
+    // A removed member must keep running as long as it is in the configuration of any remaining member.
     const needed = new Set([...ids, ...members.flatMap(({ confState }) => [...memberIds(confState)])]);
     for (const member of this.#members) {
       if (needed.has(member.id) && !member.isRunning) member.restart();

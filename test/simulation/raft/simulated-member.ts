@@ -150,7 +150,10 @@ export class SimulatedMember {
     return this.isRunning && (queued > 0 || this.node.hasReady());
   }
 
-  /** Makes the application's state durable and compacts the log behind it, except for the last `keep` entries. */
+  /**
+   * Makes the application's state durable, and compacts the log up to the applied index, except for the last `keep`
+   * applied entries.
+   */
   compact(keep: number): void {
     this.#storage.checkpoint(this.#snapshot());
     this.#storage.compact(Math.max(0, this.#storage.durable.metadata.index - keep));
@@ -179,7 +182,10 @@ export class SimulatedMember {
     this.#checkCommitted();
   }
 
-  /** Must be called right after a Ready, when the tracked log matches the node's log. */
+  /**
+   * Checks leader completeness and commit safety. It must be called right after a Ready, when the tracked log matches
+   * the node's log.
+   */
   #checkCommitted(): void {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();

@@ -2,8 +2,8 @@ import type { Snapshot } from "../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 
 /**
- * A member's disk. The snapshot that it provides for sending is the application's latest state, and can be temporarily
- * unavailable.
+ * A member's disk. When Raft requests a snapshot to send, the disk returns the application's latest state. That
+ * snapshot can be temporarily unavailable.
  */
 export class SimulatedStorage extends MemoryStorage {
   /** Returns a snapshot of the application's latest state, or undefined if it is unavailable. */

@@ -25,9 +25,11 @@ export interface FakeCall {
 /**
  * A fault to inject into a request.
  *
- * - `lost-answer`: the server executes the request but never responds.
+ * - `status`: the server responds with the given status, without executing the request.
+ * - `reset`: the server closes the connection without executing the request.
+ * - `lost-answer`: the server executes the request, and then closes the connection without responding.
  * - `hang`: the server neither executes the request nor responds.
- * - `late`: the server executes the request and responds once the promise resolves.
+ * - `late`: the server waits for the promise, and then executes the request and responds.
  */
 export type Fault =
   | {
@@ -60,9 +62,9 @@ export class FakeKube {
   readonly store = new ObjectStore();
   /** Every request, in order. */
   readonly calls: FakeCall[] = [];
-  /** Resources whose kinds are not installed. */
+  /** The resources whose kinds are not installed. Requests for them fail with 404. */
   readonly missing = new Set<string>();
-  /** How often an idle watch gets a bookmark. With 0, only a call of `bookmark` sends one. */
+  /** The interval at which each watch gets a bookmark. With 0, only a call of `bookmark` sends one. */
   bookmarkMs = 0;
   readonly #rules: { readonly rule: FaultRule; times: number }[] = [];
   readonly #watchers = new Set<Watcher>();
@@ -87,7 +89,7 @@ export class FakeKube {
     return this.#watchers.size;
   }
 
-  /** The number of open requests that will never get a response. */
+  /** The number of open requests that a `hang` fault has left without a response. */
   get hanging(): number {
     return this.#hanging;
   }
@@ -287,8 +289,8 @@ export class FakeKube {
 }
 
 /**
- * Sends a change to a watch that it concerns. An object that stops matching the watch's selector is reported as
- * deleted.
+ * Sends a change to a watch if the change matches the watch's resource and namespace. A modified object that does not
+ * match the watch's selector is reported as deleted.
  */
 function notifyWatcher(
   { target, from, selector, response }: Watcher,

@@ -3,7 +3,10 @@ import { isEqual, isObject, type JsonObject } from "./json-object.ts";
 /** One segment of a path: a field name, or the key values that identify a list item. */
 type Segment = string | { readonly [key: string]: unknown };
 
-/** The path to a leaf, serialized as a string so that it can be stored in a set. */
+/**
+ * The path to a leaf, which is a value whose ownership is tracked as a whole, such as a scalar or an atomic list. The
+ * path is serialized as a string so that it can be stored in a set.
+ */
 export type FieldPath = string;
 
 /** Metadata fields that the server sets or that identify the object. No manager owns them. */
@@ -19,7 +22,10 @@ const UNOWNED_METADATA_FIELDS = new Set([
 /** The fields that can identify a list item, in order of preference. A real server gets the key from the schema. */
 const LIST_KEYS = ["uid", "name", "containerPort", "port", "type", "ip"];
 
-/** Returns every leaf of an object that a manager can own, with its value. */
+/**
+ * Returns every leaf of an object that a field manager can own, with its value. With `isStatus`, it returns only the
+ * leaves of the status, and otherwise only the other leaves.
+ */
 export function leavesOf(object: JsonObject, isStatus: boolean): Map<FieldPath, unknown> {
   const leaves = new Map<FieldPath, unknown>();
   for (const [name, value] of Object.entries(object)) {
@@ -41,7 +47,7 @@ export function setLeaf(object: JsonObject, path: FieldPath, value: unknown): vo
   }
 }
 
-/** Removes a leaf, and any parents that become empty as a result. */
+/** Removes a leaf, and any parents that become empty as a result. A top-level parent stays even if it is empty. */
 export function removeLeaf(object: JsonObject, path: FieldPath): void {
   const { parent, last, parentPath } = walk(object, path, false);
   if (!parent) return;

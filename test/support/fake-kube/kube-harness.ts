@@ -48,7 +48,7 @@ export class KubeHarness {
     return client;
   }
 
-  /** Advances the clock until the promise settles, however long that takes. */
+  /** Advances the clock in steps until the promise settles, and returns the promise's result. There is no timeout. */
   async advanceUntilSettled<T>(promise: Promise<T>, stepMs = 50): Promise<T> {
     const state = { isSettled: false };
     const onSettled = (): void => {
@@ -82,7 +82,7 @@ export class KubeHarness {
     );
   }
 
-  /** Waits long enough for any message in flight to arrive. */
+  /** Sleeps briefly in real time, so that messages in flight can arrive. */
   async settle(): Promise<void> {
     await sleep(30);
   }

@@ -9,7 +9,10 @@ import type { BoundMethod, CallContext } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
-/** The error that aborts a call at the first consistency level it waits for, and records that level. */
+/**
+ * Aborts a call as soon as the call waits for a consistency level, and records that level. A consistency level is what
+ * an RPC waits for before it responds, such as a linearizable read or a committed log entry.
+ */
 class StoppedAtLevel extends DomainError {
   readonly level: ConsistencyLevel;
 
@@ -19,7 +22,7 @@ class StoppedAtLevel extends DomainError {
   }
 }
 
-/** Returns an object whose methods all reject with the given level. */
+/** Returns an object whose methods all reject with a `StoppedAtLevel` error for the given level. */
 const stopAt = (level: ConsistencyLevel): object =>
   new Proxy({}, { get: () => () => Promise.reject(new StoppedAtLevel(level)) });
 
@@ -74,7 +77,7 @@ const call: CallContext = {
   onCancelled: () => undefined,
 };
 
-/** Valid requests for the RPCs whose validation rejects an empty one. */
+/** Valid requests for the RPCs that reject an empty request. */
 const requests: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "/etcdserverpb.KV/Range": { key: bytes("k") },
   "/etcdserverpb.KV/Put": { key: bytes("k") },

@@ -11,7 +11,10 @@ type CatchUp = (clock: ManualClock) => Promise<void>;
 
 const LIMITS = { quota: { quotaBytes: 200_000 }, memory: { dataMemoryBytes: 128 * 1024 } };
 
-/** Creates a member that is over a limit and whose compaction never finishes, while other members accept writes. */
+/**
+ * Creates a member that exceeds the given limit and whose compaction never finishes. Its data can keep growing, as it
+ * would while other members accept writes.
+ */
 function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Promise.resolve()) {
   const member = new TestMachine(LIMITS[limit]);
   const { machine } = member;

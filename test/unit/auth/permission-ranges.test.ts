@@ -53,7 +53,8 @@ test.each([
 const LETTERS = ["\0", "a", "b"];
 
 /**
- * Returns every key of up to three letters, so that one of them lies between any two range bounds in the test below.
+ * Returns every key of up to three letters. These keys are enough to distinguish any two ranges in the test below,
+ * whose bounds have at most two letters.
  */
 function allKeys(): readonly string[] {
   let longest = [""];

@@ -27,7 +27,7 @@ test("has few false positives for distinct keys", () => {
 });
 
 test("still finds keys that were crafted to collide", () => {
-  // Finds keys whose fingerprints differ only in their high bits by brute force, as an attacker would.
+  // Finds keys whose fingerprints have the same low byte by brute force, as an attacker would.
   const colliding: Buffer[] = [];
   const fingerprints = new KeyFingerprints();
   for (let index = 0; colliding.length < 2000; index++) {

@@ -7,8 +7,8 @@ import type { Results } from "../../bench/growth/results.ts";
 import { runAxis } from "../../bench/growth/run-axis.ts";
 
 /**
- * A fake axis that records how much it has grown at each point. Point 30 fails, and point 50 needs more space than any
- * disk has.
+ * A fake benchmark axis, which is a quantity that is measured at increasing values, called points. It records how much
+ * it has grown at each point. Point 30 fails, and point 50 needs more space than any disk has.
  */
 const AXIS: Axis = {
   name: "keys",

@@ -37,7 +37,7 @@ async function refusingEndpoint(): Promise<string> {
   return endpoint;
 }
 
-/** A timeout that a call with a response never reaches, even on a slow machine. */
+/** A timeout that is long enough for any call that gets a response, even on a slow machine. */
 const LONG_TIMEOUT_MS = 30_000;
 
 const rangeHandlers = { kv: { range: () => ({ count: 1n }) } };
@@ -133,7 +133,7 @@ test("a call fails with UNAVAILABLE at its deadline if no endpoint is reachable"
   await expect(response).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // With the default deadline, the call would have failed after five seconds.
   expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
-  // A slow machine only leaves less time for pauses, so this bound holds everywhere.
+  // A slow machine leaves less time for pauses, never more, so this bound holds on any machine.
   const pausedMs = vi.mocked(pause).mock.calls.reduce((sum, [ms]) => sum + ms, 0);
   expect(pausedMs).toBeLessThanOrEqual(400);
 });

@@ -165,7 +165,7 @@ test("keeps retrying with backoff while no endpoint is reachable", async () => {
   connectErrors.push(...Array.from({ length: 20 }, () => UNAVAILABLE));
   streams[0]?.finish(UNAVAILABLE);
   await timing.advance(1000);
-  // Pauses of 50, 100, 200 and 400 ms.
+  // The watch has retried after pauses of 50, 100, 200 and 400 ms.
   expect(connectErrors).toHaveLength(16);
   await timing.advance(60_000);
   expect(connectErrors).toHaveLength(0);

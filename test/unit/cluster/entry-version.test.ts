@@ -15,7 +15,10 @@ function entry(request: Request, type: EntryType = EntryType.Normal): Entry {
   };
 }
 
-/** The tag bytes that identify the newer request type, used here as client data. */
+/**
+ * The protobuf tag of `downgradeVersionTest`, a request that etcd 3.6 introduced. The tests use these bytes as ordinary
+ * data.
+ */
 const tag = Uint8Array.of(0xe2, 0xea, 0x04);
 
 test.each([

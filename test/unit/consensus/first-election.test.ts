@@ -37,7 +37,10 @@ test("one of several voters waits only for its random election timeout, and a le
   expect(ticksUntilLeader(3, [2n], [1n])).toBe(Infinity);
 });
 
-/** Restarts a member, and ticks all members until the restarted one has a leader. */
+/**
+ * Restarts a member, and ticks all members until the restarted one has a leader. From tick `allVotersConnectedAtTick`
+ * on, the restarted member knows where the log of every other voter ends.
+ */
 function restartAndWaitForLeader(
   group: RawNodeGroup,
   id: NodeId,

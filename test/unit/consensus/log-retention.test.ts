@@ -16,7 +16,10 @@ function entry(index: number): Entry {
   return { type: EntryType.Normal, term: Math.ceil(index / 7), index, data: new Uint8Array(150_000).fill(index) };
 }
 
-/** Creates a leader that began to send a snapshot at index 10, and has since compacted its log at 20 and 30. */
+/**
+ * Creates a leader that began to send a snapshot at index 10, and has since compacted its log at 20 and 30. The backlog
+ * is a set of files that keep the compacted entries which the follower needs after the snapshot.
+ */
 async function createLeaderSendingSnapshot(catchUpBytes = 0) {
   const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");

@@ -3,7 +3,10 @@ import type { AdoptPermit, JoinPermit, Permit } from "../../../server/data-dir/p
 import type { RestoredMarker } from "../../../server/data-dir/restore/restored-marker.ts";
 import type { VolumeContents, VolumeFile } from "../../../server/data-dir/permits/volume-verdict.ts";
 
-/** The pod that every permit and volume in these tests is checked against. */
+/**
+ * The pod that every permit and volume in these tests is checked against. A permit is the operator's signed, single-use
+ * permission for a pod to start a member on its volume.
+ */
 export const TARGET_POD = { clusterUid: "u", podName: "x-0", podUid: "p1", peerUrl: "http://x-0.x-peers:2380" };
 export const PREVIOUS_MEMBER = { selfId: 0xan, clusterId: 0xcn };
 const OTHER_MEMBER = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
@@ -57,7 +60,10 @@ export const USED_PERMIT: Permit = {
 
 const owner = (content: OwnerFile): VolumeFile<OwnerFile> => ({ kind: "present", content });
 
-/** The owner files that a volume can have, keyed by their name in `TABLE`. */
+/**
+ * The owner files that a volume can have, keyed by their name in `TABLE`. An owner file records the permit that was
+ * accepted for the volume, and whether its member has started.
+ */
 export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
   none: { kind: "absent" },
   damaged: { kind: "unreadable", reason: "it is no JSON object" },
@@ -79,7 +85,7 @@ export const OWNERS: Readonly<Record<string, VolumeFile<OwnerFile>>> = {
 
 export const DATA_STATES: readonly VolumeContents["data"][] = ["none", "partial", "whole"];
 
-/** The markers that a restore can leave beside the data. */
+/** The marker files that a restore can leave beside the data, keyed by their name in `TABLE`. */
 export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
   none: { kind: "absent" },
   ours: { kind: "present", content: { clusterUid: "u", backup: "nightly" } },

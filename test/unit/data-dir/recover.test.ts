@@ -36,7 +36,7 @@ const NEW_CLUSTER: StartOptions = {
   calls,
 };
 
-/** Starts the member as a learner of a running cluster, so its log is initially empty. */
+/** The options that start the member as a learner of a running cluster, so its log is initially empty. */
 const EXISTING_CLUSTER: StartOptions = {
   clusterState: "existing",
   cluster: {

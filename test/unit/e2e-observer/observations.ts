@@ -20,7 +20,7 @@ export function pod(memberId: string, ordinal: number, overrides: Partial<Observ
   };
 }
 
-/** Returns a copy of the pod whose process does not respond. */
+/** Returns a copy of the pod in which the server process does not respond. */
 export function unresponsive({ process, ...rest }: ObservedPod): ObservedPod {
   return process ? { ...rest, isReady: false } : rest;
 }

@@ -4,8 +4,9 @@ import type { CallMemory } from "../../../server/memory/call-memory.ts";
 import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
 
 /**
- * Splits the pieces. Returns the number of values, the bytes that remain charged to the call, and the number of
- * event-loop iterations used.
+ * Splits text, which arrives in `pieces`, into JSON values. The splitter charges the memory that it holds to the call,
+ * so that the server can limit the memory of its clients. Returns the number of values, the bytes that remain charged,
+ * and the number of event-loop iterations used.
  */
 async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
   let [chargedBytes, iterations] = [0, 0];

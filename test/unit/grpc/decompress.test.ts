@@ -15,7 +15,7 @@ test("messages are decompressed two at a time, unless their call is cancelled or
     startDecompression(),
   ];
   controller.abort();
-  // The cancelled message leaves the queue at once.
+  // The canceled message leaves the queue at once.
   expect(await Promise.race(results)).toBeUndefined();
   const settled = await Promise.allSettled(results);
   expect(settled.map((result) => (result.status === "fulfilled" ? result.value : "failed"))).toEqual([

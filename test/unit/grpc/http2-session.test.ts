@@ -13,7 +13,7 @@ const RESPONSE_BYTES = 9;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
-  // Finish the event-loop iteration, whose time budget all sessions share.
+  // Finish the event-loop iteration, because all sessions share one time budget per iteration.
   vi.runAllTimers();
   vi.restoreAllMocks();
   vi.useRealTimers();
@@ -99,8 +99,8 @@ test("ignores buffered data that Node emits after the socket is destroyed", () =
 });
 
 /**
- * Returns a function that opens connections whose requests each take `costMs`. `handled` records the connection's name
- * for each request, in processing order.
+ * Returns `connect`, which opens a connection whose requests each take `costMs` to process. `handled` records the
+ * connection's name for each request, in processing order.
  */
 function costlySessions() {
   let nowMs = 0;

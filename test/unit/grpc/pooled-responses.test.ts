@@ -14,7 +14,10 @@ import { framed } from "./framed.ts";
 const RESPONSE_BYTES = 70_000;
 const WINDOW_BYTES = 2 ** 30;
 
-/** Starts a server that responds with the first byte of the key, repeated in a pooled buffer. Returns its port. */
+/**
+ * Starts a server that responds with the first byte of the key, repeated in a pooled buffer. Records each buffer in
+ * `buffers`, and returns the server's port.
+ */
 async function start(buffers: Set<ArrayBufferLike>): Promise<number> {
   const encode = (request: unknown): Uint8Array => {
     const bytes = borrowBuffer(RESPONSE_BYTES).fill((request as RangeRequest).key[0] ?? 0);
@@ -60,7 +63,7 @@ async function connectClient(port: number): Promise<ClientHttp2Session> {
   return session;
 }
 
-/** Starts a TCP proxy to the port that holds back all responses until `open` is called. */
+/** Starts a TCP proxy in front of `port`. The proxy holds back all responses until `open` is called. */
 async function startBlockingProxy(port: number): Promise<{ readonly port: number; readonly open: () => void }> {
   const opened = Promise.withResolvers<void>();
   const server = createServer((downstream) => {

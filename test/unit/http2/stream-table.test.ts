@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Stream } from "../../../server/http2/stream.ts";
 import { StreamTable } from "../../../server/http2/stream-table.ts";
 
-/** A small set of IDs, many of which share a slot. It includes even IDs. */
+/** A small set of stream IDs, many of which map to the same slot of the table. The set includes even IDs. */
 const ids = fc.tuple(fc.nat(3), fc.constantFrom(0, 64, 128, 2 ** 31 - 64)).map(([low, high]) => high + low);
 
 test("the stream table behaves like a Map", () => {

@@ -11,8 +11,8 @@ import { Health, HealthCheckResponseSchema } from "../../../server/proto/gen/hea
 import { bindService } from "../../../server/rpc/service.ts";
 
 /*
- * A server whose requests fail in every possible way. `fatal.test.ts` runs it as a separate process. It prints the port
- * that it listens on.
+ * A server whose request handlers fail in many different ways. `fatal.test.ts` runs it as a separate process. It prints
+ * the port that it listens on.
  */
 const { guard } = handleFailures(jsonLogger(process.stderr, "error"));
 

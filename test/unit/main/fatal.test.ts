@@ -7,7 +7,7 @@ import { onTestFinished, expect, test } from "vitest";
 interface FailingServer {
   readonly port: number;
   readonly process: ChildProcess;
-  /** Returns the log so far. Poll it, because it arrives separately from the responses and may be later. */
+  /** Returns the log so far. Callers must poll, because a log line may arrive after the response. */
   readonly log: () => string;
 }
 

@@ -33,7 +33,7 @@ class Client implements ResponseConsumer {
   }
 }
 
-/** A size in bytes that is larger than a small response. */
+/** The size in bytes in which the tests measure budgets and responses. It is too large to count as a small response. */
 const UNIT_BYTES = 100_000;
 
 const clock = new ManualClock();

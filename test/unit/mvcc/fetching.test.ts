@@ -86,7 +86,10 @@ test("many small fetched records share a few buffers", () => {
   expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
 });
 
-/** Stores values of 1 to 2 KB. Returns a function that reads all keys with a prefix, bypassing the cache. */
+/**
+ * Stores values of 1 to 2 KB. Returns a function that reads all keys with a prefix, bypassing the cache. Each fetched
+ * record is shortened by `missingBytes`.
+ */
 function createPrefixReader(missingBytes = 0) {
   const member = new TestMachine();
   for (const prefix of ["a", "b"])

@@ -42,7 +42,9 @@ test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
   },
 );
 
-/** Returns a machine with the example history for which the tests below have etcd's hashes. */
+/**
+ * Returns a state machine with an example history. The tests below compare its hashes with those that etcd computes.
+ */
 function exampleMachine(): TestMachine {
   const machine = new TestMachine();
   for (const key of ["a", "b", "c"]) machine.put(key, "1");

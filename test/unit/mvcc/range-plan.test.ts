@@ -10,7 +10,7 @@ import {
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
-/** Enough keys to span several slices of the index. */
+/** Enough keys that a scan of the index takes several time slices. */
 const KEY_COUNT = 16_000;
 
 const member = new TestMachine();

@@ -48,7 +48,7 @@ class IndexPair {
   readonly naive = new NaiveIndex();
   revision = 1;
 
-  /** Writes a version to both. The revision advances by `leap`, which can take it beyond 32 bits. */
+  /** Writes a version to the index and the model. The revision advances by `leap`, which can take it beyond 32 bits. */
   write(key: string, isTombstone: boolean, leap = 1): void {
     this.revision += leap;
     const previous = this.naive.history(key).at(-1);
@@ -67,7 +67,10 @@ class IndexPair {
     this.naive.add(key, version);
   }
 
-  /** Compacts both, the real index in slices of at most `limit` keys, and compares the removed versions. */
+  /**
+   * Compacts the index and the model, and compares the removed versions. The index is compacted in slices of at most
+   * `limit` keys.
+   */
   compact(revision: number, limit: number): void {
     const dropped: KeyVersion[] = [];
     const keys = this.naive.keys(ALL);
@@ -83,7 +86,10 @@ class IndexPair {
     expect(dropped).toEqual(keys.flatMap((key) => this.naive.compact(key, revision)));
   }
 
-  /** Compares all histories in the range at several revisions, using scans of at most `limit` keys each. */
+  /**
+   * Compares all histories in the range with the model, at several revisions. Each scan stops once it has done `limit`
+   * units of work. A key costs one unit, and a long key costs more.
+   */
   check(range: KeyRange, limit: number): void {
     expect(this.index.aliveCount).toBe(this.naive.aliveCount);
     const keys: string[] = [];

@@ -161,7 +161,8 @@ test("the fast codec for transactions matches the generated codec byte for byte"
       else if (levels > 1) counts.nested++;
       else counts.flat++;
     }),
-    // Include one example of each kind, because a hundred random transactions may contain no flat one.
+    // Include a flat, a nested and a too deeply nested example, because a hundred random transactions may contain no
+    // flat one.
     {
       examples: [0, 1, MAX_FAST_PATH_LEVELS].map((wrappers): [TxnInit, number, bigint] => [
         { success: [] },

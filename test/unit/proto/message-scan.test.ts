@@ -11,7 +11,7 @@ import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { hasTooManyObjects, scanMessage } from "../../../server/proto/message-scan.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 
-/** Repeats a field a million times, which is about as many as fit in a request. */
+/** Repeats a field a million times, which is about the maximum that fits in a request. */
 const repeated = (...field: readonly number[]): Uint8Array =>
   Buffer.alloc(field.length * 1_000_000, Uint8Array.from(field));
 const withPrefix = (...tagAndLength: readonly number[]) =>

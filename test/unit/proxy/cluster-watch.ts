@@ -23,7 +23,7 @@ export interface WatchedHistory {
 export type Transmit = () => Promise<boolean>;
 
 /**
- * A simulated upstream watch that sends the same responses as etcd: a creation notice, events grouped by revision, a
+ * A simulated upstream watch that sends the same responses as etcd: a creation response, events grouped by revision, a
  * progress notification when no events remain, and a cancellation if its start revision is compacted. Each header
  * carries the store's revision. After a lost connection, the watch resumes at the sink's `nextRevision`.
  */
@@ -77,7 +77,7 @@ export class ClusterWatch {
       const { compactedTo } = this.#cluster;
       const isCompacted = this.#startRevision < compactedTo;
       if (isCompacted) return create(WatchResponseSchema, { header, canceled: true, compactRevision: compactedTo });
-      // A resumed watch sends no second creation notice, because its clients have already received one.
+      // A resumed watch sends no second creation response, because its clients have already received one.
       if (!this.#hasSentCreated) return create(WatchResponseSchema, { header, created: true });
     }
     const events = this.#nextEvents();

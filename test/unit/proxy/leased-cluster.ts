@@ -21,7 +21,10 @@ import { ManualTiming } from "../../support/manual-timing.ts";
 import { TestMachine, bytes } from "../../support/test-machine.ts";
 import { ClusterWatch, type RevisionEvents } from "./cluster-watch.ts";
 
-/** The leasing prefix that all proxies in these tests use. */
+/**
+ * The leasing prefix that all proxies in these tests use. A proxy owns a key, and may serve it from its cache, while it
+ * holds the leasing key, which is this prefix followed by the key.
+ */
 export const PREFIX = "leasing/";
 
 /** The simulated network between a proxy and the cluster, with its delays and failures. */
@@ -30,7 +33,7 @@ export interface NetworkLink {
   readonly pause: () => Promise<void>;
   /** Delays watch responses, in place of `pause`. */
   readonly watchPause?: () => Promise<void>;
-  /** Selects whether a call loses its request (`there`), its response (`back`) or neither. */
+  /** Returns whether a call loses its request (`there`), its response (`back`) or neither (undefined). */
   readonly fails?: () => "there" | "back" | undefined;
   /** Reports whether the link is partitioned, which blocks all messages. */
   readonly isCut?: () => boolean;
@@ -43,7 +46,10 @@ export interface NetworkLink {
 const INSTANT_LINK: NetworkLink = { pause: () => Promise.resolve() };
 const UNAVAILABLE_ERROR = new RpcError(Code.UNAVAILABLE, "the member is away");
 
-/** A cluster that consists of one real state machine. Time advances only when the test advances it. */
+/**
+ * A simulated cluster for testing leasing proxies. It consists of one real state machine. Time advances only when the
+ * test advances it.
+ */
 export class LeasedCluster {
   readonly machine = new TestMachine();
   readonly timing = new ManualTiming();

@@ -12,7 +12,10 @@ import { settled } from "../../support/manual-timing.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { LeasedCluster, type NetworkLink } from "./leased-cluster.ts";
 
-/** Creates a cluster with two proxies, and waits for their sessions to start. */
+/**
+ * Creates a cluster with two leasing proxies, and waits until each has its lease. A leasing proxy takes ownership of
+ * the keys that it reads, so that it can serve them from its cache.
+ */
 export async function startLeasingProxies(links: { readonly first?: NetworkLink; readonly second?: NetworkLink } = {}) {
   const cluster = new LeasedCluster();
   const [first, second] = [cluster.proxy(links.first), cluster.proxy(links.second)];

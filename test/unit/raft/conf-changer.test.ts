@@ -44,8 +44,7 @@ function subsets(): ReadonlySet<NodeId>[] {
 }
 
 /**
- * Returns every set of members that is a quorum. Only the smallest ones matter, because larger ones intersect if those
- * do.
+ * Returns every set of members that is a quorum of the configuration, which means a majority of each non-empty half.
  */
 function quorums({ incoming, outgoing }: Configuration): ReadonlySet<NodeId>[] {
   return subsets().filter((group) =>

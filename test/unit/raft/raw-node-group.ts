@@ -20,7 +20,7 @@ export class RawNodeGroup {
   readonly applied = new Map<NodeId, string[]>();
   readonly readStates = new Map<NodeId, ReadState[]>();
   readonly cutOff = new Set<NodeId>();
-  /** Called after a member has applied entries, before its Raft node is notified of that. */
+  /** Called after a member has applied entries, and before it calls `advance` on its Raft node. */
   beforeApplied: (id: NodeId) => void = () => undefined;
   /** Returns true for the messages that the network should drop. */
   isDropped: (message: Message) => boolean = () => false;

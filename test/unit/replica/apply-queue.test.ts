@@ -47,7 +47,7 @@ function put(index: number, value: string, id = 0n): Entry {
   return entry(index, { header: { ID: id }, put: { key: bytes("k"), value: bytes(value) } });
 }
 
-/** Returns a restarted machine with one key, whose value is only in the store. */
+/** Returns a restarted state machine with one key, whose value is only in the store. */
 function restartedWithAPut(): TestMachine {
   const beforeRestart = new TestMachine();
   beforeRestart.put("k", "stored");

@@ -3,7 +3,7 @@ import { InputScheduler } from "../../../server/scheduling/input-scheduler.ts";
 import { TOTAL_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { SteppedLoop } from "../../support/stepped-loop.ts";
 
-/** Creates a scheduler whose current iteration has no time left. */
+/** Creates a scheduler that has used up its time budget for reading input in the current event-loop iteration. */
 function exhaustedScheduler() {
   const loop = new SteppedLoop();
   const scheduler = new InputScheduler(loop);

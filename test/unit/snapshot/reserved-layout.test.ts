@@ -7,8 +7,8 @@ const KEY = new Uint8Array(18);
 const VALUES = new Uint8Array(2_000_000);
 
 /**
- * Returns the number of pages before the root. One bucket holds records of the given lengths, and the other buckets
- * hold one row each.
+ * Returns the number of pages that a bbolt file has before its root page. The sixth bucket holds records whose values
+ * have the given `lengths`. Each other bucket holds one row, whose value length comes from `otherLengths`.
  */
 function countPages(lengths: readonly number[], otherLengths: readonly number[], minLeafBytes?: number) {
   const writer = new BboltWriter();

@@ -10,7 +10,7 @@ const FOLDER = join(repositoryRoot, "server/proto/gen");
 
 /**
  * Returns a comparable copy of the descriptors, without the protos that they are built from. An object that was already
- * visited is replaced by its number.
+ * visited is replaced by its position in the visit order.
  */
 function comparableCopy(value: unknown, visited = new Map<unknown, number>()): unknown {
   if (typeof value === "function")

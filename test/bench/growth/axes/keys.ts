@@ -6,7 +6,9 @@ import { anonymousMib } from "../peak-memory.ts";
 
 const VALUE_BYTES = 256;
 
-/** Many small keys. Their index determines the memory use and the restart time. */
+/**
+ * The benchmark that increases the number of small keys. The key index determines the memory use and the restart time.
+ */
 export const KEYS: Axis = {
   name: "keys",
   unit: "keys",

@@ -5,7 +5,7 @@ import { GB, growStore, largeValues, snapshot, SNAPSHOT_CURVES, STORE_CURVES } f
 
 const MAX_DEFAULT_GB = 100;
 
-/** A store that is too large for the disk to hold a copy. */
+/** The benchmark for the largest possible store, which is too large for the disk to also hold a copy. */
 export const LARGEST: Axis = {
   name: "largest",
   unit: "GB",

@@ -9,7 +9,7 @@ import { measureLoad, measureMaintenance, measureMemory, sequence } from "../../
 import { loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { CLIENTS, type Trial } from "../trial.ts";
 
-/** The rate at which both servers revoke expired leases, at most. */
+/** The maximum rate at which etcd and Kvorum revoke expired leases. */
 const REVOKES_PER_SECOND = 1000;
 const SPARE_BACKLOG_SECONDS = 4;
 const DISK_BYTES_PER_LEASE = 512;
@@ -22,7 +22,10 @@ const MIN_TTL_SECONDS = 2;
 /** The writer starts this long before the first lease expires. */
 const WRITER_LEAD_SECONDS = 1;
 
-/** Many leases, and a mass expiry among them. */
+/**
+ * The benchmark that increases the number of leases. At each measured number, called a point, it also lets many leases
+ * expire at once.
+ */
 export const LEASES: Axis = {
   name: "leases",
   unit: "leases",
@@ -46,7 +49,8 @@ export const LEASES: Axis = {
   async start(trial) {
     const member = (await trial.freshCluster()).member(0);
     return async (leases, previous) => {
-      // Revoking is slow on etcd, so it is done before the next point and never after the last one.
+      // Revoke the leases that remain from the previous point's expiry. Revoking is slow on etcd, so it is done here
+      // and never after the last point.
       if (previous > 0) await trial.run("revoke the rest", () => revokeExpiring(trial, member, previous));
       const driver = trial.driver({ keys: leases }, { flags: { from: previous } });
       const granted = await trial.measure("grant", () =>
@@ -88,7 +92,10 @@ async function measureMassExpiry(
   return { leases, longestWaitMs: must(longestWaitMs), ...cost };
 }
 
-/** Returns how many leases must expire together. The backlog must outlast both timed steps. */
+/**
+ * Returns the number of leases that must expire together. The server must still be revoking them when both timed steps
+ * end.
+ */
 function expiringLeaseCount(existingLeases: number, seconds: number): number {
   return Math.max(Math.ceil(existingLeases / 10), (2 * seconds + SPARE_BACKLOG_SECONDS) * REVOKES_PER_SECOND);
 }

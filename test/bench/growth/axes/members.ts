@@ -3,7 +3,7 @@ import { measureLoad } from "../../production/measurements.ts";
 import { loadCurves, type Axis } from "../axis.ts";
 import { CLIENTS } from "../trial.ts";
 
-/** The cost of a larger quorum. */
+/** The benchmark that increases the number of members, to measure the cost of a larger quorum. */
 export const MEMBERS: Axis = {
   name: "members",
   unit: "members",

@@ -16,7 +16,10 @@ import { CLIENTS, type Trial } from "../trial.ts";
 
 const MEMBERSHIP_TIMEOUT_MS = 60_000;
 
-/** Large values, and the three operations that copy a whole store. */
+/**
+ * The benchmark that grows a store of large values. It also measures the three operations that copy a whole store: a
+ * snapshot, a restore and a new learner's catch-up.
+ */
 export const SIZE: Axis = {
   name: "size",
   unit: "GB",

@@ -9,10 +9,10 @@ import { CLIENTS, type Trial } from "../trial.ts";
 const KINDS = ["key", "range"] as const;
 type Kind = (typeof KINDS)[number];
 
-/** Must match the value in `driver/many-watchers.go`. */
+/** The maximum number of watchers that one put matches. It must equal the value in `driver/many-watchers.go`. */
 const SHARED_WATCHERS = 100;
 
-/** Many watchers, of which a put matches only a few. */
+/** The benchmark that increases the number of watchers. Each put matches only a few of them. */
 export const WATCHERS: Axis = {
   name: "watchers",
   unit: "watchers",
@@ -39,8 +39,8 @@ function stepName(kind: Kind, matches: number): string {
 }
 
 /**
- * Measures all phases in one run of the driver, because the watchers are canceled when their client exits. The first
- * phase is the warm-up.
+ * Measures all phases in one run of the driver, which is the Go load generator, because the watchers are canceled when
+ * their client exits. The first phase is the warm-up.
  */
 async function measurePuts(trial: Trial, kind: Kind, watchers: number): Promise<void> {
   const member = (await trial.freshCluster()).member(0);

@@ -90,7 +90,10 @@ async function startFixture(binary: string, caFile: string, member: CertificateF
   return server;
 }
 
-/** Returns the outcomes that the same callers get from each of the given servers. */
+/**
+ * Starts each of the given servers and returns its outcome tables. The same callers send the same requests to every
+ * server.
+ */
 async function collectFromServers(...binaries: readonly string[]): Promise<(readonly OutcomeTable[])[]> {
   const folder = tempFolder();
   const ca = await TestCA.make(folder, "own");

@@ -72,7 +72,10 @@ async function sendOnEachConnection<C>(
   return outcomes;
 }
 
-/** Calls the remaining HTTP endpoints on each port. */
+/**
+ * Calls the plain HTTP endpoints of the client port and the peer port as each caller, and those of the metrics port
+ * without credentials.
+ */
 export async function collectHttpOutcomes(
   server: ServerFixture,
   callers: readonly Caller[],

@@ -32,7 +32,10 @@ export class GrpcConnection {
     });
   }
 
-  /** Sends a request and returns its outcome. For a stream, the first response determines the outcome. */
+  /**
+   * Sends a request and returns its outcome as a short text, such as "ok" or an error code and message. For a stream,
+   * the first response determines the outcome.
+   */
   async send({ method, make }: MethodRequest): Promise<string> {
     const requests = [toBinary(method.input, await make(this.#server))];
     const metadata = new Metadata();

@@ -32,7 +32,10 @@ export class HttpConnection {
     });
   }
 
-  /** Sends a request to the JSON gateway and returns its outcome. */
+  /**
+   * Sends a request to the JSON gateway and returns its outcome as a short text, such as "ok" or an error code and
+   * message.
+   */
   async sendToGateway(route: string, { method, make }: MethodRequest): Promise<string> {
     const body = toJsonString(method.input, await make(this.#server), { useProtoFieldName: true });
     const isStream = method.methodKind !== "unary";

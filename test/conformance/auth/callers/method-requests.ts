@@ -31,8 +31,8 @@ export interface MethodRequest {
   /** Runs after all callers have sent the request. */
   readonly cleanUp?: (server: ServerFixture) => Promise<void>;
   /**
-   * Whether the callers must send the request one at a time. That is necessary if it needs or changes state that exists
-   * only once, or if etcd loses one of several concurrent requests.
+   * Whether the callers must send the request one at a time. That is necessary if the request uses or changes state
+   * that all callers share, or if etcd loses one of several concurrent requests.
    */
   readonly isSequential: boolean;
 }
@@ -50,7 +50,7 @@ function defineRequest<M extends DescMethod>(
   return { method, label, make, isSequential, ...(cleanUp && { cleanUp }) };
 }
 
-/** A cluster allows only one learner at a time. */
+/** The options for requests that add or need a learner. A cluster allows only one learner at a time. */
 const LEARNER_OPTIONS: RequestOptions = { isSequential: true, cleanUp: (server) => server.removeLearners() };
 
 /** The requests to send. Root is allowed to make all of them, so a denial is always due to the caller's identity. */

@@ -3,7 +3,10 @@ import { must } from "../../../../server/base/assert.ts";
 /** The outcome when the server closes the connection without reading the request. */
 export const REFUSED = "the connection is closed";
 
-/** The abbreviation of each outcome. Trailing quote characters distinguish the same message with different codes. */
+/**
+ * The abbreviation of each outcome in the formatted table. A trailing quote character distinguishes variants of the
+ * same error, such as the same message with a different code.
+ */
 const ABBREVIATIONS: Readonly<Record<string, string>> = {
   [REFUSED]: "-",
   "7 etcdserver: permission denied": "denied",
@@ -26,7 +29,10 @@ const ABBREVIATIONS: Readonly<Record<string, string>> = {
   "HTTP 412 incompatible version": "version",
 };
 
-/** A table of outcomes with one row per request and one column per caller. */
+/**
+ * A table with one row per request and one column per caller. Each cell holds an outcome, which is a short description
+ * of the server's response.
+ */
 export interface OutcomeTable {
   readonly title: string;
   readonly callers: readonly string[];

@@ -6,7 +6,7 @@ import { bytes } from "../../../support/etcd-client.ts";
 
 /** The prefix of the keys that the user `reader` may read and the user `writer` may write. */
 export const PREFIX = "k/";
-/** The users on both servers. Each has a role of the same name, except `idle`, which has none. */
+/** The users that the fixture creates. Each has a role of the same name, except `idle`, which has none. */
 export const USERS = ["root", "reader", "writer", "idle"] as const;
 export type User = (typeof USERS)[number];
 
@@ -16,7 +16,7 @@ const passwordOf = (user: string): string => `${user}'s password`;
 export interface ServerEndpoints {
   readonly clientUrl: string;
   readonly peerUrl: string;
-  /** Served without TLS. */
+  /** The URL of the metrics port, which does not use TLS. */
   readonly metricsUrl: string;
   readonly caFile: string;
 }

@@ -20,8 +20,8 @@ interface Visit {
 
 /**
  * Visits every state that up to `maxEvents` events can lead to, with the operator's writes interleaved in every
- * possible order. Starts from a new CA and from a CA that is about to be replaced. `found` is the first violation and
- * the trace that leads to it.
+ * possible order. The exploration has two start states: a new CA, and a CA that is about to be replaced. In the result,
+ * `found` describes the first violation and the trace that leads to it.
  */
 export function exploreTrust(rules: Rules, maxEvents: number): { readonly states: number; readonly found?: string } {
   const visited = new Set<string>();

@@ -118,7 +118,10 @@ function isExpiring(signer: SigningCA | undefined, nowMs: number): boolean {
   return signer !== undefined && signer.endMs <= nowMs + MIN_REMAINING_VALIDITY_MS;
 }
 
-/** Models the write that `certificates/issue-secret` makes, without the cryptography. */
+/**
+ * Returns the write that is due for one Secret, or an empty list. Models `certificates/issue-secret` without the
+ * cryptography.
+ */
 function pendingSecretWrite(rules: Rules, world: TrustWorld, cas: ClusterCAs, index: number): readonly Transition[] {
   const { nowMs } = world;
   const former = world.secrets[index];
@@ -165,9 +168,9 @@ function checkDroppedCA(world: TrustWorld, leaf: Leaf, former: Leaf | undefined)
 }
 
 /**
- * Returns a violation if a new CA signs before every version that may be in use trusts it. An urgent rotation has to
- * wait only for running members. It does not have to wait at all if the Secret has no certificate that can be used in
- * the meantime.
+ * Returns a violation if a new CA signs before every Secret version that may be in use trusts that CA. An urgent
+ * rotation has to wait only for running members. It does not have to wait at all if the Secret has no certificate that
+ * can be used in the meantime.
  */
 function checkEarlySigning(world: TrustWorld, leaf: Leaf, former: Leaf | undefined): string | undefined {
   const { nowMs, cas, urgentCAs } = world;

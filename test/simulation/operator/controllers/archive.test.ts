@@ -23,7 +23,10 @@ const archivingCondition = () => findCondition(scheduleStatus().conditions, "Arc
 const backups = () => simulation.objects.list("backups");
 const hasArchiver = () => simulation.objects.find("deployments", "h-archiver") !== undefined;
 
-/** Creates the archiver's pod if it is missing, and makes it report the given state. */
+/**
+ * Creates the archiver's pod if it is missing, and makes it report the given state. The archiver continuously writes a
+ * cluster's changes to the archive in the backup store.
+ */
 async function reportArchiveState(archive, extraState = {}) {
   if (!simulation.objects.find("pods", "archiver")) {
     const { metadata } = simulation.objects.get("deployments", "h-archiver").spec.template;

@@ -4,7 +4,8 @@ import type { Simulation } from "./simulation.ts";
 import { RESOURCES, type Resource } from "./stored-objects.ts";
 
 /**
- * Metadata that identifies an object, or records when and how often it was written. It differs between any two runs.
+ * Metadata that identifies an object, or records when and how often the object was written. These fields differ between
+ * runs, so the comparison ignores them.
  */
 const IGNORED_METADATA = ["uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"];
 
@@ -66,7 +67,7 @@ function maskRecoveryDigest(text: string): string {
 
 function normalize(line: string, placeholders: ReadonlyMap<string, string>): string {
   let text = maskRecoveryDigest(line);
-  // Replace twice, because a name may contain the UID of another object.
+  // Replace twice, because a placeholder may itself contain the UID of another object.
   for (const [id, name] of [...placeholders, ...placeholders]) text = text.replaceAll(id, maskRecoveryDigest(name));
   return (
     text

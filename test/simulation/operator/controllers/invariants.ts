@@ -7,9 +7,13 @@ import { InvariantViolation } from "./simulated-raft.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
 /**
- * Checks that each cluster has at most one change in progress: at most one ordinal has a learner or a voter that is
- * down. A cluster that is being hibernated, resumed, deleted, restored or adopted is exempt, because all its pods stop
- * at once.
+ * Checks three rules for each cluster:
+ * - The operator never requests a second learner while one is still joining.
+ * - At most one ordinal has a learner or a voter that is down, unless the test disturbs the cluster.
+ * - A cluster of three or more voters keeps its quorum, unless a member of an etcd that is being taken over is down.
+ *
+ * A cluster that is being hibernated, resumed, deleted, restored or adopted is exempt, because all its pods stop at
+ * once. So is a cluster whose quorum the test has broken on purpose.
  */
 export function checkMembershipInvariants({ objects, members, disturb, lostIncarnation }: Simulation): void {
   for (const object of objects.list("clusters")) {

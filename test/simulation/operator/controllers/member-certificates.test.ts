@@ -52,10 +52,7 @@ function refuseSecret(secret: string | undefined): void {
   simulation.kube.refuse = ({ name }) => (secret !== undefined && name === secret ? refusal : undefined);
 }
 
-/**
- * Pauses the cluster, and puts it in the state that an earlier release left, in which all members share one
- * certificate.
- */
+/** Pauses the cluster, and makes all members share one certificate, as they did under an earlier operator release. */
 async function revertToSharedCertificate(): Promise<void> {
   await simulation.settle({ paused: true });
   const { objects, clock } = simulation;

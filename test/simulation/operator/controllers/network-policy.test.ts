@@ -18,7 +18,10 @@ const hasPolicy = (): boolean => simulation.objects.find("networkPolicies", "x-k
 const isPortOpen = (port: number) =>
   allowsIngress(simulation.objects.get("networkPolicies", "x-kvorum") as never, OUTSIDE_POD, port);
 
-/** Removes `status.restricted`, as if an older release had written the status or the cluster predated the field. */
+/**
+ * Removes `status.restricted`, which records that the cluster has a NetworkPolicy by default. The field is missing if
+ * an older release wrote the status, or if the cluster predates the field.
+ */
 function clearRestrictedStatus(): void {
   simulation.objects.setStatus("clusters", "x", { restricted: null });
 }

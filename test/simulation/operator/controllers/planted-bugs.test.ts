@@ -8,7 +8,7 @@ import { SCENARIOS } from "./scenarios.ts";
 vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
   const { recordStatus } = await original<{ recordStatus: typeof realRecordStatus }>();
   return {
-    /** Records the seed as started as soon as it is chosen. */
+    /** Records the seed, which is the first member of a new cluster, as started as soon as it is chosen. */
     recordStatus: (...[dependencies, cluster, update]: Parameters<typeof realRecordStatus>) =>
       recordStatus(
         dependencies,

@@ -84,7 +84,10 @@ describe("a rejected volume expansion in the same edit as a scale-up by two memb
   });
 });
 
-/** The kinds that the operator writes for a cluster, apart from the EtcdCluster itself. */
+/**
+ * The kinds whose writes the test rejects. The operator writes them for a cluster, in addition to the EtcdCluster
+ * itself.
+ */
 const WRITTEN_KINDS = [
   "ServiceAccount",
   "Service",
@@ -96,7 +99,10 @@ const WRITTEN_KINDS = [
 ];
 const CLUSTER_SCENARIOS = SCENARIOS.filter(({ name }) => !/backup|schedule|user/.test(name));
 
-/** How long a write stays rejected. This exceeds the time for which a status may be wrong. */
+/**
+ * How long a write stays rejected. This is longer than the minute for which the simulation tolerates an incorrect
+ * status.
+ */
 const REFUSED_MS = 90_000;
 
 /**

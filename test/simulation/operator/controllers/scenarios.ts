@@ -52,7 +52,10 @@ async function createClusterWithBackup(simulation: Simulation): Promise<void> {
   await simulation.runUntil("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
 }
 
-/** Breaks the quorum by deleting the first two pods, and the claims of those in `diskless`. */
+/**
+ * Breaks the quorum by deleting the first two pods, and the claims of the pods in `podsLosingDisks`. Waits until the
+ * status reports that a recovery is possible.
+ */
 export async function loseQuorum(simulation: Simulation, podsLosingDisks = ["x-0", "x-1"]): Promise<void> {
   simulation.lostIncarnation = incarnationOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
@@ -70,7 +73,7 @@ export async function loseQuorumByCrash(simulation: Simulation): Promise<void> {
   await loseQuorum(simulation, ["x-0"]);
 }
 
-/** Writes `spec.recovery` for the third member. */
+/** Sets `spec.recovery`, which requests that the cluster be rebuilt from the third member. */
 export function requestRecovery(simulation: Simulation): void {
   const { quorumLostAt } = simulation.cluster().status ?? {};
   const recovery = { member: "x-2", quorumLostAt, storeRef: { name: "s" }, attempt: 1 };

@@ -46,7 +46,7 @@ export class SimulatedEnvironment {
   readonly jobs: SimulatedJobs;
   /** The number of member pods created so far. Tests use it to detect unnecessary restarts. */
   podsCreated = 0;
-  /** UIDs of the claims on which no process starts. */
+  /** UIDs of the claims whose pods crash on every start. */
   readonly crashing = new Set<string>();
   /** The provider rounds each new volume up to this size. */
   smallestVolume = "0";
@@ -185,7 +185,10 @@ export class SimulatedEnvironment {
     return undefined;
   }
 
-  /** The garbage collector releases one pod at a time, and then the StatefulSet. */
+  /**
+   * Models the garbage collector during an orphaning deletion. Each call removes the owner reference from one pod. Once
+   * no pod is left, it removes the StatefulSet's finalizer.
+   */
   #orphanPods({ metadata: { name, uid } }) {
     const pod = this.#objects.list("pods").find(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
     if (pod) this.#objects.patch("pods", pod.metadata.name, { metadata: { ownerReferences: null } });

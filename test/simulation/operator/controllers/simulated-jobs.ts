@@ -41,7 +41,7 @@ export class SimulatedJobs {
   isFetchDamaged = false;
   /** The error code with which Jobs that read a volume fail. */
   volumeFailure: "VolumeUnreadable" | "StoreRefused" | undefined;
-  /** The error code with which rehearsals fail. */
+  /** The error code with which rehearsals fail. A rehearsal is a trial restore of a backup. */
   rehearsalFailure: string | undefined;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
@@ -99,8 +99,8 @@ export class SimulatedJobs {
   }
 
   /**
-   * Restores into the mounted volume, unless it holds a member's data. With `--replace`, prepares the restored data
-   * next to the existing data instead.
+   * Restores into the mounted volume, unless the volume holds a member's data. With `--replace`, prepares the restored
+   * data next to the existing data instead. A rehearsal only reports a result, and changes no volume.
    */
   #restore({ volumes, containers }: JobSpec["template"]["spec"]): TerminationMessage {
     if (containers[0].command.includes("rehearse")) {

@@ -12,13 +12,19 @@ import { authHandlers } from "../../../support/auth-handlers.ts";
 /** The contents of a volume. */
 export interface Disk {
   readonly claimUid: string;
-  /** The permit to start a member that the pod has accepted. */
+  /**
+   * The permit that a pod has accepted for this volume. A permit is the operator's signed, single-use permission to
+   * start a member.
+   */
   permit?: Permit;
-  /** The member whose data it holds. */
+  /** The member whose data the volume holds. */
   memberId?: HexId;
-  /** Whether a restore has written data to it. */
+  /** Whether a restore has written data to the volume. */
   isRestored?: boolean;
-  /** The incarnation that the volume's contents belong to. */
+  /**
+   * The incarnation that the volume's contents belong to. An incarnation is a cluster's data from its creation or an
+   * in-place restore until the next such restore.
+   */
   incarnation?: string;
   /** The incarnation for which an in-place restore has prepared data next to the existing data. */
   preparedFor?: string | undefined;
@@ -30,7 +36,7 @@ export interface PodProcess {
   readonly podName: string;
   readonly ip: string;
   readonly cluster: string;
-  /** The incarnation of the cluster whose data it serves. */
+  /** The incarnation whose data the process serves. */
   readonly clusterUid: string;
   readonly disk: Disk;
   readonly release: EtcdRelease;
@@ -52,7 +58,7 @@ export class SimulatedMembers {
   /** The names of all calls that were made to members. */
   readonly calls: string[] = [];
   readonly space = new SimulatedSpace();
-  /** The members of an etcd that is to be taken over, by host. */
+  /** The members of an existing etcd that an EtcdCluster takes over, by host. */
   readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
   /** The state that the archiver reports, if a test runs one. */
   archiverState: object | undefined;
@@ -146,7 +152,7 @@ export class SimulatedMembers {
     return { ...base, phase: "Waiting", volume: "Empty" };
   }
 
-  /** Returns the identity fields from which an adopting cluster learns who owned the volume. */
+  /** Returns the identity fields that describe the volume's former owner. An adopting cluster needs them. */
   #formerOwner({ incarnation, memberId }: Disk): object {
     const raft = this.rafts.get(incarnation ?? "");
     return raft && memberId !== undefined
@@ -187,7 +193,10 @@ export class SimulatedMembers {
     return json(200, {});
   }
 
-  /** Bootstraps or joins the cluster. A permit for a member that was removed has no effect. */
+  /**
+   * Bootstraps or joins the cluster with the pod's permit, and returns whether a member was started. A permit for a
+   * member that was removed has no effect.
+   */
   #usePermit({ podUid, podName: name, cluster, clusterUid, disk }: PodProcess): boolean {
     const { permit, memberId } = disk;
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
@@ -206,7 +215,7 @@ export class SimulatedMembers {
     return true;
   }
 
-  /** Starts a source etcd of `size` members, which the EtcdCluster with that UID may join. */
+  /** Starts an etcd of `size` members, which the EtcdCluster with the given UID can take over. */
   startSource(clusterUid: string, size: number, scheme = "http"): SimulatedRaft {
     const hosts = Array.from({ length: size }, (_, index) => `etcd-${index}.etcd.${NAMESPACE}.svc`);
     const [first, ...others] = hosts.map((host) => `${scheme}://${host}.cluster.local:2380`);
@@ -313,8 +322,7 @@ export class SimulatedMembers {
 }
 
 /**
- * Checks whether an in-place restore has prepared data for the pod's incarnation that has not replaced the old data
- * yet.
+ * Checks whether an in-place restore has prepared data for the pod's incarnation, and the old data is still in place.
  */
 function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;

@@ -21,7 +21,10 @@ import type { ManualClock } from "../../../support/manual-clock.ts";
 import type { Connection, MemoryKube } from "./memory-kube.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 
-/** The signer outlives every operator process, because Kubernetes stores its key. */
+/**
+ * Signs the permits that allow pods to start a member. All operator processes share this signer, because Kubernetes
+ * stores its key.
+ */
 const SIGNER = new PermitSigner(generatePermitKey());
 
 /** The environment in which an operator process runs. */
@@ -31,7 +34,7 @@ export interface OperatorEnvironment {
   readonly clock: ManualClock;
   /** The operator's platform settings. A different image models a different release. */
   readonly platform: Platform;
-  /** The destination of its log lines. */
+  /** The destination of the operator's log lines. */
   readonly log: string[];
 }
 

@@ -34,7 +34,10 @@ export class SimulatedRaft {
   readonly users = new AuthStore(new WriteBuffer());
   /** The number of members created so far. Tests use it to detect a change that is made twice. */
   membersCreated = 0;
-  /** How often a learner was requested while another one was still joining. A single operator never does that. */
+  /**
+   * The number of times that a learner was requested while another one was still joining. A single operator never does
+   * that.
+   */
   secondLearnerRequests = 0;
   readonly #isAlive: (id: HexId) => boolean;
   readonly #nowMs: () => number;
@@ -68,7 +71,7 @@ export class SimulatedRaft {
     return this.#aliveVoters().length > this.voters.length / 2;
   }
 
-  /** Whether requests are served at this moment. */
+  /** Whether the cluster can serve requests, which requires a quorum and a running leader. */
   get isServing(): boolean {
     return this.isQuorate && this.leader !== undefined && this.#isAlive(this.leader);
   }

@@ -5,18 +5,21 @@ import { InvariantViolation } from "./simulated-raft.ts";
 /** The number of simulation steps that one defragmentation takes. */
 const DEFRAGMENT_STEPS = 4;
 
-/** The size of the members' databases, and their alarms. A test sets the data, and the operator frees the space. */
+/**
+ * Simulates the size of the members' databases, and their alarms. A test sets the size of the data, and the operator
+ * frees unused space.
+ */
 export class SimulatedSpace {
   keys = 100;
   oldRevisions = 0;
   isMemoryFull = false;
   indexBytes = 10;
   hasDefragmentationFailed = false;
-  /** False for a release that does not report its space. */
+  /** Whether the members report their space usage. False simulates a release that does not. */
   isReported = true;
-  /** The alarms have the ID of a former member, as after a restore. */
+  /** The active alarms. Each one has the ID of a former member, as it would after a restore. */
   alarms: { memberID: bigint; alarm: AlarmType }[] = [];
-  /** The members in the order of their defragmentations. */
+  /** The IDs of the members whose defragmentation has started, in that order. */
   readonly defragmented: HexId[] = [];
   #inUseBytes = 4096;
   readonly #sizes = new Map<HexId, number>();

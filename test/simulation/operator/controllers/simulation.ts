@@ -31,8 +31,8 @@ const EVENTS = "events.k8s.io/v1/events";
 class OperatorKilledError extends Error {}
 
 /**
- * A point at which the operator can be killed: a failpoint, and the operations that were in progress when it was
- * reached.
+ * A point at which the operator can be killed. It consists of a failpoint, and of the operations that were in progress
+ * when the failpoint was reached.
  */
 export type KillPoint = `${FailpointName} ${string}`;
 
@@ -61,7 +61,10 @@ export class Simulation {
   disturb: (() => void) | undefined;
   /** A hook that runs before every round, and leaves all invariants in force. */
   beforeReconcile: (() => void) | undefined;
-  /** The incarnation whose quorum the test has broken on purpose. */
+  /**
+   * The incarnation whose quorum the test has broken on purpose. An incarnation identifies a cluster's data until the
+   * next in-place restore.
+   */
   lostIncarnation: string | undefined;
   readonly #statusChecker = new StatusChecker();
   readonly #killAt: KillPoint | undefined;
@@ -137,10 +140,7 @@ export class Simulation {
     await this.runUntil("the simulation settles", () => true);
   }
 
-  /**
-   * Moves the clock forward without stepping through the timers of those days, and runs the simulation until nothing
-   * changes.
-   */
+  /** Moves the clock forward without firing the timers one by one, and runs the simulation until nothing changes. */
   advanceDays(days: number): Promise<void> {
     this.clock.nowMs += days * DAY_MS;
     this.passTime(0);

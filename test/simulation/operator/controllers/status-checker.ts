@@ -41,7 +41,8 @@ function findMismatch({ objects, members }: Simulation, { metadata, spec, status
   });
   const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isReady(pod)).length;
   if (readyReplicas !== ready) return `readyReplicas ${String(readyReplicas)} instead of ${String(ready)}`;
-  // The members of the previous incarnation keep serving until an in-place restore stops them.
+  // An in-place restore starts a new incarnation of the cluster's data. The members of the previous incarnation keep
+  // serving until the restore stops them.
   const isServing = [...members.rafts].some(
     ([incarnation, raft]) => incarnation.startsWith(metadata.uid) && raft.isQuorate,
   );
@@ -68,8 +69,8 @@ function isReady(pod: StoredObject): boolean {
 }
 
 /**
- * Checks that a pod that cannot run makes the cluster Degraded, and that a condition names a pending claim that a pod
- * waits for.
+ * Returns a mismatch if a pod cannot run and the cluster is not Degraded. Also returns one if pods wait for pending
+ * claims and no condition names any of those claims.
  */
 function findUnreportedProblem(conditions, pods, claims): string | undefined {
   const failing = pods.find(({ status }) => status?.containerStatuses?.[0].state.waiting);

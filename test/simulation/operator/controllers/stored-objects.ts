@@ -26,7 +26,7 @@ export const RESOURCES = {
   disruptionBudgets: "policy/v1/poddisruptionbudgets",
 } as const;
 
-/** Events record how a state came about, so they are not part of it. */
+/** Adds Events, which `RESOURCES` omits because they record a cluster's history and are not part of its state. */
 const RESOURCES_WITH_EVENTS = { ...RESOURCES, events: "events.k8s.io/v1/events" } as const;
 
 /** The short name of a kind in a simulation. */

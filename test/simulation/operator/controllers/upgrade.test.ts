@@ -11,8 +11,8 @@ const NEW_IMAGE = "localhost/kvorum:new";
 
 let simulation: Simulation;
 /**
- * One entry per pod change, listing the clusters that had pods of two releases or were missing a pod. Empty lists are
- * omitted.
+ * The clusters that were being upgraded at each pod change. A cluster counts if it had pods of two releases or was
+ * missing a pod. Empty lists are omitted.
  */
 let upgradingHistory: string[][];
 
@@ -59,7 +59,7 @@ function isRunningImage(name: string, image: string): boolean {
   );
 }
 
-/** Returns the clusters whose upgrade has started, in that order. */
+/** Returns the clusters whose upgrade has started, in the order in which they started. */
 function upgradeOrder(): readonly string[] {
   return [...new Set(upgradingHistory.flat())];
 }

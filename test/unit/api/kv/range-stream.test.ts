@@ -17,8 +17,8 @@ import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 const KEYS = Array.from({ length: 30 }, (_, index) => `k${String(index + 10)}`);
 
 /**
- * Returns a machine in which two keys fill a chunk. Within each chunk, every sort target other than the key gives the
- * reverse of the key order.
+ * Returns a state machine with values so large that two keys fill one chunk of the stream. Within each chunk, sorting
+ * by any target other than the key reverses the key order.
  */
 function filledMachine(): TestMachine {
   const member = new TestMachine();

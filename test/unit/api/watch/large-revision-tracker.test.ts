@@ -31,8 +31,8 @@ test("counts a shared revision once while any stream holds it, and counts each c
 });
 
 /**
- * Reads one revision with `keys` keys in a single pass for `ranges` overlapping ranges. Returns the event lists and the
- * number of deferred ranges.
+ * Reads one revision with `keyCount` keys from history, in a single pass for `rangeCount` overlapping ranges. Returns
+ * the event lists and the number of ranges that were deferred to the next pass.
  */
 function readOverlappingRanges(keyCount: number, rangeCount: number) {
   const lists: (readonly Event[])[] = [];

@@ -99,7 +99,10 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   };
 }
 
-/** Counts how often the watcher of a queued response is read. Any scan of the queue has to read it for each entry. */
+/**
+ * Counts the reads of `queueState` on queued responses. A scan of the queue must read that property of every entry, so
+ * the count reveals scans.
+ */
 function countQueueReads(): { count: number } {
   const reads = { count: 0 };
   const push = Reflect.get(Fifo.prototype, "push") as (item: unknown) => void;
@@ -176,8 +179,8 @@ test("canceling thousands of watchers with thousands of unread events does not b
 });
 
 /**
- * The events of one revision, delivered to some of five watchers. Afterward, the stream may get a chance to send, or a
- * progress request.
+ * The events of one revision, delivered to some of five watchers. Afterward, the test may let the stream send, or may
+ * request progress.
  */
 const delivery = fc.record({
   to: fc.oneof(fc.constant([0, 1, 2, 3, 4]), fc.subarray([0, 1, 2, 3, 4])),

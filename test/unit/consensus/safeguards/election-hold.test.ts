@@ -5,7 +5,11 @@ import { MessageType } from "../../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 
-/** Creates a member that has just started. `reporters` are the peers that its removal marker lists, if it has one. */
+/**
+ * Creates the election hold of a member that has just started. While the hold is active, the member takes no part in
+ * elections. `reporters` are the peers that reported the member's removal, as listed in its removal marker file. It is
+ * undefined if there is no such file.
+ */
 function startMember(reporters: readonly NodeId[] | undefined) {
   const clock = new ManualClock();
   const warn = vi.fn<(message: string) => void>();

@@ -45,7 +45,8 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
   expect(verdicts).toEqual(expected);
 });
 
-// The seven log lines are six mismatches and one error that only this member still holds the data.
+// Seven errors are logged: one for each of the six mismatches, and one that warns that only this member still has the
+// data.
 test("lost-disk mismatches in either direction are logged, but never make this member exit", () => {
   const mismatches = [2n, 3n, 77n].flatMap((peer) => [
     [peer, "peer-lost-disk"] as const,

@@ -9,8 +9,8 @@ import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 const REPORTING_PEER = 9n;
 
 /**
- * Creates a group in which only voter 1 has the latest write. The members in `copies` learn from a peer that they once
- * had more entries.
+ * Creates a group in which only voter 1 has the latest write. An older copy is a member that runs on an outdated copy
+ * of its data directory. The members in `olderCopies` learn from a peer that they once had more entries.
  */
 function groupWithOlderCopies(voters: readonly NodeId[], olderCopies: readonly NodeId[], preVote = true) {
   const group = new RawNodeGroup({ voters }, { preVote });

@@ -37,7 +37,10 @@ class AutoAdvancingClock extends ManualClock {
   }
 }
 
-/** Joins a cluster that lists these members, either as `joinsAs` or as the member that has this member's peer URLs. */
+/**
+ * Joins a cluster that lists `members`. The joining member uses the IDs in `joinsAs` if they are given. Otherwise it
+ * uses the ID of the listed member that has its peer URLs.
+ */
 function join(
   members: readonly RemoteMember[],
   expectedIdentity?: InitialCluster["expectedIdentity"],

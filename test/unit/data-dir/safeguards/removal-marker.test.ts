@@ -5,7 +5,10 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 import { silentLogger } from "../../../support/peer-member.ts";
 import { SimulatedDisk } from "../../../support/simulated-disk.ts";
 
-/** A data directory that successive processes use, with a power cut before each start. */
+/**
+ * A host whose data directory is used by successive processes, with a power cut before each start. The directory can
+ * hold the removal marker, a file that lists the peers that reported this member as removed.
+ */
 class Machine {
   readonly clock = new ManualClock();
   #disk = new SimulatedDisk();

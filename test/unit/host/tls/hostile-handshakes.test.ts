@@ -68,7 +68,10 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Starts a TCP proxy to the port that forwards the client's bytes in small pieces. Returns the proxy's port. */
+/**
+ * Starts a TCP proxy in front of `port`. The proxy forwards the client's bytes in small pieces. Returns the proxy's
+ * port.
+ */
 function startFragmentingProxy(port: number): Promise<number> {
   return listen(
     createPlainServer((downstream) => {

@@ -5,8 +5,8 @@ import { must } from "../../../../server/base/assert.ts";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
 
 /*
- * Grows the heap through five full collections while it requests young collections. Prints the type of collection that
- * each request caused.
+ * Grows the heap through five full garbage collections while it requests collections of the young generation. Prints
+ * the type of collection that each request caused.
  */
 
 const collect = must(globalThis.gc);

@@ -3,7 +3,7 @@ import { MemoryPressure } from "../../../../server/host/v8/memory-pressure.ts";
 
 const MIB = 2 ** 20;
 
-/** Returns the memory readings, in MiB, that trigger a collection in a process with the given limit. */
+/** Returns the memory readings, in MiB, that trigger a garbage collection in a process with the given memory limit. */
 function triggeringReadings(limitMib: number, readingsMib: readonly number[]): number[] {
   const pressure = new MemoryPressure(limitMib * MIB);
   return readingsMib.filter((mib) => pressure.isDue(mib * MIB));

@@ -5,8 +5,8 @@ import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
 
-// Mocked because V8 may start marking in this process at any time. The last test runs the real module in a separate
-// process.
+// This module is mocked because V8 may start the marking phase of a full collection in this process at any time. The
+// last test runs the real module in a separate process.
 vi.mock("../../../../server/host/v8/major-marking.ts", () => ({
   MajorMarking: class {
     check(callback: (isUnderWay: boolean) => void): void {

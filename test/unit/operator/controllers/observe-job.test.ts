@@ -6,8 +6,8 @@ const NOTE = 'Error creating: pods "b-upload-" is forbidden: error looking up se
 const EXPECTED_MESSAGE = `the Job b-upload cannot create a pod: ${NOTE}`;
 
 /**
- * Observes a Job of the given age whose events report that its pods are rejected. Returns the outcome and the requests
- * that listed events.
+ * Observes a Job of the given age. The Job's events report that its pods are rejected. Returns the outcome and the
+ * requests that were made to list events.
  */
 async function observeJobAtAge(ageSeconds: number, pods: readonly unknown[] = []) {
   const creationTimestamp = new Date(NOW - ageSeconds * 1000).toISOString();

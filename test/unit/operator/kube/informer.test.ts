@@ -203,7 +203,7 @@ describe("an informer with a failing API server", () => {
         harness.kube.fail(({ verb }) => (verb === "watch" ? { kind: "status", code: 410 } : undefined), 1);
       else harness.kube.store.compact();
       const before = keys.length;
-      // Stopping the server closes the muted watch.
+      // Stopping the server closes the watch that `mute` silenced.
       await harness.kube.down();
       await harness.kube.up();
       await harness.advanceUntil("the list", () => informer.get("a/r") !== undefined);

@@ -103,7 +103,7 @@ describe("lists", () => {
     expect(new Set(items.map(({ kind, apiVersion }) => `${apiVersion} ${kind}`))).toEqual(new Set(["v1 Pod"]));
     expect(resourceVersion).toBe(String(harness.kube.store.version));
     expect(harness.kube.callsOf("list").map(({ query }) => query.get("limit"))).toEqual(["500", "500", "500"]);
-    // Without a resource version, the server does not respond from a cache that may be stale.
+    // The requests omit the resource version, so that the server does not respond from its cache, which may be stale.
     expect(harness.kube.callsOf("list").every(({ query }) => query.get("resourceVersion") === null)).toBe(true);
   });
 

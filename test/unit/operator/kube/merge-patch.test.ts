@@ -14,7 +14,7 @@ function applyMergePatch(target: unknown, patch: unknown): unknown {
   return result;
 }
 
-/** Random JSON values without null, which Kubernetes objects do not contain either. */
+/** Random JSON values. They exclude null, because Kubernetes objects do not contain it. */
 const { value } = fc.letrec((tie) => ({
   value: fc.oneof(
     { maxDepth: 3 },

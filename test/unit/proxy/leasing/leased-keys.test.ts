@@ -7,7 +7,10 @@ import { bytes, text } from "../../../support/test-machine.ts";
 
 const KEY = bytes("k");
 
-/** Creates a `LeasedKeys` with a manual clock. `own` acquires a key at a revision. */
+/**
+ * Creates a `LeasedKeys` with a manual clock. `LeasedKeys` tracks the keys that a proxy owns, which are the keys that
+ * it may serve from its cache. `acquire` takes ownership of a key at a revision.
+ */
 function setUp(maxOwned?: number) {
   const clock = { nowMs: 0 };
   const keys = new LeasedKeys(() => clock.nowMs, maxOwned);

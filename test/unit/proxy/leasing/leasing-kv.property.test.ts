@@ -20,7 +20,7 @@ import { putOp, readOp } from "../leasing-fixtures.ts";
 const KEYS = ["a", "b", "c"] as const;
 const OPERATIONS = 120;
 const MAX_IN_FLIGHT = 6;
-/** Far more steps than any run needs. A call that is still pending after this many is stuck. */
+/** A step limit far above what any run needs. A call that is still pending at this limit is stuck. */
 const MAX_STEPS = 200_000;
 
 /** Resumes paused tasks one at a time, in random order. */

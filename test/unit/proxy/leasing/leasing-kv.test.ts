@@ -18,7 +18,7 @@ import {
   readValue,
 } from "../leasing-fixtures.ts";
 
-/** Returns a network link that is partitioned while `cut` is true. */
+/** Returns a network link that is partitioned while its `cut` property is true. */
 function partitionableLink() {
   const link = { cut: false, pause: () => new Promise<void>((resolve) => setImmediate(resolve)) };
   return Object.assign(link, { isCut: () => link.cut });

@@ -5,7 +5,10 @@ import { LeasingSession } from "../../../../server/proxy/leasing/leasing-session
 import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
 import { ManualTiming, settled } from "../../../support/manual-timing.ts";
 
-/** Creates a session against a fake cluster that the test controls. */
+/**
+ * Creates a session against a fake cluster that the test controls. A session holds the lease under which a proxy owns
+ * its cached keys, and watches for revocations of that ownership.
+ */
 function setUp() {
   const timing = new ManualTiming();
   const log: string[] = [];

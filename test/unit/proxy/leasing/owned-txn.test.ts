@@ -19,7 +19,8 @@ type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
 const runTxn = (kv: UpstreamKv, init: TxnInit, origin = NO_ORIGIN) => kv.txn(create(TxnRequestSchema, init), origin);
 
 /**
- * Creates two proxies. The first owns `a`, which has been modified, and `b`, which does not exist. Neither owns `c`.
+ * Creates two proxies. A proxy that owns a key may serve it from its cache. The first proxy owns `a`, which has been
+ * modified, and `b`, which does not exist. Neither proxy owns `c`.
  */
 async function setUp() {
   const fixture = await startLeasingProxies();

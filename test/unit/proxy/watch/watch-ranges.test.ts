@@ -20,7 +20,10 @@ interface FakeWatch {
   send(response: MessageInitShape<typeof WatchResponseSchema>): void;
 }
 
-/** Creates a fake cluster whose watch responses the test controls. */
+/**
+ * Creates a fake cluster whose watch responses the test controls. A watcher is a client's watch on the proxy. Watchers
+ * of the same range can join one upstream watch on the cluster, and share its events.
+ */
 function fakeCluster(): { readonly ranges: WatchRanges; readonly watches: FakeWatch[] } {
   const watches: FakeWatch[] = [];
   const ranges = new WatchRanges((_keys, token, sink) => {

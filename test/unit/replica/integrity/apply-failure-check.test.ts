@@ -8,7 +8,11 @@ import { MemoryStore } from "../../../support/memory-store.ts";
 
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** Sets up the check on member 1. Each argument adds a peer and lists its successive responses. */
+/**
+ * Sets up the check on member 1. When an entry fails to apply, the check asks the peers for their results, and either
+ * skips the entry or reports that this member has diverged. Each argument adds a peer and lists its successive
+ * responses.
+ */
 function setUp(...peerResponses: readonly (readonly EntryOutcome[])[]) {
   const machine = new TestMachine();
   const failures: unknown[] = [];

@@ -6,7 +6,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 
 const SELF = 1n;
 
-/** Describes a member. `sinceMs` is the time at which it connected. */
+/** The state of a member in a test. `sinceMs` is the time at which the member connected. */
 interface MemberSpec {
   readonly isLearner?: boolean;
   readonly isLeaving?: true;
@@ -14,7 +14,7 @@ interface MemberSpec {
   readonly match?: number;
 }
 
-/** Sets up a cluster in which this member is the first. It is the leader unless `leader` names another. */
+/** Sets up a cluster whose first member is the local one. That member is the leader unless `leader` names another. */
 function setUp(specs: readonly MemberSpec[], leader = SELF) {
   const clock = new ManualClock();
   const leadership = new Leadership();

@@ -4,7 +4,8 @@ import { SnapshotSlots } from "../../../../server/replica/snapshots/snapshot-slo
 
 /**
  * Requests the given number of slots for each connection, and then releases `releaseCount` slots, oldest first. Returns
- * the connections in the order in which they got a slot. A connection's name is its host's letter and a number.
+ * the connections in the order in which they got a slot. A client needs a slot for each snapshot that it reads, which
+ * limits the number of concurrent snapshots. A connection's name is its host's letter and a number.
  */
 async function grantOrder(requestCounts: Record<string, number>, releaseCount: number): Promise<string> {
   const slots = new SnapshotSlots();

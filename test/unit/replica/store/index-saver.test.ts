@@ -20,7 +20,10 @@ import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];
 
-/** Sets up a member with an in-memory store. Its index is saved after `minRecords` records. */
+/**
+ * Sets up a member with an in-memory store. The saver writes the key index to the store in pages, so that a restart
+ * needs to read only the later records. It first saves the index after `minRecords` records.
+ */
 function setUp(minRecords: number) {
   const member = new TestMachine();
   const store = new MemoryStore();
@@ -100,7 +103,7 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
 
 type Fixture = ReturnType<typeof setUp>;
 
-/** Gives the saver time to finish its work, and returns the head of the saved index. */
+/** Gives the saver time to finish its work, and returns the saved index's header record, which describes its pages. */
 async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHeader | undefined> {
   saver.onApplied();
   for (let iteration = 0; iteration < 5; iteration++) {

@@ -14,7 +14,7 @@ import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
 const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-/** A sink that can be made to apply backpressure. */
+/** A receiver of watch events that can be made to apply backpressure. */
 class TestSink implements WatchSink {
   readonly received: string[] = [];
   compactedAt: Revision | undefined;

@@ -13,7 +13,11 @@ interface MemberSpec extends Partial<Omit<PeerDataCheckOptions, "hasLeader" | "l
   readonly isLed?: boolean;
 }
 
-/** Creates a member. By default, it is an initial member that started without data. */
+/**
+ * Creates a member with its data check, which compares the headers that peers exchange. The data origin identifies the
+ * data that the cluster started with. The log ID identifies a member's WAL, so it changes when the disk is lost. The
+ * incarnation identifies a process. By default, the member is an initial member that started without data.
+ */
 function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overrides }: MemberSpec = {}) {
   const logs = new Map(knownLogs);
   const rejoined: NodeId[] = [];

@@ -24,7 +24,14 @@ const scenarios = fc.record({
   lost: fc.array(fc.nat(1000), { maxLength: 4 }),
 });
 
-/** Simulates a cluster and its archiver in virtual time. Writes happen between two time marks. */
+/**
+ * Simulates a cluster and its archiver in virtual time. The archiver stores every change of the cluster in files called
+ * segments. Every second it adds a time mark, which records the cluster's revision at that time. Writes happen between
+ * two marks.
+ *
+ * An untimed span is a period between two distant marks in which the revision changed, so its times cannot be resolved
+ * to revisions. The capitalized methods are the steps of a scenario.
+ */
 class ArchiveSimulation {
   nowMs = START_MS;
   revision = 1;
@@ -51,12 +58,14 @@ class ArchiveSimulation {
     }
   }
 
-  /** The archiver cannot reach the cluster. */
+  /** Simulates a period in which the archiver cannot reach the cluster. */
   Down({ seconds: count, writes }) {
     for (let second = 0; second < count; second++) this.#advanceOneSecond(writes);
   }
 
-  /** The archiver loses its open segment, and the next one continues from the store. */
+  /**
+   * Simulates a crash. The archiver loses its open segment, and its successor continues from the last stored segment.
+   */
   Kill(step) {
     const end = this.stored.at(-1);
     this.open = new OpenSegment(end?.last ?? this.revision, end?.marks.slice(end.first > end.last ? 0 : -1));

@@ -20,7 +20,10 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
 const key = snapshotKey(location);
 
-/** Writes a key file with these identities, as mounted from a Secret, and returns its path. */
+/**
+ * Writes a key file with these identities (age's term for private keys), as mounted from a Secret, and returns its
+ * path.
+ */
 function writeKeyFile(...identities: readonly string[]): string {
   const path = join(tempFolder(), "key.txt");
   writeFileSync(path, `# created by age-keygen\n${identities.join("\n")}\n`);

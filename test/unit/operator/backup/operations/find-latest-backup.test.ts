@@ -13,8 +13,9 @@ import { uploadResult } from "../../../../support/upload-result.ts";
 const CLUSTER = { namespace: "ns", cluster: "x" };
 
 /**
- * Creates a store with one backup for each space-separated `uid/name@hour`. The suffix `!` omits the manifest, `?`
- * makes the manifest invalid, and `*` marks a backup that was read from a volume.
+ * Creates a store with one backup for each space-separated `uid/name@hour`. The suffix `!` omits the manifest, and `?`
+ * makes the manifest invalid. The suffix `*` denotes a backup that was taken from a member's volume instead of from a
+ * running member.
  */
 async function createStore(backupSpecs: string): Promise<VolumeStore> {
   const root = tempFolder();

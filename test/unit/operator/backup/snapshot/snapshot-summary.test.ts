@@ -53,7 +53,10 @@ function liveRowsAt(rows: readonly Row[], revision: number): readonly Row[] {
   return [...newest.values()].filter(({ isTombstone }) => !isTombstone);
 }
 
-/** Returns the rows that remain after a compaction to `revision`, which is interrupted after `rowsDone` rows. */
+/**
+ * Returns the rows that remain after a compaction to `revision`. The compaction is interrupted after it has visited
+ * `rowsDone` rows.
+ */
 function compactRows(rows: readonly Row[], revision: number, rowsDone = Infinity): readonly Row[] {
   const keep = new Set(liveRowsAt(rows, revision));
   let visitedRows = 0;

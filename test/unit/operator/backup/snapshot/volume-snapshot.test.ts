@@ -50,7 +50,7 @@ function copyVolume(): string {
   return folder;
 }
 
-/** Backs up a volume with the command that the operator puts in the Job. */
+/** Backs up a member's volume by running the same command as the operator's backup Job. */
 async function backUp(folder: string): Promise<JobResult | undefined> {
   const task = { key, endpoint: "", backup: "b", backupUid: "b", clusterUid: "u", clusterId: "9", claim: "data-x-1" };
   const access = { args: [`--store=file://${tempFolder()}`], volumes: [], volumeMounts: [] };

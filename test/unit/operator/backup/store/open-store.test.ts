@@ -49,7 +49,7 @@ test.each([
   [{ accessKeyId: "id" }, "StoreRefused", /its Secret needs non-empty accessKeyId and secretAccessKey$/],
   [{ secretAccessKey: "s" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
   [{ accessKeyId: "\n", secretAccessKey: "" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
-  // The Secret may be created by the next apply, so the Job waits for it.
+  // The Secret may be applied after the store, so the Job waits for it.
   [{}, "ReferenceNotFound", /create the Secret named in the store's spec.s3.credentialsSecretRef$/],
 ])("a Secret with %o fails with %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CredentialsFolder: mountSecret(files) }, testJobDependencies());

@@ -15,7 +15,7 @@ import { tempFolder } from "../../../../support/temp-folder.ts";
 /** A host name that only the proxy can resolve, so a request that bypasses the proxy fails. */
 const PROXY_ONLY_HOST = "behind-the-proxy.invalid";
 const PASSWORD = "p@ss:w%rd/";
-/** Large enough to trigger a multipart upload and the SDK's `Expect: 100-continue`. */
+/** An object that is large enough to trigger a multipart upload and the SDK's `Expect: 100-continue`. */
 const LARGE_OBJECT = Buffer.alloc(9 << 20, 7);
 
 afterEach(() => {
@@ -26,7 +26,7 @@ const hasProxyCredentials = ({ headers }: IncomingMessage): boolean =>
   headers["proxy-authorization"] === `Basic ${btoa(`backup:${PASSWORD}`)}`;
 const withProxyOnlyHost = (url: string): string => url.replace("127.0.0.1", PROXY_ONLY_HOST);
 
-/** Starts a proxy that requires a login and routes every host name to this machine. */
+/** Starts a proxy that requires authentication and routes every host name to this machine. */
 async function startProxy(): Promise<{ readonly url: string; readonly targets: readonly string[] }> {
   const targets: string[] = [];
   const server = createServer((incoming, response) => {

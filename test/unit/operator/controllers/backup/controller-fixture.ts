@@ -52,7 +52,7 @@ export class ControllerFixture {
   readonly harness: KubeHarness;
   dependencies!: ControllerDependencies;
   readonly #operators: ControllerDependencies[] = [];
-  /** The number of changes to objects other than events. */
+  /** The number of changes to stored objects other than events. A write request that changes nothing is not counted. */
   #changes = 0;
 
   private constructor(harness: KubeHarness) {
@@ -188,12 +188,12 @@ export class ControllerFixture {
     return (await this.events()).map((text) => text.split(":")[0] ?? "");
   }
 
-  /** The number of writes to objects other than events. */
+  /** The number of write requests that the API server has received for objects other than events. */
   get writes(): number {
     return this.harness.kube.writes.filter(({ resource }) => resource !== EVENTS).length;
   }
 
-  /** Reconciles until a reconcile changes nothing, as the work queue would. Retries after a conflict. */
+  /** Reconciles until a reconcile changes no object, as the work queue would. Retries after a conflict. */
   async drive(controller: Reconciler, key: string): Promise<DriveResult> {
     let conflicts = 0;
     for (let round = 0; round < 60; round++) {
@@ -201,7 +201,8 @@ export class ControllerFixture {
       try {
         const result = await controller.reconcile(key);
         await this.waitForCaches();
-        // No request may be in flight when a test advances the clock, because it would appear to take hours.
+        // Flush the events, because a request that is in flight when a test advances the clock would appear to take
+        // hours.
         await this.dependencies.events.flush();
         if (this.#changes === before) return { result, conflicts };
       } catch (error) {
@@ -260,7 +261,9 @@ export class ControllerFixture {
     );
   }
 
-  /** Creates a Job's pod as the Job controller and kubelet would report it, and returns its name. */
+  /**
+   * Creates a Job's pod with the given container state, as the Job controller and kubelet would, and returns its name.
+   */
   async addJobPod(job: string, container: JsonObject, extra: JsonObject = {}): Promise<string> {
     const { metadata } = this.get("jobs", job);
     const name = `${job}-${String(this.names("pods").length).padStart(5, "z")}`;
@@ -274,7 +277,7 @@ export class ControllerFixture {
     return name;
   }
 
-  /** Creates a Job's pod that has terminated with the given result as its termination message. */
+  /** Creates a terminated pod for a Job, with the given result as its termination message. */
   addFinishedJobPod(job: string, result: JobResult | string, exitCode = 1): Promise<string> {
     const message = typeof result === "string" ? result : `${JSON.stringify(result)}\n`;
     const code = typeof result === "string" ? exitCode : result.ok ? 0 : 1;

@@ -307,7 +307,7 @@ describe("the deletion of a backup", () => {
     await createBackup("Delete");
     await reconcileUntilSettled();
     const pod = await fixture.addJobPod("b-upload", { running: {} }, { phase: "Running" });
-    // The garbage collector is slow.
+    // Simulate a slow garbage collector.
     await fixture.patch("pods", pod, { metadata: { finalizers: ["slow"] } });
     await fixture.delete("backups", "b");
     await reconcileUntilSettled();

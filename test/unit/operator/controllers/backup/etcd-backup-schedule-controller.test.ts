@@ -31,7 +31,7 @@ const status = () => fixture.status("schedules", "h");
 const readyCondition = () => fixture.condition("schedules", "h", "Ready");
 const backupNames = () => fixture.names("backups");
 
-/** Advances the clock by `hours` and `minutes` from the start of the current hour. */
+/** Advances the clock to `hours` and `minutes` after the start of the current hour. */
 function advanceToHour(hours: number, minutes = 0): void {
   const { clock } = fixture.harness;
   clock.advance(Math.floor(fixture.nowMs / HOUR) * HOUR + hours * HOUR + minutes * MINUTE - fixture.nowMs);
@@ -66,7 +66,7 @@ async function finishBackup(name: string, phase: "Verified" | "Failed"): Promise
   await fixture.waitForCaches();
 }
 
-/** Creates a backup of the schedule that finished `hoursAgo` hours ago. */
+/** Creates a backup that belongs to the schedule and finished `hoursAgo` hours ago. */
 async function createOldBackup(
   name: string,
   hoursAgo: number,

@@ -36,7 +36,10 @@ async function createRestore(spec: Partial<EtcdRestoreSpecInput> = {}): Promise<
   await fixture.put("restores", etcdRestore(spec));
 }
 
-/** Adds a pod with the given container state to the Job that restores the first volume. Creates the Job if needed. */
+/**
+ * Adds a pod with the given container state to the Job that restores the first member's volume. Creates the Job if
+ * needed.
+ */
 async function addRestorePod(container: JsonObject): Promise<void> {
   if (!fixture.find("jobs", "y-restore"))
     await fixture.put("jobs", restoreJob(fixture.get("clusters", "y").metadata.uid) as never);
@@ -50,7 +53,7 @@ function restoreJob(clusterUid: string): JsonObject {
   return { apiVersion: "batch/v1", kind: "Job", metadata, spec: { template: {} } };
 }
 
-/** Creates the first member's claim, with the annotations that mark its volume as restored. */
+/** Creates the first member's PVC, with the annotations that mark its volume as restored. */
 async function createRestoredClaim(revision: number): Promise<void> {
   await fixture.put("claims", {
     apiVersion: "v1",

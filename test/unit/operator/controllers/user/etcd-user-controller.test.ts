@@ -25,7 +25,10 @@ beforeEach(async () => {
 afterEach(() => fixture.stop());
 
 let controller: EtcdUserController;
-/** Reconciles until the user settles. A reconcile that changes only etcd requests another one within a second. */
+/**
+ * Reconciles until the user settles. A reconcile that changes only etcd requeues the user within a second, so this
+ * repeats until the requeue delay is longer.
+ */
 async function reconcileUntilSettled(name = "shop"): Promise<void> {
   const reconcileAndGetDelayMs = async () =>
     (await fixture.drive(controller, `ns/${name}`)).result?.requeueAfterMs ?? Infinity;
@@ -80,7 +83,7 @@ test("on a real member, the certificate in a user's Secret has the permissions o
   expect([await put("/shop/a"), await put("/other")]).toEqual(["done", "etcdserver: permission denied"]);
   expect(await put("/shop/a", clientWith(member.endpoint, member.secrets.Connection))).toBe("done");
 
-  // The next periodic check of etcd reverts a manual change to match the spec.
+  // The operator's next periodic check reverts a manual change in etcd, so that etcd matches the spec again.
   await root.auth.roleGrantPermission({ name: ROLE, perm: { permType: 2, key: bytes("/other") } });
   await reconcileUntilSettled();
   expect(await put("/other")).toBe("done");
@@ -89,7 +92,7 @@ test("on a real member, the certificate in a user's Secret has the permissions o
   expect(await put("/other")).toBe("etcdserver: permission denied");
   expect(await fixture.reasons()).toEqual(["UserReady", "UserRepaired"]);
 
-  // The operator changes neither a user that it did not create nor one that another EtcdUser owns.
+  // The operator does not change an etcd user that it did not create, or that another EtcdUser owns.
   await root.auth.userAdd({ name: "alice", password: "secret" });
   await fixture.put("users", etcdUser({}, "alice"));
   await fixture.put("users", etcdUser({ name: USER }, "other"));

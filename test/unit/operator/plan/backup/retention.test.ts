@@ -14,7 +14,7 @@ const NOW_MS = 1000 * HOUR_MS;
 /**
  * Parses a list of backups from a short notation. `v9` is a verified backup from nine hours ago, `c9` a completed one,
  * and `f9` a failed one. A trailing `!` marks a backup that is being restored. `old:v9` belongs to an earlier
- * incarnation of the cluster.
+ * incarnation of the cluster, such as the data from before an in-place restore.
  */
 function parseBackups(text: string): readonly FinishedBackup[] {
   const outcomes = { v: "Verified", c: "Completed", f: "Failed" } as const;

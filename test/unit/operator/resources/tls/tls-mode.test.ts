@@ -17,7 +17,10 @@ const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
 
 const SEED = { podUid: "u", grantedAt: "2026-01-02T03:04:05Z", started: false };
 const ADOPTING_SPEC = { bootstrap: { adopt: "former" } };
-/** The status that an operator without a TLS default wrote before it bootstrapped the cluster. */
+/**
+ * The status that an earlier operator release, which did not enable TLS by default, wrote before it bootstrapped the
+ * cluster.
+ */
 const LEGACY_STATUS = { observedGeneration: 1, endpoints: { client: "http://x-client.ns.svc:2379" } };
 
 /**

@@ -9,7 +9,8 @@ import { openStore } from "../../../../../../operator/backup/store/open-store.ts
 import { testJobDependencies } from "../../../../../support/test-job-dependencies.ts";
 import { tempFolder } from "../../../../../support/temp-folder.ts";
 
-// test/stores runs the store against Azurite. These tests cover the responses that Azurite does not give.
+// The tests in test/stores run the store against the Azurite emulator. These tests cover responses that Azurite never
+// sends.
 
 afterEach(() => {
   vi.unstubAllEnvs();

@@ -13,7 +13,10 @@ function podOnRetainedVolume(ordinal: number, clusterId = "c1", clusterUid = "fo
   return pod(ordinal, { process: { kind: "Waiting", volume: "Foreign", memberId: `m${ordinal}`, former } });
 }
 
-/** Returns an observation of a new EtcdCluster that has no cluster ID yet and adopts the claims of a former one. */
+/**
+ * Returns an observation of a new EtcdCluster that has no cluster ID yet. It adopts, or takes over, the claims that
+ * were retained when a former EtcdCluster was deleted.
+ */
 function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observation {
   return observed(3, {
     recorded: {},

@@ -25,7 +25,10 @@ interface Case {
   readonly overrides?: Partial<Observation>;
 }
 
-/** Returns the next step for a deleted cluster whose pods have stopped. */
+/**
+ * Returns the next step for a deleted cluster whose pods have stopped. Before the final backup, the operator backs up a
+ * majority of the volumes to compare their logs. It then takes the final backup from the volume with the newest log.
+ */
 function nextStep(volumeBackups: readonly DeletionBackup[], testCase: Case): string {
   const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, overrides } = testCase;
   const startedMs = NOW_MS - minutes * MINUTE_MS;

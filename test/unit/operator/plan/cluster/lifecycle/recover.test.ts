@@ -7,7 +7,10 @@ import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../obse
 const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, message: "no room" } as const;
 const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false }) });
 
-/** Returns a cluster in which x-0 has lost its disk, and x-2 is the chosen survivor and has been backed up. */
+/**
+ * Returns a cluster that has lost its quorum and is to be rebuilt from a surviving member. x-0 has lost its disk, and
+ * x-2 is the chosen survivor and has been backed up.
+ */
 function recovering(recovery: Partial<Recovery> = {}, secondPod = unreachable(1)): Observation {
   const pods = [waiting(0, "Empty"), secondPod, survivor(2)];
   return observed(3, {

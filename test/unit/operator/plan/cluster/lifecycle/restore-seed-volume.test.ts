@@ -5,7 +5,10 @@ import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
 import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts";
 
-/** Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. */
+/**
+ * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the
+ * backup into the volume of the seed, which is the cluster's first member.
+ */
 function restoring(job: JobOutcome, overrides: Partial<Observation> = {}): Observation {
   return observed(0, {
     cluster: { desired: 3, restore: true },

@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 import { beginTakeOver } from "../../../../../../operator/plan/cluster/takeover/check-source.ts";
 
-/** Returns the takeover decision for a healthy single-member etcd, which is the default of Bitnami's chart. */
+/**
+ * Returns the decision on a takeover, in which an EtcdCluster's members replace those of a running etcd. That etcd is
+ * healthy and has a single member, which is the default of Bitnami's chart.
+ */
 function decisionFor(etcdVersion) {
   const source = { kind: "Running", healthy: true, errors: [], etcdVersion, dbSize: 0, clusterId: "c1", clientUrl: "" };
   const members = [
