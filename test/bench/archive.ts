@@ -155,7 +155,7 @@ async function measureUnderLoad(bench) {
   const { last } = await lastSegment(bench.name, "loss");
   const lost = writes.filter(([, revision]) => revision > last);
   console.log(
-    `after the loss of everything, the archive lacks the last ${((lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0).toFixed(1)} s of writes`,
+    `after the members and the archiver are killed, the archive lacks the last ${((lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0).toFixed(1)} s of writes`,
   );
 }
 

@@ -70,8 +70,8 @@ function medianMeasurement(rounds: readonly Measurement[]): Measurement {
 }
 
 const HEADER = [
-  ["members", "clients reach them by", "operation", "clients/conns", "etcd /s", "Kvorum /s", "ratio"],
-  ["CPU µs an operation etcd / Kvorum", "ratio", "empty call /s", "p99 ms etcd / Kvorum", "ratio"],
+  ["members", "connection type", "operation", "clients/conns", "etcd /s", "Kvorum /s", "ratio"],
+  ["CPU µs per operation etcd / Kvorum", "ratio", "empty call /s", "p99 ms etcd / Kvorum", "ratio"],
   ["RSS MiB etcd / Kvorum", "ratio"],
 ].flat();
 

@@ -40,7 +40,7 @@ async function upgradeFrom(server: BareApiServer, chart: string, commit: string,
     verdicts.check(isDone, `${commit}: ${description}${isDone ? "" : `: ${text}`}`);
   const targetFlags = [`--kubeconfig=${server.kubeconfig}`, `--namespace=${NAMESPACE}`];
   checkSucceeded("its chart is installed", helm("install", "kvorum", chart, "--create-namespace", ...targetFlags));
-  await waitUntil("its kinds are served", () => server.kubectl(["get", "kvorum"]).isDone || undefined);
+  await waitUntil("the API server serves its CRDs", () => server.kubectl(["get", "kvorum"]).isDone || undefined);
   checkSucceeded("its examples are stored", server.kubectl(["apply", "-f", join(chart, "examples")]));
 
   const upgrade = helm("upgrade", "kvorum", CHART, "--reuse-values", ...targetFlags);

@@ -84,7 +84,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     },
   ),
   row(
-    "a higher storage generation without renewal",
+    "a higher storage generation without storage.renewal",
     cluster({}, "c3g"),
     { spec: { storage: { generation: 1 } } },
     "set storage.renewal to Automatic",
@@ -130,7 +130,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
   ),
   row("scaling to too many replicas", cluster({}, "c10"), { spec: { replicas: 8 } }, "replicas must be 0 to 7"),
   row(
-    "storage that shrinks below the quota",
+    "a quota that grows beyond half of the storage",
     cluster({ server: { quotaBackendBytes: "5Gi" } }, "c11"),
     { spec: { server: { quotaBackendBytes: "7Gi" } } },
     "server.quotaBackendBytes must be greater than 0 and at most half of storage.size",

@@ -232,7 +232,7 @@ const BACKUPS: readonly InvalidRow[] = [
     "the name of an EtcdBackup must have at most 56 characters",
   ),
   row("a volume backup without a member", backup({ fromVolume: true }), "fromVolume requires member"),
-  row("a rebuild from a member", backup({ fromArchive: {}, member: "x-1" }), "remove member"),
+  row("a backup with both fromArchive and member", backup({ fromArchive: {}, member: "x-1" }), "remove member"),
   row(
     "a member of an external etcd",
     backup({ external: { endpoints: ["http://a:1"] }, member: "x-1" }),
@@ -263,7 +263,11 @@ const SCHEDULES: readonly InvalidRow[] = [
     schedule({ external: { endpoints: ["http://a:1"] }, archive: {} }),
     "an archive needs an EtcdCluster",
   ),
-  row("a rehearsal of four fields", schedule({ rehearsal: { schedule: "0 * * *" } }), CRON_ERROR),
+  row(
+    "a rehearsal (test restore) schedule of four fields",
+    schedule({ rehearsal: { schedule: "0 * * *" } }),
+    CRON_ERROR,
+  ),
   row("a schedule with seconds", schedule({ schedule: "0 0 * * * *" }), CRON_ERROR),
   row("minute 60", schedule({ schedule: "60 * * * *" }), CRON_ERROR),
   row("hour 24", schedule({ schedule: "0 24 * * *" }), CRON_ERROR),

@@ -146,11 +146,11 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     bucket({ endpoint: "https://s3.backups.svc", caCertificateRef: { kind: "Secret", name: "authority" } }, "s-tls"),
   ],
   [
-    "a store for a ServiceAccount",
+    "a store that authenticates with a ServiceAccount",
     bucket({ credentialsSecretRef: undefined, serviceAccountName: "etcd-backups" }, "s-role"),
   ],
   [
-    "a store for a ServiceAccount of MinIO",
+    "a MinIO store that authenticates with a ServiceAccount",
     bucket(
       {
         credentialsSecretRef: undefined,

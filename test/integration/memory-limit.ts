@@ -51,14 +51,20 @@ await verdicts.conclude(async () => {
 async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   await restart(member);
   const keys = await fill(member);
-  await waitUntil("the metric names memory", async () => (await indexMemoryMetric(member, "alarm")) === 1 || undefined);
+  await waitUntil(
+    "the memory alarm metric is set",
+    async () => (await indexMemoryMetric(member, "alarm")) === 1 || undefined,
+  );
   await member.logged("the key index has reached its memory limit");
   await checkStillRunning(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
 
   await member.stop();
   if (Number(values.mib) >= 2 * SMALLEST_MIB) await checkStartWithTooLittleMemory(member.dataDir);
   await restart(member);
-  verdicts.check((await indexMemoryMetric(member, "alarm")) === 1, "the metric names memory after a restart");
+  verdicts.check(
+    (await indexMemoryMetric(member, "alarm")) === 1,
+    "the memory alarm metric is still set after a restart",
+  );
 
   await runMaintenance(member);
 

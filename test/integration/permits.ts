@@ -285,7 +285,9 @@ async function checkQuorumLoss(testCluster: TestCluster): Promise<void> {
   const [first, second, third] = [...testCluster.pods.values()];
   if (!first || !second || !third) throw new Error("expected three pods");
   await Promise.all([second.server.kill(), third.server.kill()]);
-  await waitUntil("x-0 notices", async () => ((await first.probe("/readyz")).status === 503 ? true : undefined));
+  await waitUntil("x-0 detects the loss of quorum", async () =>
+    (await first.probe("/readyz")).status === 503 ? true : undefined,
+  );
   verdicts.check((await first.probe("/livez")).status === 200, "without quorum a member is alive and not ready");
   await first.server.kill();
   await first.start();
@@ -314,7 +316,7 @@ async function checkWipedDisk(testCluster: TestCluster): Promise<void> {
   const stuck = await pod.reaches("Waiting");
   verdicts.check(
     status === 200 && stuck.volume === "Granted" && (stuck.message ?? "").includes("has run before"),
-    `a permit under the old ID leads to no start: ${stuck.message ?? ""}`,
+    `a permit under the old ID does not start the member: ${stuck.message ?? ""}`,
   );
   const id = await operator.startReplace(pod, oldId);
   const fresh = testCluster.put(pod.recreated({ uid: "x-2-uid-2" }));

@@ -121,7 +121,7 @@ async function killAndRestart({ cluster, proxies, load, kills, random }: Loop): 
   const maxFailures = Math.max(...failures);
   return verdicts.check(
     maxFailures <= MAX_FAILURES,
-    `no restart saw more than ${String(MAX_FAILURES)}: ${String(maxFailures)}`,
+    `no restart caused more than ${String(MAX_FAILURES)} failed connections: ${String(maxFailures)}`,
   );
 }
 

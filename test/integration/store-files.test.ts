@@ -12,7 +12,7 @@ const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") 
   prototype: { _write(options: unknown, done: (error: Error) => void): void };
 };
 
-test("a store holds none of its files while it reopens after a full disk, and holds them again afterwards", async () => {
+test("a store closes all its files while it reopens after a full disk, and keeps its tables open again afterwards", async () => {
   const folder = join(tempFolder(), "db");
   const openDuringReopen: (readonly string[])[] = [];
   const release = (): Promise<void> => {

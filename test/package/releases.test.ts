@@ -62,7 +62,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     ["after a clean stop", "stop", false],
     ["after a crash", "kill", false],
     ["with a separate WAL folder", "stop", true],
-  ] as const)("a data directory %s", async (_, stopMethod, hasWalFolder) => {
+  ] as const)("a data directory can be opened %s", async (_, stopMethod, hasWalFolder) => {
     const folder = tempFolder();
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
     const [member, written] = await startMemberWithSample(writer(), folder, ...flags);
@@ -71,7 +71,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     if (isReversible) await expectOpens(writer(), folder, contents, ...flags);
   });
 
-  test("the volume of a pod, without a new permit", async () => {
+  test("a recreated pod starts on the existing volume without a new permit from the operator", async () => {
     const operator = new ManualOperator(CLUSTER_UID, () => []);
     const pod = await bootstrapPod(writer(), operator);
     await writeSample(pod.server.client, "before");
@@ -83,7 +83,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     expect(await readContents(next.server.client)).toEqual(written);
   });
 
-  test("a backup with its manifest, and a data directory restored from it", async () => {
+  test("a backup passes verification, and the data directories restored from it can be opened", async () => {
     const [member, written] = await startMemberWithSample(writer(), tempFolder());
     const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
     const key = "ns/x/uid/nightly/snapshot.db";
@@ -146,11 +146,11 @@ describe.each(RELEASES)("release $name", (release) => {
   const [released, current] = [(): string => ensureReleaseBuilt(release), (): string => repositoryRoot];
   beforeAll(() => void released(), BUILD_TIMEOUT_MS);
 
-  test("has the interfaces in its committed list", async () => {
+  test("the release's interfaces match its committed list", async () => {
     await expect(`${(await listInterfaces(released())).join("\n")}\n`).toMatchFileSnapshot(interfaceListPath(release));
   });
 
-  test("has chart values that the current chart renders", () => {
+  test("the current chart renders with the release's values", () => {
     const values = `--values=${join(released(), "charts/kvorum/values.yaml")}`;
     const args = ["template", "kvorum", join(current(), "charts/kvorum"), "--kube-version=1.34.0", values];
     expect(execFileSync(kubernetesBinary("helm"), args, { encoding: "utf8", maxBuffer: 1 << 26 })).toContain(
@@ -158,12 +158,15 @@ describe.each(RELEASES)("release $name", (release) => {
     );
   });
 
-  describe("writes data that the current build opens:", () =>
+  describe("data written by the release, opened by the current build", () =>
     defineDataCompatibilityTests(released, current, release.opensCurrentData));
   if (release.hasArchive) {
-    test("writes an archive that the current build rebuilds", () => expectArchiveRebuilds(released(), current()));
-    test("rebuilds an archive that the current build writes", () => expectArchiveRebuilds(current(), released()));
+    test("the current build rebuilds a backup from an archive that the release wrote", () =>
+      expectArchiveRebuilds(released(), current()));
+    test("the release rebuilds a backup from an archive that the current build wrote", () =>
+      expectArchiveRebuilds(current(), released()));
   }
   if (release.opensCurrentData)
-    describe("opens data that the current build writes:", () => defineDataCompatibilityTests(current, released, true));
+    describe("data written by the current build, opened by the release", () =>
+      defineDataCompatibilityTests(current, released, true));
 });

@@ -52,7 +52,7 @@ export class EventLoopMonitor {
       delay.p999Ms <= MAX_P999_DELAY_MS + idle.p999Ms &&
       delay.maxMs <= MAX_DELAY_MS + idle.maxMs;
     const text =
-      `delayed by ${formatDelay(delay)}; an idle process beside it by ${formatDelay(idle)}; ` +
+      `delayed by ${formatDelay(delay)}; an idle process on the same machine by ${formatDelay(idle)}; ` +
       `limits ${String(MAX_P999_DELAY_MS)} and ${String(MAX_DELAY_MS)} ms beyond that`;
     return { isWithinLimits, text };
   }
@@ -70,5 +70,5 @@ export class EventLoopMonitor {
 }
 
 function formatDelay(delay: EventLoopDelay | undefined): string {
-  return delay ? `${delay.p999Ms.toFixed(1)} ms (p99.9) and ${delay.maxMs.toFixed(1)} ms (longest)` : "unknown times";
+  return delay ? `${delay.p999Ms.toFixed(1)} ms (p99.9) and ${delay.maxMs.toFixed(1)} ms (longest)` : "an unknown time";
 }

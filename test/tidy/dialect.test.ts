@@ -21,7 +21,7 @@ test.each([
   ["a file name", "a/stands-still.ts", "", 1, '"stands still", use pause or stall'],
   ["a test title", "a.ts", 'test.each([1])("lists the keys that there are", f);', 1, '"that there are", use existing'],
   ["a comment in a chart", "a.yaml", "a: 1\n# Is latched.", 2, '"latched", use record'],
-])("a listed word in %s is reported with the usual term", (_, path, text, line, advice) => {
+])("a forbidden word in %s is reported with the term to use instead", (_, path, text, line, advice) => {
   expect(findDialect(path, text)).toEqual([`${path}:${line}: instead of ${advice}`]);
 });
 
@@ -30,6 +30,6 @@ test.each([
   ["a name in backticks", "// Run the `standstills` suite."],
   ["a public step kind", "const events = { LatchCluster: 1 };"],
   ["a longer word", "// Recommends and amends."],
-])("%s is not reported", (_, text) => {
+])("a forbidden word inside %s is not reported", (_, text) => {
   expect(findDialect("a.ts", text)).toEqual([]);
 });

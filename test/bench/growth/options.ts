@@ -15,7 +15,7 @@ const AXES: readonly Axis[] = [KEYS, SIZE, LARGEST, LEASES, WATCHERS, MEMBERS];
 
 const HELP = `npm run bench -- growth [options]
 
-Measures how costs grow along six axes, first on Kvorum and then on etcd 3.7. Each axis has an option that replaces its points:
+Measures how costs grow along six axes, first on Kvorum and then on etcd 3.7. Each axis has an option that sets its points, the values to measure at:
 
   --keys N,N        keys with values of 256 bytes (default ${KEYS.defaultPoints().join()})
   --size N,N        GB of 10 KiB values, with snapshot, restore and catch-up (default ${SIZE.defaultPoints().join()})

@@ -14,7 +14,7 @@ The steps, in order: ${STEPS.map(({ name }) => `\n  ${name}`).join("")}
   --keys N          keys in the store (default 100000)
   --value-bytes N   size of each value (default 1024)
   --seconds N       length of each timed step (default 6)
-  --rounds N        rounds whose median counts, each with fresh members (default 1)
+  --rounds N        number of rounds, each with fresh members; the median is reported (default 1)
   --only REGEXP     only the steps that match, and the steps that they need
   --server NAME     ${SERVER_HELP}
   --flags=FLAGS     extra flags for that server, as in --flags="--backend-batch-limit=100 --backend-batch-interval=10ms"

@@ -121,7 +121,7 @@ class History {
   }
 }
 
-describe.each(["source", "etcd"])("an archive of %s", (server) => {
+describe.each(["source", "etcd"])("an archive of a cluster's changes (server: %s)", (server) => {
   test.each(SEEDS)(
     "rebuilds the contents that the cluster had when it was compacted at the target revision (seed %i)",
     async (seed) => {
@@ -185,49 +185,55 @@ const toRefusedOutcome = (error) => {
   return "Refused";
 };
 
-test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or refused (seed %i)", async (seed) => {
-  const cluster = await ArchivedCluster.start(serverBinary("source"));
-  const history = new History(cluster, await cluster.startArchiver({ scanIntervalMs: 50 }), 1);
-  const writes = fc.sample(step, { seed, numRuns: 200 }).filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
-  const writtenMs = new Map([[1, 0]]);
-  const outcomes = new Set();
-  const rebuildAndVerify = async (target) => {
-    const manifest = await cluster.backUp(target);
-    const { kvs } = await cluster.client.kv.range({ ...ALL_KEYS, revision: BigInt(manifest.revision) });
-    expect((await cluster.contentOf(manifest)).keys).toEqual(keyLines(kvs));
-    expect(manifest.revision).toBe(target.revision ?? manifest.revision);
-    if (target.time) expect(writtenMs.get(manifest.revision)).toBeLessThanOrEqual(Date.parse(target.time));
-    return "Exact";
-  };
-  await cluster.backUp();
-  for (const nextFault of fc.sample(fault, { seed, numRuns: FAULT_COUNT })) {
-    for (const write of writes.splice(0, 4)) {
-      const sentMs = Date.now();
-      await history[write.kind](write);
-      const revision = await cluster.archived();
-      writtenMs.set(revision, writtenMs.get(revision) ?? sentMs);
+test.each(SEEDS)(
+  "with files that are lost, damaged or in cold storage, a rebuild either restores the exact contents or is refused (seed %i)",
+  async (seed) => {
+    const cluster = await ArchivedCluster.start(serverBinary("source"));
+    const history = new History(cluster, await cluster.startArchiver({ scanIntervalMs: 50 }), 1);
+    const writes = fc
+      .sample(step, { seed, numRuns: 200 })
+      .filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
+    const writtenMs = new Map([[1, 0]]);
+    const outcomes = new Set();
+    const rebuildAndVerify = async (target) => {
+      const manifest = await cluster.backUp(target);
+      const { kvs } = await cluster.client.kv.range({ ...ALL_KEYS, revision: BigInt(manifest.revision) });
+      expect((await cluster.contentOf(manifest)).keys).toEqual(keyLines(kvs));
+      expect(manifest.revision).toBe(target.revision ?? manifest.revision);
+      if (target.time) expect(writtenMs.get(manifest.revision)).toBeLessThanOrEqual(Date.parse(target.time));
+      return "Exact";
+    };
+    await cluster.backUp();
+    for (const nextFault of fc.sample(fault, { seed, numRuns: FAULT_COUNT })) {
+      for (const write of writes.splice(0, 4)) {
+        const sentMs = Date.now();
+        await history[write.kind](write);
+        const revision = await cluster.archived();
+        writtenMs.set(revision, writtenMs.get(revision) ?? sentMs);
+      }
+      await injectFault(cluster, nextFault);
+      if (nextFault.restart !== null) {
+        await history.archiver.stop();
+        history.archiver = await cluster.startArchiver({ periodMs: nextFault.restart, scanIntervalMs: 50 });
+      }
+      const { archive, backupCause } = await waitForRescan(cluster, history.archiver.archiver);
+      const recoverableTargets = [
+        { revision: archive.revision },
+        { time: archive.recoverableFrom },
+        { time: archive.time },
+      ];
+      for (const target of recoverableTargets)
+        if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
+      const newest = await cluster.revision();
+      for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
+        seed: nextFault.at,
+        numRuns: 3,
+        unbiased: true,
+      }))
+        outcomes.add(await rebuildAndVerify({ revision }).catch(toRefusedOutcome));
+      if (backupCause !== undefined) await cluster.backUp();
+      await expect.poll(() => history.archiver.archiver.state().archive.revision, { timeout: 30_000 }).toBe(newest);
     }
-    await injectFault(cluster, nextFault);
-    if (nextFault.restart !== null) {
-      await history.archiver.stop();
-      history.archiver = await cluster.startArchiver({ periodMs: nextFault.restart, scanIntervalMs: 50 });
-    }
-    const { archive, backupCause } = await waitForRescan(cluster, history.archiver.archiver);
-    const recoverableTargets = [
-      { revision: archive.revision },
-      { time: archive.recoverableFrom },
-      { time: archive.time },
-    ];
-    for (const target of recoverableTargets) if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
-    const newest = await cluster.revision();
-    for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
-      seed: nextFault.at,
-      numRuns: 3,
-      unbiased: true,
-    }))
-      outcomes.add(await rebuildAndVerify({ revision }).catch(toRefusedOutcome));
-    if (backupCause !== undefined) await cluster.backUp();
-    await expect.poll(() => history.archiver.archiver.state().archive.revision, { timeout: 30_000 }).toBe(newest);
-  }
-  expect(outcomes).toEqual(new Set(["Exact", "Refused"]));
-});
+    expect(outcomes).toEqual(new Set(["Exact", "Refused"]));
+  },
+);

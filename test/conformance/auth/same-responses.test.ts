@@ -56,38 +56,40 @@ const ignoreResponse =
  * certificate.
  */
 const SETUP: Readonly<Record<string, Call>> = {
-  "auth on without root": (client, options) => client.auth.authEnable({}, options),
+  "enable auth without a root user": (client, options) => client.auth.authEnable({}, options),
   root: addUser("root", "rootpw"),
-  "root again": addUser("root", "x"),
-  "auth on without root's role": (client, options) => client.auth.authEnable({}, options),
-  "root's role": (client, options) => client.auth.userGrantRole({ user: "root", role: "root" }, options),
+  "add root again": addUser("root", "x"),
+  "enable auth before root has its role": (client, options) => client.auth.authEnable({}, options),
+  "grant root its role": (client, options) => client.auth.userGrantRole({ user: "root", role: "root" }, options),
   alice: addUser("alice", "alicepw"),
   bob: addUser("bob", "bobpw"),
   carol: addUser("carol"),
-  "no name": addUser("", "x"),
-  "a long password": addUser("dave", "x".repeat(73)),
-  "a role": (client, options) => client.auth.roleAdd({ name: "some" }, options),
-  "no role": (client, options) => client.auth.roleAdd({ name: "" }, options),
-  "a role for alice": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
-  "a role for alice again": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
-  "an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
-  "a role for an unknown user": (client, options) => client.auth.userGrantRole({ user: "x", role: "some" }, options),
-  "a range": grantPermission("some", Type.READWRITE, "a", "b"),
-  "a key to read": grantPermission("some", Type.READ, "r"),
-  "a key to write": grantPermission("some", Type.WRITE, "w"),
-  "no permission": (client, options) => client.auth.roleGrantPermission({ name: "some" }, options),
-  "no key": grantPermission("some", Type.READ, ""),
-  "an empty range": grantPermission("some", Type.READ, "b", "a"),
-  "a login while auth is off": (client, options) =>
+  "add a user without a name": addUser("", "x"),
+  "use a password that is too long": addUser("dave", "x".repeat(73)),
+  "add a role": (client, options) => client.auth.roleAdd({ name: "some" }, options),
+  "add a role without a name": (client, options) => client.auth.roleAdd({ name: "" }, options),
+  "grant alice a role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "grant alice the role again": (client, options) =>
+    client.auth.userGrantRole({ user: "alice", role: "some" }, options),
+  "grant an unknown role": (client, options) => client.auth.userGrantRole({ user: "alice", role: "x" }, options),
+  "grant a role to an unknown user": (client, options) =>
+    client.auth.userGrantRole({ user: "x", role: "some" }, options),
+  "grant access to a range": grantPermission("some", Type.READWRITE, "a", "b"),
+  "grant read access to a key": grantPermission("some", Type.READ, "r"),
+  "grant write access to a key": grantPermission("some", Type.WRITE, "w"),
+  "grant without a permission": (client, options) => client.auth.roleGrantPermission({ name: "some" }, options),
+  "grant without a key": grantPermission("some", Type.READ, ""),
+  "grant access to an empty range": grantPermission("some", Type.READ, "b", "a"),
+  "log in while auth is disabled": (client, options) =>
     client.auth.authenticate({ name: "alice", password: "alicepw" }, options),
   state: (client, options) => client.auth.authStatus({}, options),
   keys: put("a1"),
-  "more keys": put("z"),
+  "put another key": put("z"),
   "alice's lease": (client, options) => client.lease.leaseGrant({ ID: 1n, TTL: 1000n }, options),
   "another lease": (client, options) => client.lease.leaseGrant({ ID: 2n, TTL: 1000n }, options),
   "a key with alice's lease": put("a2", { lease: 1n }),
   "a key with the other lease": put("z2", { lease: 2n }),
-  "auth on": (client, options) => client.auth.authEnable({}, options),
+  "enable auth": (client, options) => client.auth.authEnable({}, options),
 };
 
 /** The calls that each caller makes, in this order. */
@@ -166,7 +168,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   "delete an unknown role": (client, options) => client.auth.roleDelete({ role: "x" }, options),
   "revoke a permission that was not granted": (client, options) =>
     client.auth.roleRevokePermission({ role: "some", ...range("a") }, options),
-  "auth on again": (client, options) => client.auth.authEnable({}, options),
+  "enable auth again": (client, options) => client.auth.authEnable({}, options),
 };
 
 const LOGINS: readonly (readonly [name: string, password: string])[] = [
@@ -187,10 +189,11 @@ const CHANGES: Readonly<Record<string, Call>> = {
     client.auth.roleRevokePermission({ role: "some", ...range("a", "b") }, options),
   "grant read access to all keys": grantPermission("some", Type.READ, "\0", "\0"),
   "delete a role": (client, options) => client.auth.roleDelete({ role: "some" }, options),
-  "a new password": (client, options) => client.auth.userChangePassword({ name: "alice", password: "new" }, options),
-  "bob as root": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
+  "change alice's password": (client, options) =>
+    client.auth.userChangePassword({ name: "alice", password: "new" }, options),
+  "grant bob the root role": (client, options) => client.auth.userGrantRole({ user: "bob", role: "root" }, options),
   "delete a user": (client, options) => client.auth.userDelete({ name: "bob" }, options),
-  "auth off": (client, options) => client.auth.authDisable({}, options),
+  "disable auth": (client, options) => client.auth.authDisable({}, options),
 };
 
 async function firstResponse<T>(

@@ -5,12 +5,12 @@ const MALFORMED_MESSAGES = {
   "a tag without a value": "0a",
   "a length beyond the end": "0a05ff",
   "a length of two gigabytes": "0affffffff07",
-  "a length that is negative": "0affffffffffffffffff01",
+  "a negative length": "0affffffffffffffffff01",
   "an unterminated varint": "08ffffffffffffffffffffff",
-  "the field 0": "0200",
+  "field number 0": "0200",
   "an unknown wire type": "0f00",
   "an unterminated group": "0b",
-  "an end without a group": "0c",
+  "an end-group tag without a start-group tag": "0c",
 } as const;
 const codeOnly = { isMessageIgnored: true } as const;
 const malformedRanges = Object.values(MALFORMED_MESSAGES).map((hex) =>

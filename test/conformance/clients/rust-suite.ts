@@ -16,13 +16,13 @@ const RUST_FOLDER = join(import.meta.dirname, "rust");
  * ignored: they enable auth and add members that never start.
  */
 export async function runRustSuite(binary: ServerBinary, cache: string): Promise<{ passed: number; failed: number }> {
-  if (await isServing()) throw new Error(`${CLIENT_URL} is taken: the suite of the Rust crate can use no other port`);
+  if (await isServing()) throw new Error(`${CLIENT_URL} is in use, and the Rust crate's tests cannot use another port`);
   const dataDir = mkdtempSync(join(tmpdir(), "kvorum-rust-suite-"));
   const [program, ...args] = binary.command;
   const member = spawn(program, [...args, "--data-dir", dataDir], { stdio: "ignore" });
   const exited = new Promise((resolve) => member.once("exit", resolve));
   try {
-    await waitUntil("the member serves", async () => ((await isServing()) ? true : undefined));
+    await waitUntil("the member is healthy", async () => ((await isServing()) ? true : undefined));
     return reportResults(runTests(cache));
   } finally {
     member.kill("SIGTERM");

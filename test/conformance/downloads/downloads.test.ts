@@ -103,7 +103,7 @@ test.each([
 });
 
 test.each(["stall", "silence"] as const)(
-  "after a %s, treats the host as unreachable and does not wait for it again",
+  "treats a host that stops sending (%s) as unreachable, and does not wait for it again",
   async (response) => {
     const { url } = await releaseServer(kubectlSite([response]));
     const downloader = new Downloader({ mirror: url, stallLimitSeconds: 1 });

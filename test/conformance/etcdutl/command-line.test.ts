@@ -26,7 +26,7 @@ test.each([
   ["snapshot", "restore", "a", "--bump-revision", "3"],
   ["snapshot", "restore", "a", "--mark-compacted"],
   ["nothing"],
-])("both tools reject %j with the same message and exit code", (...args) => {
+])("Kvorum's and etcd's etcdutl reject %j with the same message and exit code", (...args) => {
   const outcome = runKvorumTool(...args.flat());
   expect(outcome.status).not.toBe(0);
   expect(outcome).toEqual(runEtcdTool(...args.flat()));

@@ -93,7 +93,7 @@ test("rejects a data directory that etcd wrote, and explains why", async () => {
   );
 });
 
-test("migrate goes from 3.6 to 3.5 and back, and rejects the same migrations as etcd with the same messages", async () => {
+test("migrate converts a data directory from 3.6 to 3.5 and back, and rejects the same migrations as etcd with the same messages", async () => {
   const [kvorumDataDir, etcdDataDir] = [tempFolder(), tempFolder()];
   for (const [start, dataDir] of [
     [startKvorum, kvorumDataDir],
@@ -156,7 +156,7 @@ test("during a downgrade to 3.5, the storage version is 3.5 and snapshots carry 
   }
 });
 
-test("both servers refuse to start on the store of a later release", async () => {
+test("Kvorum and etcd refuse to start if the storage version is that of a newer release", async () => {
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);

@@ -32,30 +32,33 @@ const SERVERS = [
   ["etcd", startEtcd],
 ] as const;
 
-test.each(SERVERS)("for a snapshot of %s, both tools report the same hash as the HashKV call", async (_name, start) => {
-  const server = await start(tempFolder());
-  const lastRevision = await writeHistory(server, 11);
-  const client = new Client({ endpoints: [server.endpoint] });
-  const file = join(tempFolder(), "saved.db");
-  server.etcdctl("snapshot", "save", file);
-  for (const revision of [0n, lastRevision, lastRevision - 3n, lastRevision - 20n]) {
-    const { hash, compactRevision, hashRevision } = await client.maintenance.hashKV({ revision });
-    const expected = { hash, hashRevision: Number(hashRevision), compactRevision: Number(compactRevision) };
-    const args = ["hashkv", file, "--rev", String(revision), "-w", "json"];
-    expect(runKvorumTool(...args)).toMatchObject({ status: 0, stdout: `${JSON.stringify(expected)}\n` });
-    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
-  }
-  for (const rest of [[], ["-w", "table"], ["-w", "fields"], ["-w", "protobuf"], ["-w", "xml"], ["--rev=-1"]]) {
-    const args = ["hashkv", file, ...rest];
-    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
-  }
-  for (const revision of ["1", String(lastRevision + 5n)]) {
-    const args = ["hashkv", file, "--rev", revision];
-    expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
-    expect(runKvorumTool(...args).status).toBe(1);
-  }
-  client.close();
-});
+test.each(SERVERS)(
+  "for a snapshot of %s, Kvorum's and etcd's etcdutl report the same hash as the HashKV call",
+  async (_name, start) => {
+    const server = await start(tempFolder());
+    const lastRevision = await writeHistory(server, 11);
+    const client = new Client({ endpoints: [server.endpoint] });
+    const file = join(tempFolder(), "saved.db");
+    server.etcdctl("snapshot", "save", file);
+    for (const revision of [0n, lastRevision, lastRevision - 3n, lastRevision - 20n]) {
+      const { hash, compactRevision, hashRevision } = await client.maintenance.hashKV({ revision });
+      const expected = { hash, hashRevision: Number(hashRevision), compactRevision: Number(compactRevision) };
+      const args = ["hashkv", file, "--rev", String(revision), "-w", "json"];
+      expect(runKvorumTool(...args)).toMatchObject({ status: 0, stdout: `${JSON.stringify(expected)}\n` });
+      expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
+    }
+    for (const rest of [[], ["-w", "table"], ["-w", "fields"], ["-w", "protobuf"], ["-w", "xml"], ["--rev=-1"]]) {
+      const args = ["hashkv", file, ...rest];
+      expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
+    }
+    for (const revision of ["1", String(lastRevision + 5n)]) {
+      const args = ["hashkv", file, "--rev", revision];
+      expect(runKvorumTool(...args)).toEqual(runEtcdTool(...args));
+      expect(runKvorumTool(...args).status).toBe(1);
+    }
+    client.close();
+  },
+);
 
 test("includes keys with leases in the hash", async () => {
   const server = await startEtcd(tempFolder());

@@ -32,7 +32,7 @@ test("the gateway responds to every call as etcd does", async () => {
 test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>([
   ["etcd", startEtcd],
   ["Kvorum", startKvorum],
-])("streams a watch over a WebSocket: %s", async (_, start) => {
+])("the gateway of %s streams a watch over a WebSocket", async (_, start) => {
   const { endpoint } = await start(tempFolder());
   const socket = new WebSocket(`${endpoint.replace("http", "ws")}/v3/watch`, ["Bearer", "none"]);
   const messages: unknown[] = [];

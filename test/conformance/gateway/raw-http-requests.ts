@@ -13,7 +13,7 @@ export const RAW_HTTP_REQUESTS: Readonly<Record<string, string>> = {
   "a parent segment and a query": "GET /v3/./../health?serializable=true HTTP/1.1\r\nHost: a\r\n\r\n",
   "a trailing slash after /livez": "GET /livez/ HTTP/1.1\r\nHost: a\r\n\r\n",
   "a trailing slash": "GET /health/ HTTP/1.1\r\nHost: a\r\n\r\n",
-  "the gateway without its slash": "GET /v3 HTTP/1.1\r\nHost: a\r\n\r\n",
+  "the gateway prefix without a trailing slash": "GET /v3 HTTP/1.1\r\nHost: a\r\n\r\n",
   "an absolute URL": "GET http://a/health HTTP/1.1\r\nHost: a\r\n\r\n",
   "an absolute URL without a path": "GET http://a HTTP/1.1\r\nHost: a\r\n\r\n",
   "an absolute URL of the gateway":

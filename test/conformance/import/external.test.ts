@@ -9,7 +9,7 @@ import { etcdBinary, startEtcd, startServer } from "../../support/etcd-binaries.
 import { freePorts } from "../../support/free-ports.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-test("a backup of an external etcd logs in, reports a rejected login, and reports writes made after the snapshot", async () => {
+test("a backup of an external etcd authenticates, reports a rejected login, and reports writes made after the snapshot", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "store"));
   writeFileSync(join(folder, "result"), "");
@@ -49,7 +49,7 @@ test("a backup of an external etcd logs in, reports a rejected login, and report
   expect(await upload("busy", root, writeDuringUpload)).toMatchObject({ ok: true, revision: 2, sourceRevision: 3 });
 });
 
-test("a backup of an etcd with --auto-tls needs its certificate and a matching server name, or disabled verification", async () => {
+test("a backup of an etcd with --auto-tls succeeds only with that etcd's certificate and a matching server name, or with verification disabled", async () => {
   const [folder, store] = [tempFolder(), tempFolder()];
   const [port] = await freePorts(1);
   // The script adds a TLS listener to the plaintext client URL, which is argument $4. The generated certificate lists

@@ -101,7 +101,7 @@ const CONNECTION_CASES = [
   ],
   ["a token file", "Bearer f", () => kubeconfig({ user: { tokenFile: write("token", "f\n") } })],
   [
-    "a login helper with provideClusterInfo",
+    "an exec credential plugin with provideClusterInfo",
     "Bearer api",
     () => {
       const script = 'case "$KUBERNETES_EXEC_INFO" in *https://127.0.0.1*) TOKEN=api;; *) exit 1;; esac';
@@ -133,14 +133,18 @@ const CONNECTION_CASES = [
     },
   ],
   [
-    "several files, of which one is missing and one is empty",
+    "several kubeconfig files, of which one is missing and one is empty",
     "Bearer first",
     () => {
       const first = write("users", { users: [{ name: "u", user: { token: "first" } }] });
       return { env: { KUBECONFIG: [join(folder, "none"), write("empty", ""), first, kubeconfig()].join(":") } };
     },
   ],
-  ["a server with a path", "Bearer t", () => kubeconfig({ cluster: { server: `https://127.0.0.1:${port}/behind` } })],
+  [
+    "a server URL with a path",
+    "Bearer t",
+    () => kubeconfig({ cluster: { server: `https://127.0.0.1:${port}/behind` } }),
+  ],
   [
     "proxy-url and tls-server-name",
     "Bearer t",
@@ -170,7 +174,7 @@ test.each(CONNECTION_CASES)("the plugin connects as kubectl does with %s", async
 test.each([
   ["an unknown CA", "unknown authority", () => kubeconfig({ cluster: { "certificate-authority": undefined } })],
   ["a missing CA file", "no such file", () => kubeconfig({ cluster: { "certificate-authority": "none" } })],
-  ["a login helper that fails", "exit code 3", () => kubeconfig({ user: execPluginUser("exit 3") })],
+  ["an exec credential plugin that fails", "exit code 3", () => kubeconfig({ user: execPluginUser("exit 3") })],
   ["a file that is not a kubeconfig", "error loading config file", () => write("config", "[")],
 ])("with %s, the plugin fails as kubectl does and prints a one-line error", async (_title, cause, prepare) => {
   prepare();
@@ -184,7 +188,7 @@ test.each([
   });
 });
 
-test("a kubeconfig may come from a pipe", async () => {
+test("the plugin reads a kubeconfig from a pipe", async () => {
   kubeconfig();
   const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN_COMMAND];
   expect(await waitForResult(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
@@ -203,7 +207,7 @@ test("the plugin shows the prompt of a device-code login while that login waits"
   expect(await waitForResult(child)).toMatchObject({ code: 0, requests: [expect.stringMatching(/^Bearer device /)] });
 });
 
-test("a login helper reads the terminal, for the plugin's requests and for each port-forward", async () => {
+test("an exec credential plugin can read from the terminal, both for API requests and for each port-forward", async () => {
   const script = 'printf "Token: " >&2; read TOKEN';
   kubeconfig({ user: execPluginUser(script, { interactiveMode: "Always" }) });
   const labels = memberSelector("x");
@@ -243,7 +247,7 @@ test.each(["an exit", "SIGTERM during a login"])(
 
 test.each([
   ["refuses a key that is not UTF-8", "\\200", "argument 5 is not UTF-8"],
-  ["accepts a typed U+FFFD", "\\357\\277\\275", "there is no EtcdCluster y"],
+  ["accepts a key that contains a literal U+FFFD", "\\357\\277\\275", "there is no EtcdCluster y"],
 ])("the plugin %s", async (_title, bytes, message) => {
   kubeconfig();
   const { stderr } = await waitForResult(

@@ -8,8 +8,8 @@ const flags = ["--strict-reconfig-check=false"];
 
 test.each([
   ["as the second voter", { hasGrown: false, isLearner: false }],
-  ["as a voter, by a joint change", { hasGrown: true, isLearner: false }],
-  ["as a learner, after a joint change", { hasGrown: true, isLearner: true }],
+  ["as a voter through joint consensus", { hasGrown: true, isLearner: false }],
+  ["as a learner after a membership change that used joint consensus", { hasGrown: true, isLearner: true }],
 ])(
   "an etcd member joins %s, and keeps the data after all Kvorum members are removed",
   async (_, { hasGrown, isLearner }) => {

@@ -6,7 +6,7 @@ import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-test("a member stays consistent with an etcd 3.6 that has written names that are not UTF-8 to the log", async () => {
+test("a Kvorum member stays consistent with an etcd 3.6 member that has written non-UTF-8 user names to the Raft log", async () => {
   const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];
   const cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags });
   onTestFinished(() => cluster.destroy());

@@ -243,7 +243,7 @@ const scenarios: Record<string, Scenario> = {
       const second = await startGrpcProxy(proxyImplementation, member, GROUP_FLAGS);
       const maskAddresses = (text: string): string =>
         text.replaceAll(proxy.address, "first").replaceAll(second.address, "second");
-      const listed = await waitUntil("both are listed", async () => {
+      const listed = await waitUntil("both proxies are in the member list", async () => {
         const { members } = await second.client.cluster.memberList({});
         return members.length === 2 ? members : undefined;
       });

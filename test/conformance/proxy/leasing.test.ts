@@ -69,7 +69,7 @@ describe.each(COMBINATIONS)(
     // The tests share the fixture, so each uses its own keys.
     const getFixture = forAll(() => startLeasingFixture(implementations));
 
-    test("reads of an owned key do not reach the member", async () => {
+    test("reads of a key that the proxy owns do not reach the member", async () => {
       const fixture = getFixture();
       await put(fixture.direct, "read", "1");
       await waitUntilOwned(fixture, fixture.first, "read");

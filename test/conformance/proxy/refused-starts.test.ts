@@ -34,7 +34,7 @@ test.each([
   expect(runToExit("kvorum", ...args)).toEqual(runToExit("etcd", ...args));
 });
 
-test("rejects a client certificate with a common name, because every client would act as that user", async () => {
+test("the proxy refuses to start if its client certificate has a common name, because every client would act as that user", async () => {
   const ca = await TestCA.make(tempFolder(), "authority");
   const { certFile, keyFile } = await ca.issue("named", ["127.0.0.1"]);
   const args = [...PROXY, "--listen-addr=127.0.0.1:0", `--cert=${certFile}`, `--key=${keyFile}`];

@@ -54,7 +54,7 @@ test("streams that require a leader fail when the leader is lost, as in etcd", a
   expect(ours).toEqual({ keepAlive: noLeader, observe: noLeader, watch: noLeader });
 });
 
-test("a RangeStream in progress that requires a leader fails after the chunks already sent when the leader is lost", async () => {
+test("when the leader is lost, a RangeStream that requires a leader delivers the chunks already sent and then fails", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 2 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

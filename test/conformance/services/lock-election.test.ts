@@ -46,7 +46,10 @@ async function readAllKeys(client: Client): Promise<unknown> {
 type Scenario = (client: Client, record: (line: unknown) => void) => Promise<void>;
 
 const scenarios: Record<string, Scenario> = {
-  "a free lock is acquired at once, again by the same lease, and by a waiter after unlock": async (client, record) => {
+  "a free lock is granted at once, its lease can lock it again, and a waiter gets it after unlock": async (
+    client,
+    record,
+  ) => {
     for (const ID of [1n, 2n]) await client.lease.leaseGrant({ ID, TTL: 60n });
     record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));
     record(await comparableResult(client.lock.lock({ name: bytes("l"), lease: 1n })));

@@ -69,7 +69,7 @@ test("RangeStream handles limits, revisions and range ends as etcd does", async 
   expect(theirs?.filter((result) => result.startsWith("error"))).toHaveLength(2);
 });
 
-test("RangeStream checks permissions as etcd does, including two ranges that cover the request together", async () => {
+test("RangeStream checks permissions as etcd does, including a request that only two permissions together cover", async () => {
   const [ours, theirs] = await runOnBothServers(async (cluster) => {
     const member = cluster.member(0);
     const { client } = member;

@@ -121,7 +121,7 @@ test("propagates the trace state to spans unless it is too long", async () => {
   expect(spans.map(({ traceState }) => traceState)).toEqual(["a=1", ""]);
 });
 
-test("a member serves requests and stops while its collector is unreachable, and logs the lost spans", async () => {
+test("a member serves requests and shuts down while its collector is unreachable, and logs that it failed to send spans", async () => {
   const [port] = await freePorts(1);
   const flags = [`--distributed-tracing-address=127.0.0.1:${String(port)}`];
   const log = await runWithTracing("kvorum", flags, ({ kv }) => kv.put({ key: bytes("a") }, SAMPLED));

@@ -21,7 +21,7 @@ async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
   return responses;
 }
 
-test("the header has the current revision for historical events, and the event's own revision for later ones", async () => {
+test("a watch response's header has the current revision for historical events, and the event's own revision for new events", async () => {
   const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
   const expected = [
     { revision: 6n, created: true, events: [] },

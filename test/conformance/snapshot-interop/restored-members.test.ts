@@ -82,7 +82,7 @@ test.each<[string, Restore, Restore]>([
   ["a revision that was not bumped", ["first", ...BUMP_FLAGS], RESTORE_FIRST],
   ["no data", RESTORE_FIRST, undefined],
 ])(
-  "a member with %s exits and logs the reason, and the others keep serving",
+  "a member that starts from different data than the others (%s) exits and logs the reason, and the others keep serving",
   async (_, majorityRestore, differentRestore) => {
     const cluster = await restoreCluster(majorityRestore, majorityRestore, differentRestore);
     const members = [cluster.member(0), cluster.member(1)];

@@ -31,7 +31,7 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   grant: ({ lease }) => lease.leaseGrant({ ID: 77n, TTL: 600n }),
   put: ({ kv }) => kv.put({ key, value: bytes("v"), lease: 77n }),
   "keys only": ({ kv }) => kv.range(keysOnly),
-  "keys only, by value": ({ kv }) => kv.range({ ...keysOnly, sortTarget: RangeRequest_SortTarget.VALUE }),
+  "keys only, sorted by value": ({ kv }) => kv.range({ ...keysOnly, sortTarget: RangeRequest_SortTarget.VALUE }),
   "keys only, in a txn": ({ kv }) =>
     kv.txn({
       success: [
@@ -39,12 +39,12 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
         { request: { case: "requestRange", value: keysOnly } },
       ],
     }),
-  "neither key nor lease": ({ kv }) =>
+  "put with a missing key and lease": ({ kv }) =>
     kv.txn({
       success: [{ request: { case: "requestPut", value: { key: bytes("no"), ignoreValue: true, lease: 5n } } }],
     }),
-  "down to 3.5": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.5" }),
-  "down to 3.6": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.6" }),
+  "downgrade to 3.5": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.5" }),
+  "downgrade to 3.6": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.6" }),
   versions: async ({ maintenance }) => {
     const { version, storageVersion } = await maintenance.status({});
     return { version, storageVersion };
@@ -72,9 +72,9 @@ const RESPONSE_BY_DIFFERENCE: Readonly<
   Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>
 > = {
   version: "versions",
-  release: "down to 3.6",
+  release: "downgrade to 3.6",
   keysOnlyHasLease: "keys only",
-  txnPutReportsMissing: "neither key nor lease",
+  txnPutReportsMissing: "put with a missing key and lease",
   authStatusNeedsRoot: "auth status without credentials",
   alarmSuffix: "alarms",
   decodeErrorText: "malformed request",

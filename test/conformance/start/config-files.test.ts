@@ -33,7 +33,7 @@ const EXPECTED = {
 };
 
 test.each(["etcd", "etcd-3.7", "source-3.7"])(
-  "%s reads a UTF-16 file with YAML 1.1 syntax and mixed case",
+  "%s reads a UTF-16 config file with YAML 1.1 syntax and mixed-case keys",
   async (name) => {
     const folder = tempFolder();
     const file = join(folder, "etcd.yml");

@@ -32,7 +32,7 @@ function registeredMembers(registry: RunningEtcd): readonly string[] {
 }
 
 test.each(["source", "etcd"] as const)(
-  "three members (%s) discover each other through a registry of the other implementation",
+  "three members (%s) discover each other through a discovery service that runs the other implementation",
   async (server) => {
     const folder = tempFolder();
     const registry = await (server === "etcd" ? startKvorum(folder) : startEtcd(folder));
@@ -92,7 +92,7 @@ test("Kvorum and etcd read the same discovery settings from a config file and re
     onTestFinished(() => void member.kill("SIGKILL"));
     let log = "";
     member.stderr.on("data", (chunk) => (log += String(chunk)));
-    await waitUntil("the member serves", async () => {
+    await waitUntil("the member is healthy", async () => {
       if (member.exitCode !== null) throw new Error(`the member exited: ${log}`);
       return (await fetch(`http://127.0.0.1:${String(client)}/health`)).ok || undefined;
     });

@@ -39,7 +39,7 @@ test("etcd 3.5, 3.6 and 3.7 reject a data directory that Kvorum has used or rest
   }
 });
 
-test("Kvorum rejects an older data directory of its own that etcd has written to, and the suggested command recovers the store", async () => {
+test("Kvorum rejects a data directory from an older Kvorum release after etcd has written to it, and the suggested command recovers the data", async () => {
   const [first, file] = [await startKvorum(tempFolder()), join(tempFolder(), "snapshot.db")];
   first.etcdctl("put", "key", "ours");
   first.etcdctl("snapshot", "save", file);

@@ -7,7 +7,7 @@ import { createDiscoveryMember } from "../../support/discovery-member.ts";
 
 const POLL_OPTIONS = { timeout: 30_000 };
 
-test("a Kvorum member starts as the third member with two etcd 3.5 members, and can lead them", async () => {
+test("a Kvorum member joins two etcd 3.5 members as the third initial member, and can become their leader", async () => {
   const [kvorum, ...etcdMembers] = await createInitialMembers(["source", etcdWithV2(), etcdWithV2()]);
   const first = etcdMembers[0]!;
   // The etcd 3.5 members publish their names and the initial cluster version with v2 API requests.

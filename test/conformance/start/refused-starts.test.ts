@@ -24,7 +24,7 @@ test.each([
     /advertise-client-urls/,
   ],
   [
-    "joining a cluster without listing any other member",
+    "a join whose initial cluster lists no other member",
     [...ANY_PORTS, "--initial-cluster-state=existing"],
     1,
     /lists only this member/,
@@ -47,7 +47,7 @@ test.each([
     1,
     /invalid URL .*ftp:.*--discovery must begin with http/,
   ],
-])("%s fails the start with an error message and no stack trace", async (_, flags, status, expectedMessage) => {
+])("startup fails with an error message and no stack trace for %s", async (_, flags, status, expectedMessage) => {
   const folder = tempFolder();
   const result = runUntilExit(join(folder, "data"), ...flags);
   expect(result.status).toBe(status);

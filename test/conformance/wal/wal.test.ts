@@ -28,7 +28,7 @@ test.each([
   [8192, 1],
   [65536, 700],
   [64_000_000, 100],
-])("etcd's package reads a Kvorum WAL with %d bytes per segment and %d entries", async (segmentBytes, count) => {
+])("etcd's wal package reads a Kvorum WAL with %d bytes per segment and %d entries", async (segmentBytes, count) => {
   const folder = join(tempFolder(), "wal");
   await writeSampleLog(nodeDisk, folder, segmentBytes, count);
   const { wal, ...contents } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } });
@@ -43,7 +43,7 @@ test.each([
   [8192, 40],
   [65536, 700],
 ])(
-  "Kvorum reads a WAL that etcd's package wrote with %d bytes per segment and %d entries",
+  "Kvorum reads a WAL that etcd's wal package wrote with %d bytes per segment and %d entries",
   async (segmentBytes, count) => {
     const folder = join(tempFolder(), "wal");
     run(goProgram, ["write", folder, `${segmentBytes}`, `${count}`]);
@@ -60,7 +60,7 @@ test.each([
   },
 );
 
-test("etcd's package reads the entries that Kvorum appended to its WAL", async () => {
+test("etcd's wal package reads the entries that Kvorum appended to a WAL written by etcd", async () => {
   const folder = join(tempFolder(), "wal");
   run(goProgram, ["write", folder, "8192", "40"]);
   const { wal } = await Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 }, segmentBytes: 8192 });

@@ -126,7 +126,7 @@ export class ClusterUnderTest {
       );
     } catch (error) {
       throw new Error(
-        `${this.name}: waited ${String(timeoutMs / 1000)} s until ${description}; it is ${describeStatus(lastObserved)}`,
+        `${this.name}: waited ${String(timeoutMs / 1000)} s until ${description}; the last status was ${describeStatus(lastObserved)}`,
         {
           cause: error,
         },
@@ -174,7 +174,7 @@ export class ClusterUnderTest {
   /** Waits until at least one member is serving, and returns all serving members. */
   async servingMembers(): Promise<readonly NamedClient[]> {
     return waitUntil(
-      `a member of ${this.name} serves`,
+      `a member of ${this.name} is serving`,
       () => {
         const members = this.observer.servingMembers();
         return members.length > 0 ? members : undefined;
@@ -188,7 +188,7 @@ export class ClusterUnderTest {
     const target = parseHexId((await this.memberIds()).get(`${this.name}-${String(ordinal)}`) ?? "");
     if (target === undefined) throw new Error(`${this.name}-${String(ordinal)} is not a member`);
     await waitUntil(
-      `${hexId(target)} leads`,
+      `${hexId(target)} is the leader`,
       async () => {
         for (const { client } of await this.servingMembers()) {
           const { header, leader } = await client.maintenance.status({});

@@ -14,7 +14,7 @@ interface HashKv {
 
 /** Waits until three members are serving, and takes a snapshot of each. */
 export async function takeSnapshots({ observer }: ClusterUnderTest): Promise<readonly Buffer[]> {
-  await waitUntil("three members serve", () => observer.servingMembers().length === 3 || undefined);
+  await waitUntil("three members are serving", () => observer.servingMembers().length === 3 || undefined);
   return Promise.all(
     observer.servingMembers().map(async ({ client }) => {
       const blobs: Uint8Array[] = [];

@@ -54,7 +54,7 @@ export class OperatorDeployment {
 
   async #upgradeWithValues(values: string): Promise<void> {
     await helm("--reuse-values", `--set-json=${values}`);
-    await waitUntil("one operator is left", async () => (await this.#pods()).length === 1 || undefined, {
+    await waitUntil("only one operator pod remains", async () => (await this.#pods()).length === 1 || undefined, {
       timeoutMs: HELM_TIMEOUT_MS,
       everyMs: 500,
     });

@@ -138,7 +138,7 @@ export class Observer {
   async #checkData(members: readonly NamedClient[]): Promise<readonly Finding[]> {
     const { writes, failures, perSecond } = this.#writer;
     const [firstMember] = members;
-    if (!firstMember) return [finding("I1 nothing acknowledged is lost", ["no member serves at the end"], "")];
+    if (!firstMember) return [finding("I1 no acknowledged write is lost", ["no member is serving at the end"], "")];
     const storedKeys = await readAppendedKeys(firstMember.client);
     const hashes = await hashMembers(members);
     await this.#waitForWatcher(writes.reduce((last, { revision }) => Math.max(last, revision), 0));
@@ -146,7 +146,7 @@ export class Observer {
     const rate = `${perSecond.toFixed(0)}/s, ${String(failures)} attempts failed, ${gap}`;
     return [
       finding(
-        "I1 nothing acknowledged is lost or reordered",
+        "I1 no acknowledged write is lost or reordered",
         noWriteLost(writes, storedKeys),
         `${writes.length} writes, ${rate}`,
       ),

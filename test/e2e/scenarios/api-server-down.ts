@@ -26,7 +26,7 @@ export const apiServerDown: Scenario = {
       startClusterProgram(API_SERVER);
     }
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-    await waitUntil("the API server is back", () => kubectl("get", "--raw", "/readyz"), {
+    await waitUntil("the API server is ready again", () => kubectl("get", "--raw", "/readyz"), {
       timeoutMs: RECOVERY_LIMIT_MS,
     });
     test.check(gapMs <= 2000, `the longest write gap during the outage was ${gapMs.toFixed(0)} ms`);

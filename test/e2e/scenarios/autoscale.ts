@@ -15,7 +15,8 @@ const readExample = (name) =>
 /** Scales by changing the autoscaler's bounds, because the test Kubernetes has no metrics server. */
 export const autoscale: Scenario = {
   id: "autoscaler",
-  title: "a HorizontalPodAutoscaler scales from 3 to 5 and back under writes, and the proxy example serves",
+  title:
+    "a HorizontalPodAutoscaler scales from 3 to 5 members and back under writes, and the example proxy serves reads",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
     await cluster.waitUntilSettled(3);

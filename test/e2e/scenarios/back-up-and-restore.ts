@@ -19,7 +19,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
   const source = await test.createCluster("x", { replicas: 3 });
   await source.waitUntilSettled(3);
   await waitUntil(
-    "there is something to back up",
+    "enough keys are written for a backup",
     () => (source.observer.writer.writes.length >= MIN_KEYS ? true : undefined),
     { timeoutMs: 60_000 },
   );

@@ -5,7 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A rolling upgrade from one etcd release to the next, followed by a downgrade. */
 export const changeRelease: Scenario = {
   id: "release",
-  title: "from etcd 3.6 to 3.7 and back",
+  title: "upgrade from etcd 3.6 compatibility to 3.7, and downgrade again",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, server: { compatibility: "v3.6" } });
     const waitForStorageVersion = (version: string): Promise<unknown> =>
@@ -23,7 +23,7 @@ export const changeRelease: Scenario = {
     await rollTo("v3.7");
     const refusal = await cluster.patch({ server: { compatibility: "v3.6" } }).then(() => "", String);
     test.check(refusal.includes("etcdctl downgrade enable 3.6"), "3.6 is refused until the data is downgraded");
-    const { client } = must((await cluster.servingMembers())[0], "a member serves");
+    const { client } = must((await cluster.servingMembers())[0], "a member is serving");
     await client.maintenance.downgrade({ action: Action.ENABLE, version: "3.6" });
     await waitForStorageVersion("3.6.0");
     await rollTo("v3.6");

@@ -6,7 +6,7 @@ const AVAILABLE_MAX_MS = 120_000;
 /** Creates a new three-member cluster, and checks its status, related objects and HTTP ports. */
 export const createThree: Scenario = {
   id: "create",
-  title: "create a cluster of three",
+  title: "create a three-member cluster",
   run: async (test) => {
     const startMs = performance.now();
     const cluster = await test.createCluster("x", { replicas: 3 });
@@ -17,7 +17,7 @@ export const createThree: Scenario = {
       `Available within two minutes: ${(availableMs / 1000).toFixed(1)} s`,
     );
     await cluster.waitUntilSettled(3);
-    test.check(true, `three members vote after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+    test.check(true, `the cluster has three voters after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const memberAddedEvents = await waitUntil("MemberAdded is reported three times", async () => {
       const events = await cluster.events("MemberAdded");
       return events.length >= 3 ? events : undefined;
@@ -42,7 +42,10 @@ export const createThree: Scenario = {
       "x-kvorum",
       "--output=jsonpath={.spec.minAvailable}",
     );
-    test.check(minAvailable === "2", `evictions leave two of three (minAvailable ${minAvailable})`);
+    test.check(
+      minAvailable === "2",
+      `the PodDisruptionBudget keeps two of three members available (minAvailable ${minAvailable})`,
+    );
     const policy = await test.kubectl("get", "networkpolicy", "x-kvorum", "--output=jsonpath={.spec.policyTypes}");
     test.check(policy === '["Ingress"]', `a NetworkPolicy restricts access to the members (${policy})`);
     const [pod] = await test.objects.pods("x");

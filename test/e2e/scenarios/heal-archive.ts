@@ -29,7 +29,7 @@ export const healArchive: Scenario = {
     const [{ volumeFreeBytes }] = (await cluster.status()).members;
     test.check(
       volumeFreeBytes > 0,
-      `the status has the ${volumeFreeBytes} free bytes that a restore is checked against`,
+      `the status has the ${volumeFreeBytes} free bytes, which a restore needs for its space check`,
     );
     const clients = new EtcdClients();
     if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
@@ -81,7 +81,7 @@ export const healArchive: Scenario = {
       const lost = writer.writes.filter(({ key, revision }) => keysAfterReversal.get(key)?.modRevision !== revision);
       test.check(
         lost.length === 0,
-        `the reversal has lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
+        `reversing the restore lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
       );
       // Delete these objects first. Once the backup store is gone, the archiver and the backups would delay the
       // namespace's deletion by 90 s.
@@ -131,12 +131,12 @@ async function loseTwoSegments(test) {
   const { status, message } = findCondition(statusWithGap.conditions, "Archiving");
   test.check(
     status === "False" && statusWithGap.archive.revision === lost[0].first - 1,
-    `after ${Math.round((Date.now() - startMs) / 1000)} s the window ends before ${gap}: ${message}`,
+    `after ${Math.round((Date.now() - startMs) / 1000)} s the restorable time range ends before ${gap}: ${message}`,
   );
   const { archive } = await waitUntilArchiving(test);
   test.check(
     archive.revision > lost[1].last && archive.recoverableFrom > statusWithGap.archive.time,
-    `after ${Math.round((Date.now() - startMs) / 1000)} s a new window runs from ${archive.recoverableFrom}`,
+    `after ${Math.round((Date.now() - startMs) / 1000)} s a new restorable time range starts at ${archive.recoverableFrom}`,
   );
   const event = await test.kubectl("get", "events", "--field-selector=reason=ArchiveGap", "-o=jsonpath={..message}");
   test.check(event.includes(gap), `the ArchiveGap event names the gap: ${event}`);

@@ -45,7 +45,7 @@ export const importEtcd: Scenario = {
     const [[original], [copied]] = [(await source.kv.range({ key })).kvs, (await copy.kv.range({ key })).kvs];
     test.check(
       copied.modRevision === original.modRevision && copied.lease === ID,
-      "a plain client logs in as before, and finds the key with its lease",
+      "a client without TLS logs in as before, and finds the key with its lease",
     );
     await uninstallSourceEtcd(test);
     await checkApplications(test);
@@ -90,7 +90,7 @@ export const importOverTls: Scenario = {
 
 export const importOverAutoTls: Scenario = {
   id: "import-auto-tls",
-  title: "kubectl kvorum import copies an etcd whose self-signed certificate names only 0.0.0.0",
+  title: "kubectl kvorum import copies an etcd whose self-signed certificate is valid only for 0.0.0.0",
   needsS3: true,
   run: async (test) => {
     await startSourceEtcd(test, 1, { tls: "auto" });
@@ -102,7 +102,7 @@ export const importOverAutoTls: Scenario = {
     const refusedImport = await runPlugin(test, ["import", "never", ...flags]);
     test.check(
       refusedImport.code === 1 && /--source-skip-verify/.test(refusedImport.stderr),
-      `the certificate is refused, with the remedy${refusedImport.text}`,
+      `the certificate is rejected, and the error suggests --source-skip-verify${refusedImport.text}`,
     );
     const imported = await runPlugin(test, ["import", "x", ...flags, "--source-skip-verify"]);
     test.check(

@@ -30,7 +30,7 @@ export const loseDisk: Scenario = {
     test.check(claimsAfter.get("data-x-1") !== claims.get("data-x-1"), "it has a new claim");
     test.check(
       membersAfter.get("x-0") === members.get("x-0") && membersAfter.get("x-2") === members.get("x-2"),
-      "the others are the same",
+      "the other members keep their IDs",
     );
     const minVoters = Math.min(
       ...cluster.observer.observations

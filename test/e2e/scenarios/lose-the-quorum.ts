@@ -26,7 +26,7 @@ export const loseTheQuorum: Scenario = {
     // Delete all pods at once, as in a node failure. The surviving member must then report its revision even though
     // there is no leader.
     await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
-    const { status } = await recoveredCluster.waitFor("the survivor is named", (object) => {
+    const { status } = await recoveredCluster.waitFor("the status names the surviving member", (object) => {
       const areLostMembersWaiting =
         object.status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
       return areLostMembersWaiting && findCondition(object.status?.conditions, "RecoveryPossible")?.status === "True";
@@ -44,7 +44,10 @@ export const loseTheQuorum: Scenario = {
         findCondition(object.status?.conditions, "Ready")?.message ?? "",
       );
     });
-    test.check(!(await test.kubectl("get", "jobs")).includes("x-restore"), "nothing is restored while a pod may run");
+    test.check(
+      !(await test.kubectl("get", "jobs")).includes("x-restore"),
+      "no restore starts while an old pod may still be running",
+    );
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");
     await recoveredCluster.waitUntilSettled(3);
     test.check(true, `three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);

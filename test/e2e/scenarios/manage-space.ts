@@ -71,7 +71,7 @@ export const recoverFromNoSpace: Scenario = {
       test.check(dbSize < MEBIBYTE && errors.length === 0, `${name} has ${String(dbSize)} bytes and no alarm`);
     }
     const events = [...(await cluster.events("DefragmentationStarted")), ...(await cluster.events("AlarmDisarmed"))];
-    test.check(events.length >= 2, `events report it: ${events.map(({ note }) => note).join("; ")}`);
+    test.check(events.length >= 2, `events report the recovery: ${events.map(({ note }) => note).join("; ")}`);
   },
 };
 

@@ -11,7 +11,7 @@ const QUOTA_BYTES = 2 * 1024 * 1024;
  */
 export const noSpace: Scenario = {
   id: "no-space",
-  title: "the NoSpace runbook on three members",
+  title: "the NoSpace runbook frees space on all three members",
   run: async (test) => {
     const spec = {
       replicas: 3,

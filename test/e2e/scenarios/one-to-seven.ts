@@ -3,13 +3,13 @@ import type { Scenario } from "../harness/scenario.ts";
 /** After a single edit, six members join one at a time. */
 export const oneToSeven: Scenario = {
   id: "one-to-seven",
-  title: "1 → 7 in one edit",
+  title: "scale from 1 member to 7 in one edit",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });
     await cluster.waitUntilSettled(1);
     await cluster.scale(7);
     const time = await cluster.waitUntilSettled(7);
-    test.check(true, `seven members vote after ${time}`);
+    test.check(true, `the cluster has seven voters after ${time}`);
     const memberIdCount = cluster.observer.allMemberIds().size;
     test.check(
       memberIdCount === 7,

@@ -59,7 +59,7 @@ async function checkWritesSurvive(
 ) {
   const servingClient = async () => {
     const [first] = await cluster.servingMembers();
-    if (!first) throw new Error("no member serves");
+    if (!first) throw new Error("no member is serving");
     return first.client;
   };
   const range = { key: Buffer.from(APPEND_PREFIX), rangeEnd: Buffer.from(`${APPEND_PREFIX}~`) };

@@ -40,18 +40,18 @@ async function stopWatchingNamespace(test: TestCase): Promise<void> {
     test.refusal("delete", "namespace", test.namespace, ...flags);
   const isProtected =
     (await tryDeleteNamespace("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
-  test.check(isProtected, "the namespace cannot be deleted while it is in the list");
+  test.check(isProtected, "the namespace cannot be deleted while it is in watchNamespaces");
   const upgradeResult = await test.operator.watchNamespaces(["default"]).then(() => "done", String);
   test.check(
     upgradeResult.includes(`EtcdCluster ${test.namespace}/x`),
-    "it cannot be removed from the list while it has a cluster",
+    "the namespace cannot be removed from watchNamespaces while it has a cluster",
   );
   for (const kind of ["etcdclusters", "etcdbackupstores", "kvorum"])
     await test.kubectl("delete", kind, "--all", "--timeout=100s");
   await test.operator.watchNamespaces(["default"]);
   test.check(
     (await tryDeleteNamespace("--timeout=100s")) === undefined,
-    "without Kvorum's objects, it can be removed from the list and deleted",
+    "without Kvorum's objects, the namespace can be removed from watchNamespaces and deleted",
   );
 }
 

@@ -17,7 +17,8 @@ async function checkPluginSucceeds(test, args, expected) {
  */
 export const pointInTime: Scenario = {
   id: "point-in-time",
-  title: "a prefix is deleted under load, undone, deleted again, and restored after the loss of the whole cluster",
+  title:
+    "a prefix deletion is undone under load, and the prefix is later restored from the archive after the whole cluster is lost",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3, deletionPolicy: "Delete" });

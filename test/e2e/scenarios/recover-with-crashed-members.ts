@@ -22,7 +22,7 @@ export const recoverWithCrashedMembers: Scenario = {
     writeFileSync(join(await volumePath(test, "data-x-0"), "member/format"), "not what was written");
     writeFileSync(join(await volumePath(test, "data-x-1"), "owner.json"), "not what was written");
     await test.kubectl("delete", "pod", "x-0", "x-1", "--grace-period=1");
-    await recoveredCluster.waitFor("the survivor is named", ({ status }) => {
+    await recoveredCluster.waitFor("the status names the surviving member", ({ status }) => {
       return findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
 

@@ -34,7 +34,7 @@ export const unexpandedVolume: Scenario = {
     const lowerSizeCondition = "--for=jsonpath={.spec.resources.requests.storage}=1Gi";
     test.check(
       (await test.refusal("wait", "pvc/data-x-0", lowerSizeCondition)) === undefined,
-      "a corrected size reaches the claim",
+      "the corrected size is applied to the claim",
     );
     await followRunbook(test, "expansion-stalled.md#take-the-size-back");
     await waitForReason(test, "Ready", "ClusterAvailable");
@@ -66,7 +66,7 @@ export const refusedRestart: Scenario = {
       const isSamePod = (await cluster.pod(0)).metadata.uid === uid;
       test.check(
         isServing && isSamePod,
-        `it keeps serving: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`,
+        `the cluster keeps serving: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`,
       );
     };
     const hard = { pods: "1", "requests.cpu": "100m", "requests.memory": "128Mi", "limits.memory": "512Mi" };

@@ -29,8 +29,8 @@ export const refusedSize: Scenario = {
       return events.length > 0 ? events : undefined;
     });
     test.check(event?.type === "Warning", `a warning event reports it too: ${event?.note ?? ""}`);
-    await cluster.waitFor("five members vote", (object) => object.status?.voters === 5);
-    test.check(true, "five members vote");
+    await cluster.waitFor("the cluster has five voters", (object) => object.status?.voters === 5);
+    test.check(true, "the cluster has five voters");
     const refusal = await test.refusal(
       "patch",
       "etcdcluster",

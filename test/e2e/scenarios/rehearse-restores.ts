@@ -11,7 +11,8 @@ import type { Scenario } from "../harness/scenario.ts";
  */
 export const rehearseRestores: Scenario = {
   id: "rehearsal",
-  title: "a rehearsal passes, and reports a lost key, too little memory, a damaged object and an unschedulable Job",
+  title:
+    "a restore rehearsal succeeds, or reports a lost key, too little memory, a damaged backup or an unschedulable Job",
   needsS3: true,
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });

@@ -50,7 +50,10 @@ export const revertRenewal: Scenario = {
     await cluster.patch({ storage: { renewal: null, storageClassName: null } });
     await cluster.waitUntilSettled(3);
     const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => claimsBefore.get(name) === uid);
-    test.check(unchangedClaims.length === 2, `two volumes are the same, and all are ${await describeVolumes(test)}`);
+    test.check(
+      unchangedClaims.length === 2,
+      `two volumes are unchanged, and the volumes are ${await describeVolumes(test)}`,
+    );
 
     await cluster.patch({ storage: { renewal: "Automatic", size: "2Gi" } });
     await cluster.waitFor("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);

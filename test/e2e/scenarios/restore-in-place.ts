@@ -64,7 +64,7 @@ export const restoreInPlace: Scenario = {
     );
     const claimsAfter = await restoredCluster.claims();
     const isFirstClaimKept = claims.get("data-x-0") === claimsAfter.get("data-x-0");
-    test.check(isFirstClaimKept, "the first volume is the same one");
+    test.check(isFirstClaimKept, "the first member keeps its volume");
     await checkNewIncarnation(test, restoredCluster, snapshots);
 
     await test.kubectl("delete", "secret/s3-credentials", "etcdbackupstore/s3");

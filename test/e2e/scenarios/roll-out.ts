@@ -29,7 +29,7 @@ export const rollOut: Scenario = {
         .filter(({ atMs }) => atMs >= fromMs)
         .map(({ pods }) => 3 - pods.filter(({ isReady, isTerminating }) => isReady && !isTerminating).length),
     );
-    test.check(maxUnreadyPods <= 1, `at most ${String(maxUnreadyPods)} was not ready at a time`);
+    test.check(maxUnreadyPods <= 1, `at most ${String(maxUnreadyPods)} pod was unready at a time`);
     const termIncrease = (await cluster.raftTerm()) - term;
     test.check(termIncrease <= 1, `the term grew by ${String(termIncrease)}`);
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);

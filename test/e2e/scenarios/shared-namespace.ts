@@ -62,7 +62,7 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
   await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
   const isRefused = async (): Promise<true | undefined> =>
     (await test.objects.backups())[0]?.status?.message?.includes("Set spec.jobs.resources") === true || undefined;
-  await waitUntil("the quota's refusal names the field", isRefused, WAIT_OPTIONS);
+  await waitUntil("the backup's quota error names the field to set", isRefused, WAIT_OPTIONS);
 
   const patch = JSON.stringify({ spec: { jobs: { resources } } });
   await test.kubectl("patch", "etcdbackupstore", "s3", "--type=merge", `--patch=${patch}`);
@@ -70,7 +70,7 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
   const { revision } = await waitForVerifiedBackup(test, "first");
   const hasNoJob = async (): Promise<true | undefined> =>
     (await test.kubectl("get", "jobs", "--output=name")) === "" || undefined;
-  await waitUntil("the Job that its sidecar keeps running is deleted", hasNoJob, WAIT_OPTIONS);
+  await waitUntil("the Job is deleted although its sidecar is still running", hasNoJob, WAIT_OPTIONS);
   await test.checkInvariants(cluster);
 
   const source = { latest: { storeRef: { name: "s3" }, clusterName: "x" } };

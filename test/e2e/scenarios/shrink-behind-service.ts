@@ -7,7 +7,7 @@ const TIMEOUT_MS = 10_000;
 /** Clients that connect through the Service see no errors while members are removed. */
 export const shrinkBehindService: Scenario = {
   id: "shrink-behind-service",
-  title: "5 → 3 while clients use the Service",
+  title: "scale from 5 members to 3 while clients use the Service",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 5, tls: { mode: "Disabled" } }, { writesPerSecond: 2 });
     await cluster.waitUntilSettled(5);

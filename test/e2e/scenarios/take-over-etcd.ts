@@ -126,7 +126,7 @@ async function startTakeover(test, application, size, source) {
 
 const finishScenario = (id, release): Scenario => ({
   id,
-  title: `four members take over from three etcd ${release} members, with authentication enabled and under writes`,
+  title: `four Kvorum members take over from three etcd ${release} members, with authentication enabled and under writes`,
   run: async (test) => {
     await using application = new Application();
     await startTakeover(test, application, 3, { release });

@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A scale-up is reverted while a member is joining. */
 export const targetChangedMidway: Scenario = {
   id: "scale-and-revert",
-  title: "3 → 5, and back to 3 while a new member is a learner",
+  title: "scale from 3 members to 5, and back to 3 while a new member is a learner",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
@@ -18,11 +18,11 @@ export const targetChangedMidway: Scenario = {
     );
     await cluster.scale(3);
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `three members again after ${time}`);
+    test.check(true, `the cluster has three members again after ${time}`);
     const finalMembers = await cluster.memberIds();
     test.check(
       [...originalMembers].every(([name, id]) => finalMembers.get(name) === id) && finalMembers.size === 3,
-      `they are the original three: ${[...finalMembers].map(([name, id]) => `${name} ${id}`).join(", ")}`,
+      `they are the three original members: ${[...finalMembers].map(([name, id]) => `${name} ${id}`).join(", ")}`,
     );
     const claims = await waitUntil("two claims are deleted", async () => {
       const currentClaims = await cluster.claims();

@@ -30,15 +30,21 @@ export const turnTlsOn: Scenario = {
     cluster.observer.useTls(undefined);
     await cluster.waitUntilSettled(3);
     await changeTlsMode(test, cluster, "Optional");
-    await cluster.waitFor("plain clients are counted", ({ status }) => (status?.tls?.plainConnections ?? 0) > 0);
+    await cluster.waitFor(
+      "the status counts plaintext connections",
+      ({ status }) => (status?.tls?.plainConnections ?? 0) > 0,
+    );
     // With authentication enabled, this certificate also identifies the user root.
     const root = await test.certificate("x-kvorum-operator", "x-client");
     cluster.observer.useTls(root);
-    await cluster.waitFor("no plain client is left", ({ status }) => status?.tls?.plainConnections === 0);
+    await cluster.waitFor("no plaintext connection remains", ({ status }) => status?.tls?.plainConnections === 0);
 
     await changeTlsMode(test, cluster, "Required");
     const { ca, ...application } = await test.certificate("x-connection", "x-client");
-    test.check(await canRead(cluster, "https", { ca, ...application } as ClientTls), "an application uses its Secret");
+    test.check(
+      await canRead(cluster, "https", { ca, ...application } as ClientTls),
+      "an application can connect with its Secret",
+    );
     const anonymous = { ca, serverName: application.serverName } as ClientTls;
     test.check(!(await canRead(cluster, "https", anonymous)), "a client without a certificate is rejected");
     test.check(!(await canRead(cluster, "http")), "a client without TLS is rejected");

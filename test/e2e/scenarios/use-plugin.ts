@@ -116,7 +116,7 @@ export const changeWithPlugin: Scenario = {
 
     for (const ordinal of [0, 1]) await test.kubectl("delete", "pvc", `data-x-${ordinal}`, "--wait=false");
     await test.kubectl("delete", "pod", "x-0", "x-1", "--grace-period=1");
-    await cluster.waitFor("the survivor is named", ({ status }) => {
+    await cluster.waitFor("the status names the surviving member", ({ status }) => {
       const areLostMembersWaiting = status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
       return areLostMembersWaiting && findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
@@ -152,7 +152,10 @@ async function undoFromOtherCluster(test) {
   const undoArgs = ["undo", "x", "--prefix=/shop/", "--from=x-restored", "--secret=shop"];
   const { code, stderr, text } = await runPlugin(test, undoArgs);
   const expectedError = /cannot read x-restored: .*pass --from-as-root, or --from-secret/;
-  test.check(code === 1 && expectedError.test(stderr), `undo names the cluster that refuses, and its flags${text}`);
+  test.check(
+    code === 1 && expectedError.test(stderr),
+    `the undo error names the cluster that denied access and the flags to use${text}`,
+  );
   await checkPluginSucceeds(test, [...undoArgs, "--from-as-root"], /^\+ \/shop\/a /);
   await checkPluginSucceeds(test, [...undoArgs, "--from-secret=shop-past", "--apply"], /Wrote 1 keys/);
 }

@@ -27,10 +27,7 @@ export const users: Scenario = {
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
     await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "--timeout=60s");
     const shopTls = await test.certificate("shop", "x-client");
-    test.check(
-      (await put(cluster, shopTls, "/other")) === "done",
-      "before authentication is on a user may do everything",
-    );
+    test.check((await put(cluster, shopTls, "/other")) === "done", "with authentication off, a user may write any key");
 
     await enableAuthentication(test, cluster);
     const results = [await put(cluster, shopTls, "/shop/a"), await put(cluster, shopTls, "/other")];
@@ -79,7 +76,7 @@ async function checkPodRecovery(test: TestCase, cluster: ClusterUnderTest): Prom
   await cluster.deletePods(2);
   await cluster.waitUntilRecovered(3, uids.slice(2));
   const degraded = findCondition((await cluster.status()).conditions, "Degraded");
-  test.check(degraded?.status === "False", `a deleted pod comes back (${degraded?.reason ?? ""})`);
+  test.check(degraded?.status === "False", `a deleted pod is re-created and healthy (${degraded?.reason ?? ""})`);
 }
 
 /** Writes a key with this certificate, and returns "done" or the error message. */

@@ -83,7 +83,11 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
   await waitUntil("the cluster is bootstrapped", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
   objects.create("stores", etcdBackupStore(BUCKET));
   objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {}, rehearsal: { schedule: "@daily" } }));
-  await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, WAIT_OPTIONS);
+  await waitUntil(
+    "a rehearsal (a test restore of a backup) has passed",
+    () => objects.get("schedules", "h")["status"]?.lastRehearsal,
+    WAIT_OPTIONS,
+  );
   await waitUntil(
     "a backup has succeeded",
     () => objects.get("clusters", CLUSTER_NAME)["status"].lastBackup,

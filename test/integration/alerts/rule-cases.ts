@@ -206,7 +206,7 @@ export const CASES: readonly RuleCase[] = [
     firing: [{ alert: "KvorumRolloutStalled", summary: "The rollout of EtcdCluster db has stopped." }],
   },
   {
-    name: "the cluster has a foreign member",
+    name: "the cluster has a foreign member, which the operator does not manage",
     series: { [reasonSeries("Degraded", "ForeignMember")]: constant(1) },
     firing: [
       {
@@ -274,7 +274,7 @@ export const CASES: readonly RuleCase[] = [
     firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
   },
   {
-    name: "a rehearsal has failed",
+    name: "a rehearsal (a test restore of a backup) has failed",
     series: { [clusterSeries("restorable")]: constant(0) },
     firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],
   },

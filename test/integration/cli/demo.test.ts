@@ -55,7 +55,7 @@ test.each([
   ["kvorum-system", []],
   ["team", ["--namespace=team"]],
   ["team", ["--namespace=team", "--down"]],
-])("the demo leaves the user's own namespace %s alone (%j)", (name, args) => {
+])("the demo does not touch the user's own namespace %s (%j)", (name, args) => {
   const kubectl = `[ "$KUBECONFIG" = "${process.cwd()}/config" ] && echo namespace/${name}`;
   const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--context=mine", "--image=any:1", ...args], {
     env: { PATH: standInPrograms({ kubectl, helm: "" }), KUBECONFIG: "./config" },

@@ -75,7 +75,7 @@ export function expensiveRequests(): readonly ExpensiveRequest[] {
         index % 2 === 0 ? put(`txn/${String(index)}`, "") : remove(`gone/${String(index)}`),
       ),
     }),
-    txn("a transaction beyond the limit of a request", {
+    txn("a transaction that exceeds the request size limit", {
       success: nested([40, 40], 40, (index) => remove(`${"long".repeat(4)}/${String(index)}`)),
     }),
     txn("32 ranges over all keys", { success: times(32, () => range()) }),
@@ -96,7 +96,7 @@ export function expensiveRequests(): readonly ExpensiveRequest[] {
       client.call(Lease.method.leaseRevoke, { ID: LEASE }, TIMEOUT_MS),
     ),
     call("3000 keys of 16 KiB on a lease, put and revoked", (client) => leaseLongKeys(client, 3000, 16_400)),
-    call("all keys deleted, and wanted back", (client) =>
+    call("all keys deleted, returning their previous values", (client) =>
       client.call(KV.method.deleteRange, { ...allKeys, prevKv: true }, TIMEOUT_MS),
     ),
     call("a range over keys that are deleted", (client) => client.call(KV.method.range, allKeys, TIMEOUT_MS)),

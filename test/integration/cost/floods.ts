@@ -11,7 +11,7 @@ const FLOOD_MS = 3000;
  */
 export function floods(): readonly ExpensiveRequest[] {
   return [
-    flood("texts that are hardly base64", "/v3/kv/put", `{"key":"${"\\n".repeat(8000)}!"}`),
+    flood("long keys that are invalid base64", "/v3/kv/put", `{"key":"${"\\n".repeat(8000)}!"}`),
     flood("transactions of empty compares", "/v3/kv/txn", `{"compare":[${"{},".repeat(5400)}{}]}`),
     flood("scrapes", "/metrics"),
   ];

@@ -24,7 +24,7 @@ test("--force-new-cluster is refused on a former leader whose log is longer than
   await expect(formerLeader.ready()).rejects.toThrow("use the flag on that member instead");
 });
 
-test("--force-new-cluster is refused while a majority runs, and a majority that was unreachable survives a member's restart and a full outage", async () => {
+test("--force-new-cluster is refused while a majority runs; if it is forced while the majority is unreachable, that majority survives a member's restart and a full outage", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

@@ -24,7 +24,7 @@ async function expectExitAsRemoved(members: readonly ClusterMember[]): Promise<v
 // With the strict check, a newly bootstrapped cluster would refuse to add a member for its first few seconds.
 const FLAGS = ["--strict-reconfig-check=false"];
 
-test("two removed members of three that start first after a full outage elect no leader, unless their removal markers are deleted", async () => {
+test("if two of three members were removed and start first after a full outage, they elect no leader unless their removed.json files are deleted", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags: FLAGS });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

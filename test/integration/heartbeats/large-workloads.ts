@@ -29,7 +29,7 @@ export function largeWorkloads(keys: number): readonly ExpensiveRequest[] {
       success: [{ request: { case: "requestPut", value: { key: bytes("after") } } }],
     }),
     call(`${String(keys / 5)} keys deleted`, (client) => client.call(KV.method.deleteRange, deletedRange, TIMEOUT_MS)),
-    call("a range over those", (client) => client.call(KV.method.range, deletedRange, TIMEOUT_MS)),
+    call("a range over the deleted keys", (client) => client.call(KV.method.range, deletedRange, TIMEOUT_MS)),
   ];
 }
 

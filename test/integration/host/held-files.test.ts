@@ -15,7 +15,7 @@ function createHeldFiles(options: Partial<HeldFilesOptions> = {}) {
   return { folder, files, opened: () => openFilesIn(folder) };
 }
 
-test("holds only tables and logs open, and releases a deleted file at the next refresh", async () => {
+test("keeps only LevelDB's tables and logs open, and closes a deleted file at the next refresh", async () => {
   const { folder, files, opened: listOpenFiles } = createHeldFiles();
   await files.refresh();
   rmSync(join(folder, "000009.ldb"));
@@ -26,14 +26,14 @@ test("holds only tables and logs open, and releases a deleted file at the next r
   expect(listOpenFiles()).toEqual([]);
 });
 
-test("holds the newest files if there are too many, and refreshes periodically", async () => {
+test("keeps only the newest files open if there are too many, and refreshes periodically", async () => {
   const { folder, opened: listOpenFiles } = createHeldFiles({ maxFiles: 2, refreshIntervalMs: 5 });
   await expect.poll(listOpenFiles).toEqual(["000010.log", "1000000.ldb"]);
   writeFileSync(join(folder, "1000001.ldb"), "");
   await expect.poll(listOpenFiles).toEqual(["1000000.ldb", "1000001.ldb"]);
 });
 
-test("holds nothing if the disk is low on space or the folder was deleted", async () => {
+test("keeps no file open if the disk is low on space or the folder was deleted", async () => {
   const lowSpace = createHeldFiles({ minFreeBytes: Infinity });
   await lowSpace.files.refresh();
   expect(lowSpace.opened()).toEqual([]);

@@ -49,7 +49,7 @@ test.each([2, 3])(
 
 test.each([
   ["the leader", (members: readonly ClusterMember[]) => members[0]!],
-  ["a different member each", (members: readonly ClusterMember[], index: number) => members[index]!],
+  ["three different members", (members: readonly ClusterMember[], index: number) => members[index]!],
 ])(
   "adding three members concurrently through %s accepts only two, so the quorum is preserved",
   async (_, pickMember) => {

@@ -17,7 +17,7 @@ const put = async ({ client }, key, value = "v", lease = 0n) =>
   Number((await client.kv.put({ key: Buffer.from(key), value: Buffer.from(value), lease })).header.revision);
 const PREFIX = { key: Buffer.from("p/"), rangeEnd: Buffer.from("p0") };
 
-test("a store outage loses nothing, but a compaction while the archiver is stopped leaves a gap that cannot be restored and needs a backup", async () => {
+test("a store outage loses no revisions, but a compaction while the archiver is stopped leaves a gap that cannot be restored, and the archiver requests a backup", async () => {
   const cluster = await start();
   const first = await cluster.startArchiver();
   await expect.poll(() => first.archiver.state().backupCause).toContain("needs a backup");
@@ -152,7 +152,7 @@ test("a restarted archiver requests a backup after users changed, and lists the 
   await expect.poll(() => archiver.state().backupCause).toBeUndefined();
 });
 
-test("backups in an archive tier or with a wrong manifest stop neither the archiver nor a rebuild", async () => {
+test("backups in a cold storage tier or with a wrong manifest stop neither the archiver nor the rebuild of a snapshot", async () => {
   const cluster = await start();
   const first = await cluster.startArchiver();
   const backups = [];
@@ -183,7 +183,7 @@ test("backups in an archive tier or with a wrong manifest stop neither the archi
   expect((await cluster.backUp({ revision })).revision).toBe(revision);
 });
 
-test("a time before the data was replaced by a restore is rejected with the commands that recover the old data", async () => {
+test("a target time from before a restore replaced the data is rejected, and the error lists the commands that recover the old data", async () => {
   const cluster = await start();
   const former = await cluster.startArchiver();
   await cluster.backUp();

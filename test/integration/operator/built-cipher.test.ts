@@ -13,7 +13,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const KEY = "ns/x/uid/b/snapshot.db";
 const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/count-cipher-bytes.mjs")).href;
 
-test("the age library's own cipher decrypts a backup that the built operator encrypted and verified with the native cipher", async () => {
+test("the built operator encrypts and verifies a backup with the native cipher, and the age library can decrypt it", async () => {
   const [store, workFolder, identity] = [tempFolder(), tempFolder(), await generateIdentity()];
   writeFileSync(join(workFolder, "key.txt"), identity);
   const { endpoint } = await snapshotMember();

@@ -10,7 +10,7 @@ import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
-test("a rehearsal passes for a valid backup, and reports a wrong hash or a member that cannot start", async () => {
+test("a rehearsal (a test restore) passes for a valid backup, and reports a wrong hash or a member that cannot start", async () => {
   const cluster = await ArchivedCluster.start(serverBinary("kvorum"));
   await cluster.client.kv.put({ key: Buffer.from("a"), value: Buffer.from("1") });
   const { key, revision, hashKV } = await cluster.backUp();

@@ -72,7 +72,7 @@ test.each(Object.entries(DEFERRABLE_LOADS))(
 );
 
 test.each(Object.entries(NON_DEFERRABLE_LOADS))(
-  "%s make the member close their host's connections before its memory is exhausted",
+  "%s make the member close the client host's connections before it runs out of memory",
   async (_, applyLoad) => {
     const { member, host } = await startSmallMember();
     const before = processMemory(member.pid).anonymous;
@@ -82,7 +82,7 @@ test.each(Object.entries(NON_DEFERRABLE_LOADS))(
   },
 );
 
-test("a client that reads gets all its responses, even if it requests many times the memory budget at once", async () => {
+test("a client that reads its responses gets all of them, even if together they far exceed the member's memory budget", async () => {
   const { member } = await startSmallMember();
   await member.client.put("key", "x".repeat(60_000), 60_000);
   const read = async (): Promise<bigint> => (await member.client.range({ key: KEY }, 120_000)).count;

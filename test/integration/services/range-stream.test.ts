@@ -75,7 +75,7 @@ test.each(REFUSED)("rejects %s with etcd's error", async (_, request, refusal) =
   expect(await collectStream(request)).toBe(`0 messages, ${refusal}`);
 });
 
-test("streams 100 MB in small chunks, and only the last chunk carries the header, more and count that Range returns", async () => {
+test("streams 100 MB in small chunks, and only the last chunk has the header, more and count fields, which match those of Range", async () => {
   const chunks = await collectStream({ ...ALL, limit: BigInt(KEYS - 1) });
   if (typeof chunks === "string") throw new Error(chunks);
   expect(chunks.flatMap(({ kvs }) => kvs.map(({ modRevision }) => modRevision))).toEqual(

@@ -28,7 +28,7 @@ function* damagedVariants(name: string): Generator<{ readonly description: strin
       yield { description: `cut to ${offset}`, bytes: bytes.subarray(0, offset) };
     } else if (i % 3 === 1) {
       bytes[offset] = (bytes[offset] ?? 0) ^ (1 << random.below(8));
-      yield { description: `bit in ${offset}`, bytes };
+      yield { description: `bit flipped at ${offset}`, bytes };
     } else {
       for (let b = offset; b < Math.min(offset + 300, original.length); b++) bytes[b] = random.below(256);
       yield { description: `overwritten from ${offset}`, bytes };

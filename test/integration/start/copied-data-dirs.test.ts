@@ -32,7 +32,7 @@ function recordedPeerIndexes({ dataDir }: ClusterMember): readonly number[] {
   return Object.values(applied);
 }
 
-test("a member on an older copy of its data directory does not help elect a leader that lacks a write it acknowledged", async () => {
+test("a member restored from an older copy of its data directory does not help elect a leader that lacks an acknowledged write", async () => {
   const cluster = await createCluster(3);
   await cluster.start();
   const [upToDate, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
@@ -59,7 +59,7 @@ test("a member on an older copy of its data directory does not help elect a lead
     expect((await client.range({ key: Buffer.from("acknowledged") }, 10_000)).count).toBe(1n);
 });
 
-test("a member on an older copy does not wait for a voter that has since been removed", async () => {
+test("a member restored from an older copy does not wait for a voter that has since been removed", async () => {
   const cluster = await createCluster(3, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [upToDate, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];

@@ -113,7 +113,7 @@ test("a single-member cluster that has lost its WAL can be restored from its sto
   expect(await readKeys(restored)).toEqual(["key"]);
 });
 
-test("a data directory from a release without marker files starts, and gets the marker files", async () => {
+test("a member starts on a data directory from a release without kvorum.json marker files, and writes them", async () => {
   const folder = tempFolder();
   const { data, wal, flag } = await createDataAndWalDirs(folder, "a");
   const markerFiles = (): readonly string[] =>

@@ -47,7 +47,7 @@ async function fetchStatus(
 }
 
 describe("a member", () => {
-  test("without a quorum serves /livez and /metrics on its metrics URL, and fails /readyz", async () => {
+  test("serves /livez and /metrics on its metrics URL without a quorum, and fails /readyz", async () => {
     const [client = 0, peer = 0, metrics = 0, absent = 0] = await freePorts(4);
     const peerUrl = `http://127.0.0.1:${String(peer)}`;
     start([

@@ -54,7 +54,7 @@ async function expectKeys(members: readonly ClusterMember[], keys: readonly stri
   for (const state of states) expect(state).toEqual(states[0]);
 }
 
-test("an initial member with an empty disk never serves alongside its cluster, and exits when its peers return if it started first", async () => {
+test("an initial member with an empty disk never serves alongside its cluster: if it starts first, it exits when its peers return", async () => {
   const cluster = await startCluster(1);
   const driver = new MembershipDriver(cluster);
   for (let i = 0; i < 2; i++) await driver.promote(await driver.addLearner());

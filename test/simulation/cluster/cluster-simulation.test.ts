@@ -17,13 +17,13 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
   const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
   test.each(firstSeeds)(
-    "passes all consistency checks and recovers, for the seeds starting at %i",
+    "the cluster passes all consistency checks and recovers, for the seeds starting at %i",
     async (firstSeed) => {
       for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) runs.push(await runSeed(seed));
     },
   );
 
-  test("exercises enough operations, faults, restarts, snapshots and joint configurations", () => {
+  test("the runs exercise enough operations, faults, restarts, snapshots and joint configurations", () => {
     const sum = (select: (stats: SimulationStats) => number): number =>
       runs.reduce((total, stats) => total + select(stats), 0);
     const seeds = runs.length;
@@ -42,7 +42,7 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 
-  test("is deterministic for a given seed", async () => {
+  test("a run is deterministic for a given seed", async () => {
     expect(await runSeed(7)).toEqual(await runSeed(7));
   });
 });

@@ -75,7 +75,7 @@ export class History {
     }
     if (formatChanges(revision, known) === formatChanges(revision, changes)) return;
     throw new Violation(
-      `${memberName} says ${formatChanges(revision, changes)}; before it was ${formatChanges(revision, known)}`,
+      `${memberName} reports ${formatChanges(revision, changes)}; before it was ${formatChanges(revision, known)}`,
     );
   }
 

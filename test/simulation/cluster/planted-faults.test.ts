@@ -97,41 +97,41 @@ const skipLeaderConfirmation = (node: Node): Node => {
   return node;
 };
 
-describe("the checkers detect", () => {
-  test("a write that is proposed after it has failed for its caller", async () => {
+describe("the simulation's checkers", () => {
+  test("a write that is proposed after it has failed for its caller is detected", async () => {
     const expected = "was begun later";
     expect(await findViolation({ injectBug: proposeAfterFailure }, expected)).toContain(expected);
   });
 
-  test("a leader that revokes leases after a pause without confirming its leadership", async () => {
+  test("a leader that revokes leases after a pause without confirming its leadership is detected", async () => {
     const circumstances = { members: 3, pausePercent: 90, maxFaultIntervalMs: 6000 };
     const expected = "after its renewal";
     expect(await findViolation({ injectBug: skipLeaderConfirmation }, expected, circumstances)).toContain(expected);
   });
 
-  test("a disk whose syncs do nothing", async () => {
+  test("a disk whose syncs do nothing is detected", async () => {
     expect(await findViolation({ doesDiskSyncLie: true })).toBeDefined();
   });
 
-  test("a store that loses synced batches in a power cut after the log entries for them were released", async () => {
+  test("a store that loses synced batches in a power cut, after their log entries were released, is detected", async () => {
     expect(await findViolation({ doesStoreSyncLie: true })).toBeDefined();
   });
 
-  test("a linearizable read that skips the read barrier", async () => {
+  test("a linearizable read that skips the read barrier is detected", async () => {
     const expected = "not linearizable";
     expect(await findViolation({ injectBug: skipReadBarrier }, expected)).toContain(expected);
   });
 
-  test("a member that returns a stale member list", async () => {
+  test("a member that returns a stale member list is detected", async () => {
     const expected = "the list of members";
     expect(await findViolation({ injectBug: freezeMemberList }, expected)).toContain(expected);
   });
 
-  test("a member that occasionally skips an entry instead of applying it", async () => {
+  test("a member that occasionally skips an entry instead of applying it is detected", async () => {
     expect(await findViolation({ injectBug: skipSomeEntries })).toBeDefined();
   });
 
-  test("a watcher that drops an event", async () => {
+  test("a watcher that drops an event is detected", async () => {
     const expected = "was given";
     expect(await findViolation({ injectBug: dropWatchEvents }, expected)).toContain(expected);
   });

@@ -22,8 +22,8 @@ function join(
 }
 
 test.each([
-  ["notifies a removed member of its removal", N1, true],
-  ["does not treat a member as removed when it forwards a removed member's proposal", N3, false],
+  ["the network notifies a removed member of its removal", N1, true],
+  ["the network does not treat a member as removed when it forwards a removed member's proposal", N3, false],
 ])("%s", async (_, author, isNotified) => {
   const time = new VirtualTime();
   const network = new SimulatedNetwork(time, random);

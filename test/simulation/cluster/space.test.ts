@@ -126,39 +126,42 @@ function randomPut(random: Random, keys = 1e9): Command {
 
 const CASES = (["quota", "memory"] as const).flatMap((limit) => [1, 2, 3].map((seed) => ({ limit, seed })));
 
-test.each(CASES)("a crash undoes no acknowledged call near the $limit limit (seed $seed)", async ({ limit, seed }) => {
-  const random = seededRandom(seed);
-  const cluster = new SmallCluster(1, random, LIMITS[limit]);
-  await cluster.start();
-  const observe = () => {
-    const { sizes, mvcc, indexMemory } = cluster.node().machine;
-    const { currentRevision, compactRevision, keyCount } = mvcc;
-    const [alarms, isMemoryAlarm] = [cluster.alarms(), indexMemory.hasCausedNoSpaceAlarm];
-    return { currentRevision, compactRevision, keyCount, alarms, isMemory: isMemoryAlarm, dbSize: sizes.dbSize };
-  };
-  const recoverySteps = [
-    () => cluster.write(PUT_LAST_KEY).then(() => cluster.fill(random)),
-    () => cluster.deleteAll(),
-    () => cluster.compact(),
-    () => cluster.runToCompletion(cluster.node().defragment()),
-    () => cluster.disarmAlarms(),
-  ];
-  for (const [index, step] of [...recoverySteps, ...recoverySteps].entries()) {
-    await step();
-    if (step !== recoverySteps.at(-1) && (index < recoverySteps.length || random.below(2) === 0)) continue;
-    await cluster.advance(100);
-    const before = observe();
-    if (random.below(2) === 0) cluster.members[0]!.kill();
-    else cluster.members[0]!.cutPower();
+test.each(CASES)(
+  "a crash does not undo any acknowledged call near the $limit limit (seed $seed)",
+  async ({ limit, seed }) => {
+    const random = seededRandom(seed);
+    const cluster = new SmallCluster(1, random, LIMITS[limit]);
     await cluster.start();
-    await cluster.advance(1000);
-    expect(observe()).toEqual(before);
-  }
-  expect(await cluster.write(PUT_LAST_KEY)).toBeUndefined();
-});
+    const observe = () => {
+      const { sizes, mvcc, indexMemory } = cluster.node().machine;
+      const { currentRevision, compactRevision, keyCount } = mvcc;
+      const [alarms, isMemoryAlarm] = [cluster.alarms(), indexMemory.hasCausedNoSpaceAlarm];
+      return { currentRevision, compactRevision, keyCount, alarms, isMemory: isMemoryAlarm, dbSize: sizes.dbSize };
+    };
+    const recoverySteps = [
+      () => cluster.write(PUT_LAST_KEY).then(() => cluster.fill(random)),
+      () => cluster.deleteAll(),
+      () => cluster.compact(),
+      () => cluster.runToCompletion(cluster.node().defragment()),
+      () => cluster.disarmAlarms(),
+    ];
+    for (const [index, step] of [...recoverySteps, ...recoverySteps].entries()) {
+      await step();
+      if (step !== recoverySteps.at(-1) && (index < recoverySteps.length || random.below(2) === 0)) continue;
+      await cluster.advance(100);
+      const before = observe();
+      if (random.below(2) === 0) cluster.members[0]!.kill();
+      else cluster.members[0]!.cutPower();
+      await cluster.start();
+      await cluster.advance(1000);
+      expect(observe()).toEqual(before);
+    }
+    expect(await cluster.write(PUT_LAST_KEY)).toBeUndefined();
+  },
+);
 
 test.each(CASES)(
-  "a member that catches up blocks no writer at the $limit limit (seed $seed)",
+  "a member that is catching up does not block writes at the $limit limit (seed $seed)",
   async ({ limit, seed }) => {
     const random = seededRandom(seed);
     const cluster = new SmallCluster(3, random, { ...LIMITS[limit], compactionPauseMs: 200 });
@@ -208,7 +211,7 @@ test("a member that stays over its quota raises the alarm, although no client wr
   expect(cluster.alarms().map(({ memberID }) => memberID)).toContain(cluster.node(1).selfId);
 });
 
-test("a compaction that waits for a snapshot does not defer the alarm", async () => {
+test("a compaction that is blocked by a snapshot does not delay the NOSPACE alarm", async () => {
   const cluster = new SmallCluster(1, seededRandom(1), { quotaBytes: 20 << 20, maxRequestBytes: 2 << 20 });
   await cluster.start();
   const put: Command = { put: { key: bytes("large"), value: new Uint8Array(1 << 20) } };

@@ -56,7 +56,8 @@ function nextRaftEvent(world: World): ModelEvent | undefined {
   if (world.leader !== undefined && !(leader && isAlive(world, leader))) {
     return createEvent(world, "the leader is gone", (next) => (next.leader = undefined));
   }
-  if (isJoint(world) && isServing(world)) return createEvent(world, "leaves joint", leaveJoint);
+  if (isJoint(world) && isServing(world))
+    return createEvent(world, "the cluster leaves the joint configuration", leaveJoint);
   if (world.leader === undefined && isQuorate(world)) {
     const candidate = voters.find((voter) => isAlive(world, voter) && voter.joint !== "outgoing");
     if (candidate)

@@ -9,7 +9,7 @@ const HELP = `node test/simulation/operator/explore.ts [options]
 
 Explores every state that a cluster can reach under the operator's planner: every order of environment events and operator
 steps, with the given number of faults at any point. Prints a trace and exits with 1 if an invariant is violated, or if the
-cluster does not reach its desired state after the faults stop. Without options, runs the long form with 1 to 7 members.
+cluster does not reach its desired state after the faults stop. Without options, explores clusters of 1 to 7 members.
 
   --members N     size of the cluster, 1 to 7
   --faults N      maximum number of faults in one sequence of events

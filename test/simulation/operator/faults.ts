@@ -227,7 +227,9 @@ function recover(slot: Slot): void {
 function scaleDowns(world: World): readonly ModelEvent[] {
   const { replicas = 0 } = world;
   const sizes = new Set([0, replicas - 1].filter((size) => size >= 0 && size < replicas));
-  return [...sizes].map((size) => createEvent(world, `the set is scaled to ${size}`, (next) => (next.replicas = size)));
+  return [...sizes].map((size) =>
+    createEvent(world, `the StatefulSet is scaled to ${size}`, (next) => (next.replicas = size)),
+  );
 }
 
 function removals(world: World): readonly ModelEvent[] {

@@ -40,7 +40,7 @@ test("random walks find no violation with five members and two faults, which are
 });
 
 test.each(RESTORES)(
-  "with $members members and $faults faults, an in-place restore terminates and loses no data before then",
+  "with $members members and $faults faults, an in-place restore terminates and keeps the former data until the restored cluster serves",
   ({ statesMin, ...run }) => {
     expect(runAndReport({ ...run, restored: true }).states).toBeGreaterThan(statesMin);
   },
@@ -62,7 +62,7 @@ test.each([
   { members: 3, faults: 1, removed: "Tell", statesMin: 1000 },
   { members: 1, faults: 1, removed: "Tell", restored: true, statesMin: 500 },
 ] as const)(
-  "with $members members and $faults faults, no member is stopped for a quota below its data or a pod that would be rejected",
+  "with $members members and $faults faults, no member is stopped if the new quota is below its data size or its new pod would be rejected",
   ({ statesMin, ...run }) => {
     expect(runAndReport(run, FORESEEABLE_FAULTS).states).toBeGreaterThan(statesMin);
   },

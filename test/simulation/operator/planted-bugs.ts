@@ -92,7 +92,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 100,
   },
   {
-    name: "forgets which pod received the permit to join",
+    name: "forgets which pod received permission to join",
     plan: (observation) => {
       const { operation, ...decision } = plan(observation);
       if (!operation) return decision;
@@ -181,7 +181,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
-    name: "ignores which incarnation a pod was created for",
+    name: "ignores whether a pod was created before or after an in-place restore",
     plan: (observation) => {
       const pods = observation.pods.map((pod) => ({ ...pod, isForFormerData: false }));
       return plan({ ...observation, pods });
@@ -249,7 +249,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     restored: true,
   },
   {
-    name: "bootstraps a new cluster next to the volumes to adopt if the first of them is missing",
+    name: "bootstraps a new cluster instead of adopting the retained volumes if the first volume is missing",
     plan: (observation) => {
       const seed = podAt(observation, 0)?.process;
       const isGone =

@@ -69,7 +69,7 @@ function checkScale(world: World, size: number): void {
     return recorded.hasClusterId || (isClaimTerminating ? isAlive(world, member) : hasDisk(world, member));
   };
   const dropsMember = size < (replicas ?? 0) && members.some((member) => member.ordinal >= size && isMember(member));
-  mustHold(desiredSize === 0 || !dropsMember, `ScaleStatefulSet ${size} cuts off a member`);
+  mustHold(desiredSize === 0 || !dropsMember, `ScaleStatefulSet ${size} leaves a member without a pod`);
 }
 
 /**
@@ -166,7 +166,10 @@ function checkRestart(world: World, uid: string): void {
     !isAlive(world, member) || !downVoter,
     `DeletePod ${member.ordinal} before ${downVoter && downVoter.ordinal} is well`,
   );
-  mustHold(slot.claim?.isTerminating !== true || voters.length >= 3, "DeletePod takes a disk that cannot be replaced");
+  mustHold(
+    slot.claim?.isTerminating !== true || voters.length >= 3,
+    "DeletePod destroys a disk that cannot be replaced",
+  );
 }
 
 function checkLeaderLast(world: World, uid: string): void {
@@ -202,7 +205,7 @@ export function checkQuorumKept(before: World, step: Step, after: World): void {
   const voters = before.members.filter(({ isLearner }) => !isLearner);
   const isShortOutage =
     step.kind === "DeletePod" && voters.length <= 2 && voters.every((voter) => isAlive(before, voter));
-  mustHold(isShortOutage, `${step.kind} cost the quorum`);
+  mustHold(isShortOutage, `${step.kind} broke the quorum`);
 }
 
 /** Checks, when a bootstrap permit is accepted, that no other disk holds data of an existing cluster. */

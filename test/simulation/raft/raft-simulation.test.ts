@@ -18,14 +18,17 @@ describe("a simulated cluster with crashes, partitions and membership changes", 
   const totals = { elections: 0, committed: 0, confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
   const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
-  test.each(firstSeeds)("upholds Raft's guarantees and recovers, for the seeds starting at %i", (firstSeed) => {
-    for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) {
-      const stats = runSeed(seed);
-      for (const key of Object.keys(totals) as (keyof typeof totals)[]) totals[key] += stats[key];
-    }
-  });
+  test.each(firstSeeds)(
+    "the cluster upholds Raft's guarantees and recovers, for the seeds starting at %i",
+    (firstSeed) => {
+      for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) {
+        const stats = runSeed(seed);
+        for (const key of Object.keys(totals) as (keyof typeof totals)[]) totals[key] += stats[key];
+      }
+    },
+  );
 
-  test("exercises enough elections, commits, configuration changes, crashes, reads and snapshots", () => {
+  test("the runs exercise enough elections, commits, configuration changes, crashes, reads and snapshots", () => {
     process.stdout.write(`raft simulation: ${TESTS * SEEDS_PER_TEST} seeds, ${JSON.stringify(totals)}\n`);
     for (const count of Object.values(totals)) expect(count).toBeGreaterThan(TESTS * SEEDS_PER_TEST);
   });

@@ -103,13 +103,13 @@ function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: 
 }
 
 describe("the caller", () => {
-  test("is identified by the first token when several arrive comma-separated", async () => {
+  test("the caller is identified by the first token when several arrive comma-separated", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
     expect(await access.caller(callWith({ token: "abc.1, abc.1" }))).toEqual(currentCaller("alice"));
   });
 
-  test("is identified by a simple token in either header, at the current auth revision", async () => {
+  test("the caller is identified by a simple token in either header, at the current auth revision", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();
     expect(await access.caller(callWith({ token: "abc.1" }))).toEqual(currentCaller("alice"));
@@ -120,13 +120,13 @@ describe("the caller", () => {
     });
   });
 
-  test("is identified by a signed token, at the auth revision in its claims", async () => {
+  test("the caller is identified by a signed token, at the auth revision in its claims", async () => {
     const access = accessWith(signer({ username: "alice", revision: 3 }));
     expect(await access.caller(callWith({ token: "signed" }))).toEqual({ username: "alice", revision: 3 });
     await expect(access.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({ fault: "invalid-auth-token" });
   });
 
-  test("is identified by a trusted certificate, unless the call comes through the gateway or has a token", async () => {
+  test("the caller is identified by a trusted certificate, unless the call comes through the gateway or has a token", async () => {
     const certificateCall = callWith({}, "certificate");
     expect(await accessWith(undefined, true).caller(certificateCall)).toEqual(currentCaller("certificate"));
     expect(await accessWith(undefined, false).caller(certificateCall)).toBe(ANONYMOUS_CALLER);
@@ -139,14 +139,14 @@ describe("the caller", () => {
     );
   });
 
-  test("cannot use a token when tokens are disabled", async () => {
+  test("a token is rejected when tokens are disabled", async () => {
     const withoutTokens = accessWith({ kind: "none" });
     await expect(withoutTokens.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({
       fault: "invalid-auth-token",
     });
   });
 
-  test("is anonymous while auth is disabled", async () => {
+  test("the caller is anonymous while auth is disabled", async () => {
     member.machine.auth.disable();
     const access = accessWith();
     expect(await access.caller(callWith({ token: "nonsense" }))).toBe(ANONYMOUS_CALLER);
@@ -204,14 +204,14 @@ describe("authorization", () => {
 });
 
 describe("a login", () => {
-  test("returns a simple token that authenticates later calls", async () => {
+  test("a login returns a simple token that authenticates later calls", async () => {
     const { token, header } = await loginAs("alice", "right");
     expect(token).toBe(`prefix.${member.machine.consistentIndex}`);
     expect(header?.memberId).toBe(2n);
     expect(await accessWith().caller(callWith({ token }))).toEqual(currentCaller("alice"));
   });
 
-  test("returns a signed token for the auth revision at which the password was verified", async () => {
+  test("a login returns a signed token for the auth revision at which the password was verified", async () => {
     const { token } = await loginAs("alice", "right", signer({ username: "", revision: 0 }));
     expect(token).toBe(`signed alice ${member.machine.auth.revision}`);
   });
@@ -220,11 +220,11 @@ describe("a login", () => {
     ["alice", "wrong", "auth-failed"],
     ["nobody", "right", "auth-failed"],
     ["certificate", "right", "no-password-user"],
-  ])("as %s with the %s password fails with %s", async (name, password, fault) => {
+  ])("a login as %s with the %s password fails with %s", async (name, password, fault) => {
     await expect(loginAs(name, password)).rejects.toMatchObject({ fault });
   });
 
-  test("fails if tokens are disabled, the key cannot sign, or auth is disabled", async () => {
+  test("a login fails if tokens are disabled, the key cannot sign, or auth is disabled", async () => {
     await expect(loginAs("alice", "right", { kind: "none" })).rejects.toMatchObject({ fault: "auth-failed" });
     const verifyOnly = signer({ username: "", revision: 0 }, false);
     await expect(loginAs("alice", "right", verifyOnly)).rejects.toThrow("token signing attempted with verify-only key");
@@ -232,7 +232,7 @@ describe("a login", () => {
     await expect(loginAs("alice", "right")).rejects.toMatchObject({ fault: "auth-not-enabled" });
   });
 
-  test("rechecks the password if users or roles change during the check, at most 10 times in total", async () => {
+  test("a login rechecks the password if users or roles change during the check, with at most 10 checks in total", async () => {
     let checks = 0;
     const changeOnce = (): void => {
       if (checks++ === 0) member.machine.auth.addRole("new");
@@ -246,7 +246,7 @@ describe("a login", () => {
     expect(checks).toBe(12);
   });
 
-  test("does not write the password to the Raft log", async () => {
+  test("a login does not write the password to the Raft log", async () => {
     await loginAs("alice", "right");
     expect(proposed).toEqual([{ authenticate: { name: "alice", simpleToken: "prefix" } }]);
   });

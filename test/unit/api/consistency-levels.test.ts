@@ -99,7 +99,7 @@ async function observedLevel(method: BoundMethod): Promise<ConsistencyLevel | un
 }
 
 describe("the table of consistency levels", () => {
-  test("lists exactly the RPCs that are served", () => {
+  test("the table lists exactly the RPCs that the server serves", () => {
     expect(Object.keys(consistencyLevels).toSorted()).toEqual(methods.map(({ path }) => path).toSorted());
   });
 

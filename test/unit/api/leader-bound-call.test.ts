@@ -33,7 +33,7 @@ function openStream(handle: (call: StreamCall<unknown, unknown>) => Promise<void
   return { clock, leadership, loseLeader, ended: method.handle(call) };
 }
 
-test("a stream that requires a leader is canceled, with its handler, after three election timeouts without one", async () => {
+test("a stream that requires a leader and its handler are canceled after three election timeouts without a leader", async () => {
   const observed: unknown[] = [];
   let isCancelled = false;
   const { clock, loseLeader, ended } = openStream(async (call) => {

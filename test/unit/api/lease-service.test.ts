@@ -8,7 +8,7 @@ import { LeaseTimeToLiveRequestSchema } from "../../../server/proto/gen/rpc_pb.j
 import type { CallContext } from "../../../server/rpc/service.ts";
 import { bytes, TestMachine } from "../../support/test-machine.ts";
 
-test("a user who may not read a lease's keys before or after a large write is also denied while it is half applied", async () => {
+test("a user who may not read a lease's keys is denied even while a large write that changes them is partly applied", async () => {
   const member = new TestMachine();
   member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
   for (let i = 0; i < 3000; i++) member.put(`k${String(i)}`, "", i === 0 ? 7n : 0n);

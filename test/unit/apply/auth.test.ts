@@ -108,7 +108,7 @@ describe("key permissions", () => {
       { txn: { failure: [{ request: { case: "requestTxn", value: { success: [rangeOp("x")] } } }] } },
       "permission-denied",
     ],
-  ])("are checked for %s", (_, request, fault) => {
+  ])("permissions are checked for %s", (_, request, fault) => {
     const { currentRevision } = member.machine.mvcc;
     expect(faultFor("alice", request)).toBe(fault);
     if (fault === "permission-denied") expect(member.machine.mvcc.currentRevision).toBe(currentRevision);
@@ -202,13 +202,13 @@ describe("logins", () => {
     expect(member.resolve(response!)).toMatchObject({ token });
   });
 
-  test("applying a login for a signed token produces no token and no facts", () => {
+  test("applying a login for a signed token produces no token and reports no state change", () => {
     const request = { authenticate: { name: "alice" } };
     expect(member.apply(request).applyEvents).toEqual([]);
     expect(member.applyAndGetResponse(AuthenticateResponseSchema, request).token).toBe("");
   });
 
-  test("fail for a user without a password, for an unknown user, and while auth is disabled", () => {
+  test("a login fails for a user without a password, for an unknown user, and while auth is disabled", () => {
     member.apply(asUser("root", { authUserAdd: { name: "certificate", options: { noPassword: true } } }));
     expect(member.apply({ authenticate: { name: "certificate", simpleToken: "x" } }).fault).toBe("auth-failed");
     expect(member.apply({ authenticate: { name: "x", simpleToken: "x" } }).fault).toBe("auth-failed");

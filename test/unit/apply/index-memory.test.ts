@@ -33,7 +33,7 @@ test.each([
   ["long keys", 66, (member: TestMachine, n: number) => member.put(nthKey(n).padEnd(1000), "")],
   ["versions", 3280, (member: TestMachine) => member.put("key", "")],
   ["leases", 280, (member: TestMachine, n: number) => member.apply({ leaseGrant: { ID: BigInt(n + 1), TTL: 9n } })],
-])("without a quota, %s fill the memory within %i writes", (_, maxWrites, write) => {
+])("without a quota, %s reach the memory limit within %i writes", (_, maxWrites, write) => {
   const member = new TestMachine(SMALL_MEMORY);
   let n = 0;
   while (n < maxWrites && write(member, n).fault === undefined) n++;
@@ -69,7 +69,7 @@ test("deleting scattered keys frees memory, and the other keys keep their histor
   expect(kvs.map(({ key }) => key)).toEqual(Array.from({ length: 200 }, (_, n) => bytes(nthKey(10 * n))));
 });
 
-test("a large lease reserves the memory for its revocation", () => {
+test("a lease with many keys also counts the memory that its revocation will need", () => {
   const { lessor, indexMemory } = new TestMachine().machine;
   const empty = indexMemory.usedBytes;
   lessor.grant(1n, 9, 0);
@@ -104,7 +104,7 @@ function deletion(from: number, to: number) {
   return { request: { case: "requestDeleteRange" as const, value } };
 }
 
-test("deletions are rejected if those of one branch together exceed the memory limit", () => {
+test("a transaction is rejected if the deletions in one branch together exceed the memory limit", () => {
   const member = filledMachine(8000);
   const [first, second] = [deletion(0, 4000), deletion(4000, 8000)];
   runToCompletion(checkDeletionSize(member.machine, create(TxnRequestSchema, { success: [first], failure: [second] })));
@@ -117,7 +117,7 @@ test("deletions are rejected if those of one branch together exceed the memory l
   expect(() => runToCompletion(checkDeletionSize(member.machine, both))).not.toThrow();
 });
 
-test("applying waits for the flush of a large revision only if memory is low", () => {
+test("a large revision must be flushed before further entries are applied only if memory is low", () => {
   expect(
     [filledMachine(8000), filledMachine(100), filledMachine(8000, 2 ** 28)].map(
       ({ machine }) => machine.indexMemory.needsFlush,
@@ -136,7 +136,7 @@ test.each([
   expect(cache.bytes).toBeGreaterThan(39_000 * share);
 });
 
-test("a store over the limit still loads, and one that cannot fit fails with advice to raise the limit", async () => {
+test("a store that exceeds the memory limit still loads, but a far larger one fails with advice to raise the limit", async () => {
   const store = new MemoryStore();
   await store.write(
     filledMachine(2000)

@@ -96,7 +96,7 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
 }
 
 test.each(Array.from({ length: 25 }, (_, seed) => seed))(
-  "neither a restart nor a snapshot increases the index's accounted memory (seed %i)",
+  "neither a restart nor a snapshot increases the index's estimated memory use (seed %i)",
   async (seed) => {
     const { member, store } = await randomMember(seededRandom(seed));
     const restarted = new StateMachine(MACHINE_OPTIONS);
@@ -127,7 +127,7 @@ test.each(["long random", "short random", "ascending"] as const)(
   },
 );
 
-test("800,000 short random keys fit in 64 MiB of accounted memory", () => {
+test("800,000 short random keys fit in an estimated 64 MiB of memory", () => {
   const random = seededRandom(1);
   const keys = Array.from({ length: 5000 }, () => `/j/${hex(random, 16)}`);
   const member = new TestMachine();

@@ -172,7 +172,7 @@ describe("range", () => {
     expect(keys(member.range({ key: bytes("a"), revision: -1n }))).toEqual(["a"]);
   });
 
-  test("a read that runs in slices does not see concurrent writes", () => {
+  test("a read that runs in time slices does not see concurrent writes", () => {
     for (let i = 0; i < 25_000; i++) member.put(`n/${String(i).padStart(6, "0")}`, "x");
     const request = create(RangeRequestSchema, { key: bytes("n/"), rangeEnd: bytes("n0") });
     let pauses = 0;
@@ -196,7 +196,7 @@ describe("range", () => {
 });
 
 describe("put", () => {
-  test("increments the revision and the version, and keeps the create revision", () => {
+  test("a put increments the revision and the version, and keeps the create revision", () => {
     member.put("a", "1");
     const { revision, changes } = member.put("a", "2");
     expect(revision).toBe(3);
@@ -206,7 +206,7 @@ describe("put", () => {
     expect(member.range({ key: bytes("a") }).kvs[0]).toMatchObject({ createRevision: 5n, version: 1n });
   });
 
-  test("returns the new revision and, if requested, the previous value", () => {
+  test("a put returns the new revision and, if requested, the previous value", () => {
     member.put("a", "1");
     const response = member.applyAndGetResponse(PutResponseSchema, {
       put: { key: bytes("a"), value: bytes("2"), prevKv: true },
@@ -222,13 +222,13 @@ describe("put", () => {
     ["an unknown lease", { lease: 7n }, "lease-not-found"],
     ["ignoreValue on a missing key", { ignoreValue: true }, "key-not-found"],
     ["ignoreLease on a missing key", { ignoreLease: true }, "key-not-found"],
-  ])("is rejected with %s and changes nothing", (_what, extra, fault) => {
+  ])("a put with %s is rejected and changes nothing", (_what, extra, fault) => {
     const outcome = member.apply({ put: { key: bytes("a"), ...extra } });
     expect(outcome).toMatchObject({ fault, response: undefined, changes: [], revision: 1, index: 1 });
     expect(member.machine.consistentIndex).toBe(1);
   });
 
-  test("honors ignoreValue and ignoreLease, even if the record is not cached", () => {
+  test("a put honors ignoreValue and ignoreLease, even if the record is not cached", () => {
     member = new TestMachine({ valueCacheBytes: 0 });
     member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
     member.put("a", "kept", 7n);
@@ -242,7 +242,7 @@ describe("put", () => {
 });
 
 describe("delete", () => {
-  test("deletes a range in one revision, in key order, and returns the count", () => {
+  test("a delete removes a range in one revision, in key order, and returns the count", () => {
     for (const key of ["b", "a", "c"]) member.put(key, key);
     const outcome = member.apply({ deleteRange: { key: bytes("a"), rangeEnd: bytes("c"), prevKv: true } });
     const response = member.resolve(outcome.response!) as DeleteRangeResponse;
@@ -254,7 +254,7 @@ describe("delete", () => {
     ]);
   });
 
-  test("creates no revision if no key matches", () => {
+  test("a delete creates no revision if no key matches", () => {
     member.put("a", "1");
     const response = member.applyAndGetResponse(DeleteRangeResponseSchema, {
       deleteRange: { key: bytes("x"), rangeEnd: bytes("\0") },
@@ -274,28 +274,32 @@ describe("compares", () => {
 
   test.each<[string, CompareInit, boolean]>([
     ["version", { key: a, target: Target.VERSION, targetUnion: { case: "version", value: 2n } }, true],
-    ["creation", { key: a, target: Target.CREATE, targetUnion: { case: "createRevision", value: 2n } }, true],
-    ["modification", { key: a, target: Target.MOD, targetUnion: { case: "modRevision", value: 2n } }, false],
+    ["create revision", { key: a, target: Target.CREATE, targetUnion: { case: "createRevision", value: 2n } }, true],
+    ["mod revision", { key: a, target: Target.MOD, targetUnion: { case: "modRevision", value: 2n } }, false],
     ["lease", { key: a, target: Target.LEASE, targetUnion: { case: "lease", value: 7n } }, true],
     ["value", { key: a, target: Target.VALUE, targetUnion: { case: "value", value: bytes("val") } }, true],
     [
-      "greater value",
+      "a value with GREATER",
       { key: a, target: Target.VALUE, result: Result.GREATER, targetUnion: { case: "value", value: bytes("vak") } },
       true,
     ],
     [
-      "less",
+      "a mod revision with LESS",
       { key: a, target: Target.MOD, result: Result.LESS, targetUnion: { case: "modRevision", value: 3n } },
       false,
     ],
     [
-      "not equal",
+      "a mod revision with NOT_EQUAL",
       { key: a, target: Target.MOD, result: Result.NOT_EQUAL, targetUnion: { case: "modRevision", value: 3n } },
       false,
     ],
     ["a missing key's version", { key: bytes("x"), target: Target.VERSION }, true],
     ["a missing key's value", { key: bytes("x"), target: Target.VALUE }, false],
-    ["a missing key's value, unequal", { key: bytes("x"), target: Target.VALUE, result: Result.NOT_EQUAL }, false],
+    [
+      "a missing key's value with NOT_EQUAL",
+      { key: bytes("x"), target: Target.VALUE, result: Result.NOT_EQUAL },
+      false,
+    ],
     ["an unset operand, which counts as zero", { key: a, target: Target.VERSION }, false],
     ["an unknown operator, which succeeds", { key: a, target: Target.VERSION, result: 9 as Result }, true],
     [
@@ -308,7 +312,7 @@ describe("compares", () => {
       { key: a, rangeEnd: bytes("\0"), target: Target.VERSION, targetUnion: { case: "version", value: 2n } },
       false,
     ],
-  ])("by %s", (_what, compare, expected) => {
+  ])("evaluates a compare of %s", (_what, compare, expected) => {
     expect(txn({ compare: [compare] }).succeeded).toBe(expected);
     member.flush();
     expect(member.restarted().applyAndGetResponse(TxnResponseSchema, { txn: { compare: [compare] } }).succeeded).toBe(
@@ -318,7 +322,7 @@ describe("compares", () => {
 });
 
 describe("txn", () => {
-  test("succeeds without compares, and creates no revision for an empty branch", () => {
+  test("a txn without compares succeeds, and an empty branch creates no revision", () => {
     expect(txn({})).toMatchObject({ succeeded: true, responses: [], header: { revision: 1n } });
   });
 
@@ -354,7 +358,7 @@ describe("txn", () => {
     ]);
   });
 
-  test("single-key puts and deletions report their revision and deleted count, also when encoded", () => {
+  test("single-key puts and deletions report their revision and deleted count, both before and after encoding", () => {
     const nested = txnOp({ success: [deleteOp("a"), deleteOp("a"), putOp("b", "2")] });
     const outcome = member.apply({ txn: { success: [deleteOp("a"), putOp("a", "1"), nested, deleteOp("b")] } });
     const wireResponse = member.resolve(outcome.response!) as TxnWireResponse;
@@ -419,7 +423,7 @@ describe("txn", () => {
     expect(txn({ success: [{ request: { case: undefined } }] }).responses[0]?.response.case).toBeUndefined();
   });
 
-  test("skips ranges if no client is waiting, and reaches the same state", () => {
+  test("a member skips a txn's ranges if no client is waiting, and reaches the same state", () => {
     const nested = { request: { case: "requestTxn" as const, value: { success: [rangeOp("a")] } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), rangeOp("a"), nested] } };
     const other = new TestMachine();
@@ -432,7 +436,7 @@ describe("txn", () => {
     expect(other.hashAll("everything")).toBe(member.hashAll("everything"));
   });
 
-  test("checks the revisions of skipped ranges, so that a txn fails on all members or on none", () => {
+  test("the revisions of skipped ranges are still checked, so that a txn fails on all members or on none", () => {
     const future = { request: { case: "requestRange" as const, value: { key: bytes("a"), revision: 99n } } };
     const request: RequestInit = { txn: { success: [putOp("a", "1"), future] } };
     expect([member.apply(request, true).fault, member.apply(request, false).fault]).toEqual([
@@ -483,7 +487,7 @@ describe("a large entry", () => {
     for (let index = 0; index < KEY_COUNT; index++) member.put(nthKey(index), String(index));
   });
 
-  test("is invisible until it is fully applied: reads, revision, size and hash stay unchanged", () => {
+  test("a large entry is invisible until it is fully applied: reads, revision, size and hash stay unchanged", () => {
     const before = {
       revision: member.machine.mvcc.currentRevision,
       hash: member.hashKv().hash,
@@ -515,7 +519,7 @@ describe("a large entry", () => {
     expect(member.machine.consistentIndex).toBe(KEY_COUNT + 1);
   });
 
-  test("fails atomically if one of its operations cannot be read", () => {
+  test("a large entry fails atomically if one of its operations cannot be read", () => {
     const before = member.hashAll("everything");
     const request = toRaftRequest({ txn: { success: [deleteOp("n/", "n0"), putOp("x", "1")] } });
     const second = request.txn?.success[1];
@@ -531,7 +535,7 @@ describe("a large entry", () => {
     expect(rangeAll({ countOnly: true }).count).toBe(BigInt(KEY_COUNT));
   });
 
-  test("compares every value in a range, and the compare fails if one does not match", () => {
+  test("a compare checks every value in a large range, and fails if one does not match", () => {
     member.flush();
     const compare = { key: bytes("n/"), rangeEnd: bytes("n0"), target: Target.VALUE, result: Result.NOT_EQUAL };
     const matchesNoValue = { ...compare, targetUnion: { case: "value" as const, value: bytes("none") } };
@@ -559,7 +563,7 @@ describe("a large entry", () => {
 });
 
 describe("a transaction sees its own writes", () => {
-  test("in ranges, merged with existing keys", () => {
+  test("a range merges the transaction's earlier writes with the existing keys", () => {
     for (const key of ["a", "c", "e"]) member.put(key, "1");
     const range = rangeOp("a", { rangeEnd: bytes("z") });
     const success = [putOp("b", "2"), range, deleteOp("c", "d"), putOp("f", "2"), range, deleteOp("a"), range];
@@ -570,7 +574,7 @@ describe("a transaction sees its own writes", () => {
     expect(keys(rangeAll())).toEqual(["b", "e", "f"]);
   });
 
-  test("in a later nested txn, which may delete keys that an earlier one put", () => {
+  test("a nested txn can delete keys that an earlier nested txn put", () => {
     member.put("a", "0");
     const nested = [txnOp({ success: [putOp("a", "1"), putOp("b", "1")] }), txnOp({ success: [deleteOp("a", "c")] })];
     const { responses } = txn({ success: nested });
@@ -590,7 +594,7 @@ describe("compaction", () => {
     member.delete("b"); // revision 6
   });
 
-  test("rejects reads below its revision, allows reads at it, and keeps tombstones at it until the next compaction", () => {
+  test("a compaction rejects reads below its revision, allows reads at it, and keeps tombstones at it until the next compaction", () => {
     expect(member.compact(6)).toMatchObject({
       fault: undefined,
       applyEvents: [{ kind: "compaction-scheduled", revision: 6, previousRevision: -1, isPhysical: true }],
@@ -613,12 +617,12 @@ describe("compaction", () => {
     [3, "compacted"],
     [0, "compacted"],
     [7, "future-revision"],
-  ])("to revision %i after a compaction to 4 is rejected with %s", (revision, fault) => {
+  ])("a compaction to revision %i after a compaction to 4 is rejected with %s", (revision, fault) => {
     member.compact(4);
     expect(member.compact(revision)).toMatchObject({ fault, applyEvents: [] });
   });
 
-  test("resumes after a restart if it was interrupted", () => {
+  test("an interrupted compaction resumes after a restart", () => {
     member.apply({ compaction: { revision: 6n } });
     const restarted = member.restarted();
     const { mvcc } = restarted.machine;
@@ -639,7 +643,7 @@ describe("compaction", () => {
     expect([mvcc.currentRevision, mvcc.compactRevision, mvcc.compactionJobs]).toEqual([9, 9, []]);
   });
 
-  test("accepts the empty row that a revision bump leaves behind", () => {
+  test("a compaction accepts the empty row that a revision bump leaves behind", () => {
     member.flush();
     const bumped = Buffer.from("1500000000000003e85f0000000000000000", "hex");
     member.write([
@@ -813,7 +817,7 @@ describe("entries", () => {
     expect(applyAgain).toThrow("no entry is applied twice");
   });
 
-  test("reports membership facts, including for the v2 requests of old logs", () => {
+  test("membership changes are reported, including those from the v2 requests of old logs", () => {
     const context = bytes('{"id":1,"peerURLs":["http://p:1"]}');
     member.machine.applyConfChange({ index: 1, term: 1 }, { id: 0n, type: 0, nodeId: 1n, context });
     const attributes = { memberID: 1n, memberAttributes: { name: "n1", clientUrls: ["http://c:1"] } };

@@ -22,7 +22,7 @@ function putRevision(buffer: WriteBuffer, main: number, sub = 0): void {
   buffer.putRevision({ main, sub, isTombstone: false }, text(`${main}/${sub}`));
 }
 
-test("store keys sort by bucket name, with the private rows first", () => {
+test("store keys sort by bucket name, and the rows that belong to no etcd bucket sort first", () => {
   const keys = BUCKETS.map((bucket) => bucketKey(bucket, text("k")));
   expect(keys.toSorted(compareBytes)).toEqual(keys);
   expect([...BUCKETS].toSorted()).toEqual(BUCKETS);
@@ -111,7 +111,7 @@ test.each([
   [3, 10_000],
   [10_000, 3],
 ])(
-  "after %d records, adding %d in bulk gives the same batch as adding them one by one, and sealing yields",
+  "after %d records, adding %d in bulk gives the same batch as adding them one by one, and sealing runs in time slices",
   (existingCount, count) => {
     const [single, bulk, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
     for (const buffer of [single, bulk]) for (let sub = 0; sub < existingCount; sub++) putRevision(buffer, 2, sub);

@@ -28,7 +28,7 @@ test("ignores the release of a view or of an array that is not from the pool", (
 });
 
 test.each([65_536, 65_537, 131_071, 3_000_001, 16 << 20])(
-  "a buffer for %d bytes is at most an eighth larger",
+  "the buffer for a request of %d bytes is at most an eighth larger than requested",
   (length) => {
     expect(borrowBuffer(length).buffer.byteLength).toBeLessThanOrEqual(length * 1.125);
   },
@@ -41,7 +41,7 @@ test("a buffer that is too large for the pool is freed when it is released", () 
   expect(bytes.buffer.byteLength).toBe(0);
 });
 
-test("after narrowing, only the narrowed view releases the buffer", () => {
+test("after a buffer is narrowed to a part, only the view of that part can release it", () => {
   const bytes = borrowBuffer(MAX_POOLED_BYTES + 100);
   const part = narrowBorrowedBuffer(bytes, 50, MAX_POOLED_BYTES + 60);
   releaseBuffer(bytes);

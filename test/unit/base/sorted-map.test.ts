@@ -47,7 +47,7 @@ test("a sorted map behaves like a plain map whose entries are sorted", () => {
   );
 });
 
-test("a map that is filled in order and emptied in order works again afterwards", () => {
+test("a map is still usable after it is filled and emptied in key order", () => {
   const map = new SortedMap<number>();
   const names = Array.from({ length: 20_000 }, (_, n) => String(n).padStart(6, "0"));
   for (const name of names) map.set(name, 1);

@@ -45,14 +45,14 @@ async function runTestAxis(label: "etcd" | "Kvorum"): Promise<Results> {
   return results;
 }
 
-test("after a failure etcd continues with a fresh store, and the report explains each gap", async () => {
+test("after a failure, the etcd run continues with a fresh store, and the report explains each missing value", async () => {
   const report = markdown(AXIS, await runTestAxis("etcd"));
   expect(report).toContain("| fill: added | etcd | 10 | 5 |  | 40 |  |");
   expect(report).toContain("etcd at 30 keys: fill, etcd failed: timed out");
   expect(report).toContain("etcd at 50 keys: not run, because it needs about");
 });
 
-test("after a failure Kvorum stops, and keeps its earlier results", async () => {
+test("after a failure, the Kvorum run stops and keeps its earlier results", async () => {
   expect(markdown(AXIS, await runTestAxis("Kvorum"))).toContain("| fill: added | Kvorum | 10 | 5 |  |  |  |");
 });
 

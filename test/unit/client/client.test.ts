@@ -210,7 +210,7 @@ const tlsCases: readonly TlsCase[] = [
   },
 ];
 
-test.each(tlsCases)("TLS to $what succeeds: $isGood", async ({ hosts, host, serverName, isGood }) => {
+test.each(tlsCases)("a TLS connection to $what succeeds: $isGood", async ({ hosts, host, serverName, isGood }) => {
   const ca = await TestCA.make(tempFolder(), "test");
   const { certFile, keyFile } = await ca.issue("server", hosts, "member");
   const member = await fakeEtcd(rangeHandlers, { tls: { cert: readFileSync(certFile), key: readFileSync(keyFile) } });

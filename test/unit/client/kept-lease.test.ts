@@ -82,7 +82,7 @@ test("switches to the next member if one does not respond", async () => {
   expect(streams[0]?.isCancelled).toBe(true);
 });
 
-test("reports the lease as lost one TTL after sending the last acknowledged renewal", async () => {
+test("reports the lease as lost one TTL after sending the last keep-alive that was acknowledged", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
   streams[0]?.respond(keepAliveResponse(9));

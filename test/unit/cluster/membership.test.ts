@@ -62,13 +62,13 @@ beforeEach(() => {
 describe("member JSON", () => {
   const golden = '{"id":7613951092972809482,"peerURLs":["http://127.0.0.1:41103"],"name":"n3"}';
 
-  test("matches etcd's byte for byte", () => {
+  test("the JSON matches etcd's byte for byte", () => {
     const n3 = member(7613951092972809482n, 41103, { name: "n3" });
     expect(memberJson(n3)).toBe(golden);
     expect(parseMemberContext(golden)).toEqual({ member: n3, isPromote: false });
   });
 
-  test("keeps every field, in etcd's order", () => {
+  test("the JSON keeps every field, in etcd's order", () => {
     const full = member(18446744073709551615n, 1, {
       isLearner: true,
       name: "a<b>&c",
@@ -82,12 +82,12 @@ describe("member JSON", () => {
     expect(parseMemberContext(text).member).toEqual(full);
   });
 
-  test("encodes a promotion as etcd does", () => {
+  test("a promotion is encoded as in etcd", () => {
     expect(promoteJson(5n)).toBe('{"id":5,"peerURLs":null,"isPromote":true}');
     expect(parseMemberContext(promoteJson(5n))).toMatchObject({ isPromote: true, member: { id: 5n, peerUrls: [] } });
   });
 
-  test("keeps a numeric string as a string, and escapes quotes and newlines", () => {
+  test("a numeric string stays a string, and quotes and newlines are escaped", () => {
     expect(parseMemberContext('{"id":1,"peerURLs":[],"name":"12"}').member.name).toBe("12");
     expect(goJsonString('"\n')).toBe('"\\"\\n"');
   });
@@ -145,7 +145,7 @@ describe("joint changes", () => {
     { type: RemoveNode, nodeId: 3n },
   ];
 
-  test("a learner may share the peer URLs only of the voter that it replaces", () => {
+  test("a learner may share peer URLs only with the voter that it replaces", () => {
     expect(membership.apply(addLearner({ ...successor, replaces: 2n })).fault).toBe("peer-url-exist");
     expect(membership.apply(addLearner({ ...successor, replaces: undefined })).fault).toBe("peer-url-exist");
     expect(membership.apply(addLearner(successor)).fault).toBeUndefined();
@@ -177,7 +177,7 @@ describe("joint changes", () => {
     expect(parseMemberContext(memberJson(leaving)).member).toEqual(leaving);
   });
 
-  test("a successor with shared URLs cannot be promoted without removing its predecessor", () => {
+  test("a learner that shares a voter's URLs cannot be promoted unless that voter is removed", () => {
     membership.apply(v2([{ type: AddLearnerNode, nodeId: 4n }], memberJson(successor)));
     const promotionOnly = v2([{ type: AddNode, nodeId: 4n }]);
     expect(membership.apply(promotionOnly)).toEqual({
@@ -203,7 +203,7 @@ describe("joint changes", () => {
 });
 
 describe("the stored state", () => {
-  test("loads back into the same membership", () => {
+  test("the stored state loads back into the same membership", () => {
     membership.setAttributes(1n, "one", ["http://c"]);
     membership.apply(v1(RemoveNode, 2n));
     membership.setClusterVersion("3.6.0");
@@ -221,7 +221,7 @@ describe("the stored state", () => {
     ]);
   });
 
-  test("uses etcd's format", () => {
+  test("the stored state uses etcd's format", () => {
     membership.apply(v1(AddNode, 0x156230edda68d6cn, memberJson(member(0x156230edda68d6cn, 9))));
     expect(row("members", "156230edda68d6c")).toBe('{"id":96302988790238572,"peerURLs":["http://127.0.0.1:9"]}');
     membership.setDowngrade({ isEnabled: false, targetVersion: "" });
@@ -241,14 +241,14 @@ function removal(id: bigint, voters: readonly bigint[]): ConfChangeV2 {
 }
 
 describe("changes that depend on the set of voters", () => {
-  test("have no effect if another change has altered the voters first", () => {
+  test("a removal has no effect if another change has altered the voters first", () => {
     expect(membership.apply(removal(1n, [3n, 2n, 1n])).fault).toBeUndefined();
     expect(membership.apply(v2([])).fault).toBeUndefined();
     expect(membership.apply(removal(2n, [1n, 2n, 3n])).fault).toBe("members-changed");
     expect(ids()).toEqual([2n, 3n]);
   });
 
-  test("never remove the last voter, whether simple or joint", () => {
+  test("neither a simple nor a joint change removes the last voter", () => {
     for (const id of [1n, 2n]) expect(membership.apply(v1(RemoveNode, id)).fault).toBeUndefined();
     expect(membership.apply(v1(RemoveNode, 3n)).fault).toBe("not-enough-started");
     expect(membership.apply(removal(3n, [3n])).fault).toBe("not-enough-started");

@@ -15,20 +15,20 @@ const noLogVersion = (): undefined => undefined;
 
 describe("the storage version", () => {
   test.each([
-    ["is read from its row", "3.6.0", 2, "3.6.0"],
-    ["is 3.5 without a row", undefined, 2, "3.5.0"],
-    ["is 3.5 if the row is not a valid version", "six", 2, "3.5.0"],
-    ["is unknown until there is a term", undefined, 0, undefined],
+    ["the version is read from its row in the meta bucket", "3.6.0", 2, "3.6.0"],
+    ["the version is 3.5 if there is no row", undefined, 2, "3.5.0"],
+    ["the version is 3.5 if the row is not a valid version", "six", 2, "3.5.0"],
+    ["the version is unknown until there is a term", undefined, 0, undefined],
   ])("%s", (_, row, term, expected) => {
     expect(storeWith(row, term).version.detected).toBe(expected);
   });
 
-  test("is reported for a snapshot only if there is a row", () => {
+  test("the version is reported for a snapshot only if there is a row", () => {
     expect(storeWith(undefined).version.storedVersion).toBeUndefined();
     expect(storeWith("3.6.0").version.storedVersion).toBe("3.6.0");
   });
 
-  test("is rejected if it belongs to a later release", () => {
+  test("the version of a later release is rejected", () => {
     expect(storeWith("3.7.0").version.incompatibilityReason).toBe('version "3.7.0" is not supported');
     expect(
       [storeWith("3.6.0"), storeWith(undefined), storeWith(undefined, 0)].map(
@@ -39,7 +39,7 @@ describe("the storage version", () => {
 });
 
 describe("updating to the cluster version", () => {
-  test("restores the row that etcdutl migrate removed", () => {
+  test("an update restores the row that etcdutl migrate removed", () => {
     const { version, written } = storeWith(undefined);
     expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({
       kind: "updated",
@@ -51,7 +51,7 @@ describe("updating to the cluster version", () => {
     expect(version.updateToClusterVersion("3.6.0", noLogVersion)).toEqual({ kind: "same" });
   });
 
-  test("deletes the row when the cluster is downgraded to 3.5", () => {
+  test("a downgrade to 3.5 deletes the row", () => {
     const { version, written } = storeWith("3.6.0");
     expect(version.updateToClusterVersion("3.5.0", noLogVersion)).toEqual({
       kind: "updated",
@@ -61,7 +61,7 @@ describe("updating to the cluster version", () => {
     expect([version.storedVersion, version.detected, written()]).toEqual([undefined, "3.5.0", "deleted"]);
   });
 
-  test("keeps the row while the log requires a newer release", () => {
+  test("a downgrade keeps the row while the log requires a newer release", () => {
     const { version, written } = storeWith("3.6.0");
     expect(version.updateToClusterVersion("3.5.0", () => ({ major: 3, minor: 6 }))).toEqual({
       kind: "refused",
@@ -73,7 +73,7 @@ describe("updating to the cluster version", () => {
     expect([version.storedVersion, written()]).toEqual(["3.6.0", undefined]);
   });
 
-  test("does not read the log for an upgrade", () => {
+  test("an upgrade does not read the log", () => {
     const { version } = storeWith(undefined);
     expect(version.updateToClusterVersion("3.6.0", () => expect.fail("the log must not be read")).kind).toBe("updated");
   });
@@ -99,7 +99,7 @@ describe("updating to the cluster version", () => {
         reason: "cannot detect storage schema version: missing term information",
       },
     ],
-  ])("leaves the row unchanged %s", (_, row, term, clusterVersion, expected) => {
+  ])("an update leaves the row unchanged %s", (_, row, term, clusterVersion, expected) => {
     const { version, written } = storeWith(row, term);
     expect(version.updateToClusterVersion(clusterVersion, noLogVersion)).toEqual(expected);
     expect([version.storedVersion, written()]).toEqual([row, undefined]);

@@ -116,7 +116,7 @@ describe("a configuration", () => {
     ["--auto-compaction-retention=5m", { mode: "periodic", retentionMs: 300_000 }],
     ["--auto-compaction-mode=revision --auto-compaction-retention=500", { mode: "revision", retentionRevisions: 500 }],
     ["--auto-compaction-mode=revision", { mode: "off" }],
-  ])("reads %s", (line, autoCompaction) => {
+  ])("parses the auto-compaction flags %s", (line, autoCompaction) => {
     expect(loadValid(line).autoCompaction).toEqual(autoCompaction);
   });
 

@@ -75,7 +75,7 @@ test("a leader that restarts immediately is re-elected on its first tick", () =>
   expect(restartAndWaitForLeader(groupLedByMember1(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
 });
 
-test("a restarted leader waits for every voter, because one of them may know that it runs on an older copy", () => {
+test("a restarted leader waits for every voter, because a voter may detect that the leader runs on an older copy of its data", () => {
   expect(restartAndWaitForLeader(groupLedByMember1(), 1n, { allMetAtTick: 5 })).toEqual({
     leader: 1n,
     term: 3,
@@ -83,7 +83,7 @@ test("a restarted leader waits for every voter, because one of them may know tha
   });
 });
 
-test("a restarted leader waits for an unreachable voter until the dial window ends, and then campaigns normally", () => {
+test("a restarted leader waits for an unreachable voter until the time for peers to dial has passed, and then campaigns", () => {
   const group = groupLedByMember1();
   group.cutOff.add(3n);
   group.isDropped = ({ from, type }) => from === 2n && type === MessageType.PreVote;

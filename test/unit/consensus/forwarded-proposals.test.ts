@@ -73,8 +73,8 @@ test("does not send a new leader the proposals that were waiting during a proces
   expect(accepted).toEqual([]);
 });
 
-describe("a proposal that arrived while the leader was paused", () => {
-  test("is proposed once the cluster has confirmed the leader", () => {
+describe("a proposal that arrived during a process pause of the leader", () => {
+  test("the proposal is submitted once the cluster has confirmed the leader", () => {
     const { proposals, accepted, state, clock } = setUp();
     state.canPropose = false;
     proposals.submitAfterPause(proposal("a"));
@@ -84,7 +84,7 @@ describe("a proposal that arrived while the leader was paused", () => {
     expect(accepted).toEqual(["a"]);
   });
 
-  test.each([undefined, 4])("is discarded if the leader's term changes to %s", (term) => {
+  test.each([undefined, 4])("the proposal is discarded if the leader's term changes to %s", (term) => {
     const { proposals, accepted, state, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
     state.term = term;
@@ -94,7 +94,7 @@ describe("a proposal that arrived while the leader was paused", () => {
     expect(accepted).toEqual([]);
   });
 
-  test("is discarded if its sender disconnects, but not if another follower does", () => {
+  test("the proposal is discarded if its sender disconnects, but not if another follower disconnects", () => {
     const { proposals, accepted, clock } = setUp();
     proposals.submitAfterPause(proposal("a"));
     proposals.onPeerDisconnected(3n);

@@ -23,7 +23,7 @@ function leaderOf(group: RawNodeGroup, id: NodeId): NodeId {
   return group.node(id).basicStatus().leader;
 }
 
-describe("a leader that its joint configuration removes", () => {
+describe("a leader that is removed by a joint configuration change", () => {
   test("transfers leadership to a remaining voter, which then leaves the joint configuration", () => {
     const group = createGroup({ voters: [1n, 2n, 3n] });
     const leader = group.elect(1n);

@@ -61,7 +61,7 @@ async function createLeaderSendingSnapshot(catchUpBytes = 0) {
   };
 }
 
-test("entries that are written during a transfer leave memory, and Raft can still read them", async () => {
+test("entries that are written during a snapshot transfer move from memory to the backlog, where Raft can still read them", async () => {
   const { log, storage } = await createLeaderSendingSnapshot();
   expect([log.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
   expect(storage.entries(11, 31, 0)).toEqual([]);
@@ -87,7 +87,7 @@ test("the backlog is kept however long the follower takes to load the snapshot, 
   expect(await filesAfter(0)).toEqual([]);
 });
 
-test("the backlog is deleted 30 seconds after the follower is lost", async () => {
+test("the backlog is deleted 30 seconds after the follower disconnects", async () => {
   const { state, transfer, filesAfter } = await createLeaderSendingSnapshot();
   transfer.isSending = false;
   state.match = undefined;
@@ -132,9 +132,9 @@ test("a snapshot from a newer leader hides the backlog", async () => {
 });
 
 test.each([
-  ["move to disk once it has free space", true, 11],
+  ["move to the backlog once the disk has free space", true, 11],
   ["are dropped at the memory limit", false, 51],
-])("entries that a full disk leaves in memory %s", async (_, hasFreeSpace, expectedFirstIndex) => {
+])("entries that stay in memory because the disk is full %s", async (_, hasFreeSpace, expectedFirstIndex) => {
   const { state, log, storage, writeTen: appendTenAndCompact } = await createLeaderSendingSnapshot(1_000_000);
   state.hasFreeSpace = false;
   await appendTenAndCompact();

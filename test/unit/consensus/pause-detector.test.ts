@@ -27,30 +27,30 @@ describe("PauseDetector", () => {
         confirmations.push(confirmation);
         return confirmation.promise;
       },
-      onPause: (pausedMs) => events.push(`stood ${String(pausedMs)}`),
+      onPause: (pausedMs) => events.push(`paused ${String(pausedMs)}`),
       onLeaderConfirmed: (sinceMs) => events.push(`current since ${String(clock.nowMs - sinceMs)}`),
     });
     clock.every(TICK_MS, () => pauseDetector.check());
   });
 
-  test("is current as long as ticks arrive on time", () => {
+  test("requires no confirmation of the leader as long as ticks arrive on time", () => {
     clock.advance(10_000);
     expect(pauseDetector.isLeaderConfirmed).toBe(true);
     expect(confirmations).toEqual([]);
   });
 
-  test("detects a pause even before the next tick, and is not current until the leader is confirmed", async () => {
+  test("detects a pause even before the next tick, and reports it until the leader is confirmed", async () => {
     clock.nowMs += 4000;
     expect(pauseDetector.isLeaderConfirmed).toBe(false);
     expect(pauseDetector.pauseMs).toBe(4000);
-    expect(events).toEqual(["stood 4000"]);
+    expect(events).toEqual(["paused 4000"]);
     clock.advance(TICK_MS);
     expect(pauseDetector.isLeaderConfirmed).toBe(false);
     confirmations[0]?.resolve();
     await settle();
     expect(pauseDetector.isLeaderConfirmed).toBe(true);
     expect(pauseDetector.pauseMs).toBe(0);
-    expect(events).toEqual(["stood 4000", "current since 4100"]);
+    expect(events).toEqual(["paused 4000", "current since 4100"]);
   });
 
   test("detects a machine suspension that also stopped the monotonic clock", () => {
@@ -59,7 +59,7 @@ describe("PauseDetector", () => {
     clock.suspendedMs = () => 60_000;
     expect(pauseDetector.isLeaderConfirmed).toBe(false);
     expect(pauseDetector.pauseMs).toBe(60_000);
-    expect(events).toEqual(["stood 0"]);
+    expect(events).toEqual(["paused 0"]);
   });
 
   test.each([60_000, -60_000])("does not mistake a wall clock step of %d ms for a pause", (stepMs) => {

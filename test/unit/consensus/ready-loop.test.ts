@@ -220,7 +220,7 @@ describe("ReadyLoop", () => {
     return sent.splice(0).length > 0;
   }
 
-  test("does not repeat an acknowledgment for a new commit index alone, but does when the leader retries", async () => {
+  test("does not repeat an acknowledgment if only the commit index changed, but repeats it when the leader retries", async () => {
     expect(await sendsAcknowledgment({ entries: [1, 2, 3].map(entry), term: 1 }, {})).toBe(true);
     expect(await sendsAcknowledgment({ term: 1, commit: 1 }, {})).toBe(false);
     expect(await sendsAcknowledgment({}, {})).toBe(true);
@@ -307,7 +307,7 @@ describe("ReadyLoop", () => {
     expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 11]);
   });
 
-  test("adds an append that waited for a snapshot to the log before a later one that shares its sync", async () => {
+  test("keeps the log in order if an append that waited for a snapshot shares its sync with a later append", async () => {
     runIteration({
       messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })],
     });

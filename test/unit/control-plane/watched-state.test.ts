@@ -39,7 +39,7 @@ describe("a watcher's state", () => {
   });
 
   test.each(history.map((event, position) => [event, position] as const).filter(([[type]]) => type !== "BOOKMARK"))(
-    "reveals a dropped event: %j",
+    "shows a violation or a difference if this event is dropped: %j",
     (_event, position) => {
       const state = stateAfter(...history.filter((_, index) => index !== position));
       const quorum = listToView(list(12, object("a", 8), object("c", 12)));

@@ -4,7 +4,7 @@ import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durabl
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 
 describe("the data directory", () => {
-  test("survives a power cut, along with its parent directories", async () => {
+  test("a new data directory and its parent directories survive a power cut", async () => {
     const disk = new SimulatedDisk();
     await prepareDataFolder(disk, dataFolder("/var/lib/kvorum/data", "/fast/logs/wal"));
     const diskAfterPowerCut = disk.cutPower();
@@ -12,14 +12,14 @@ describe("the data directory", () => {
     expect(await diskAfterPowerCut.exists("/fast/logs")).toBe(true);
   });
 
-  test("is made durable by a second start if the first one crashed before syncing it", async () => {
+  test("a second start makes the directory durable if the first start crashed before syncing it", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member");
     await prepareDataFolder(disk, dataFolder("/data", undefined));
     expect(await disk.cutPower().exists("/data/member/format")).toBe(true);
   });
 
-  test("is rejected if a newer release wrote it", async () => {
+  test("a directory that a newer release wrote is rejected", async () => {
     const disk = new SimulatedDisk();
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
@@ -28,20 +28,20 @@ describe("the data directory", () => {
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
   });
 
-  test("is rejected if etcd wrote it", async () => {
+  test("a directory that etcd wrote is rejected", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member/snap");
     await disk.open("/data/member/snap/db", "create");
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("written by etcd");
   });
 
-  test("has a directory in place of etcd's database file, even after a power cut", async () => {
+  test("a placeholder directory takes the place of etcd's database file, even after a power cut", async () => {
     const disk = new SimulatedDisk();
     await prepareDataFolder(disk, dataFolder("/data", undefined));
     expect(await disk.cutPower().list("/data/member/snap/db")).toEqual(["README"]);
   });
 
-  test("from an older release gains the placeholder directory and keeps its format", async () => {
+  test("a data directory from an older release gains the placeholder directory and keeps its format", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member");
     await writeDurableFile(disk, "/data/member/format", "1\n");
@@ -50,7 +50,7 @@ describe("the data directory", () => {
     expect(await readSmallFile(disk, "/data/member/format")).toBe("1\n");
   });
 
-  test("from an older release is rejected once etcd has written to it", async () => {
+  test("a directory from an older release is rejected once etcd has written to it", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member/snap");
     await writeDurableFile(disk, "/data/member/format", "1\n");
@@ -58,13 +58,13 @@ describe("the data directory", () => {
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("etcd has written to it");
   });
 
-  test("is rejected if it holds an unfinished restore", async () => {
+  test("a directory that holds an unfinished restore is rejected", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member.restoring/snap");
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow(/restore .* Run .* again/);
   });
 
-  test("is cleared of leftover stores and snapshots, but of no other files", async () => {
+  test("leftover stores and snapshots are removed, and other files are kept", async () => {
     const disk = new SimulatedDisk();
     const folder = dataFolder("/data", "/data/member/snap");
     for (const path of ["store-first", "store-000000000000000a-0"]) await disk.makeFolder(`/data/member/snap/${path}`);

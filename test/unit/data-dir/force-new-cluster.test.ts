@@ -57,7 +57,7 @@ const enterJoint = entryOfConfChange({
   context: undefined,
 });
 
-test("appends the removals after every write that may have been acknowledged, in the current term, committed and synced", async () => {
+test("commits and syncs the removals in the current term, after every write that may have been acknowledged", async () => {
   const { forced, appended, changes } = await runForceNewCluster(logWith({ voters: [1n, 2n, 3n] }));
   expect(changes).toEqual(["remove 2", "remove 3"]);
   expect(forced.entries.map(({ index, term }) => [index, term]).slice(7)).toEqual([
@@ -87,7 +87,7 @@ test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly stri
     ["leave joint", "remove 4"],
   ],
   [
-    "a member of a joint configuration that has since been left, without leaving it again",
+    "a member that was added by a completed joint change, without leaving the joint configuration again",
     { voters: [1n] },
     new Map([
       [6, enterJoint],
@@ -99,13 +99,13 @@ test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly stri
   expect((await runForceNewCluster(logWith(confState, pending))).changes).toEqual(expected);
 });
 
-test("an uncommitted addition is dropped with its entry", async () => {
+test("an uncommitted entry that adds a member is dropped", async () => {
   expect((await runForceNewCluster(logWith({ voters: [1n, 2n] }, new Map([[9, addNodeEntry(5n)]])))).changes).toEqual([
     "remove 2",
   ]);
 });
 
-test("a member that is already alone keeps its log unchanged", async () => {
+test("the log is unchanged if the member is already the only one in its cluster", async () => {
   const log = logWith({ voters: [1n] });
   const { forced, appended } = await runForceNewCluster(log);
   expect(forced).toBe(log);

@@ -33,7 +33,7 @@ function discoveryOptions(resolver: NameResolver, advertised: string, serviceNam
 const A = { name: "a.example.org", port: 2380 };
 const B = { name: "b.example.org", port: 2380 };
 
-test("gives this member's record its name, and numbers the other records", async () => {
+test("uses this member's name for its own SRV record, and numbers the other records", async () => {
   expect(await discover({ "_etcd-server._tcp.example.org": [B, A] }, "http://a.example.org:2380")).toBe(
     "0=http://b.example.org:2380,me=http://a.example.org:2380",
   );

@@ -10,7 +10,7 @@ describe("I5: a watcher's revisions strictly increase", () => {
   test.each([
     [[2, 5, 4, 6], "after an event of revision 5 came one of 4"],
     [[2, 3, 3], "after an event of revision 3 came one of 3"],
-  ])("reports %j", (revisions, violation) => {
+  ])("reports a violation for the revisions %j", (revisions, violation) => {
     expect(increasingRevisions(revisions)).toEqual([violation]);
   });
 });

@@ -44,7 +44,7 @@ describe("I1: no acknowledged write is lost, changed or reordered", () => {
     ]);
   });
 
-  test("reports a write with a lower revision than the previous write in its lane", () => {
+  test("reports a write with a lower revision than the previous write of the same sequential writer (lane)", () => {
     const reordered = [write(0, 0, 5), write(0, 1, 4)];
     const storedKeys = new Map(
       reordered.map(({ key, value, revision: writeRevision }) => [

@@ -43,7 +43,7 @@ test("rejects an oversized value before it is complete", () => {
 
 const list = (count: number): string => `[${"{},".repeat(count)}{}]`;
 
-test("rejects a value with too many elements before it is complete, not counting earlier values or string contents", () => {
+test("rejects a value with too many elements before it is complete, and does not count earlier values or string contents", () => {
   expect(split([list(200_000), list(200_000), JSON.stringify(list(300_000))], 1e7)).toHaveLength(3);
   expect(() => split([list(300_000).slice(0, -1)], 1e7)).toThrow("request-too-large");
 });

@@ -20,7 +20,7 @@ async function read(pieces: readonly string[]): Promise<{ values: number; charge
   return { values: values.length, chargedBytes, iterations };
 }
 
-test("keeps exactly the longest piece charged, even if its value is short", async () => {
+test("the call stays charged for the length of the longest piece, even if the JSON value in that piece is short", async () => {
   const pieces = ["{}".padEnd(100_000), ...Array.from({ length: 1000 }, () => "{}")];
   expect(await read(pieces)).toMatchObject({ values: 1001, chargedBytes: 100_000 });
 });

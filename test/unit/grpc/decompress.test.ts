@@ -2,7 +2,7 @@ import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { decompress } from "../../../server/grpc/decompress.ts";
 
-test("messages are decompressed two at a time, unless their call is cancelled or they grow too large", async () => {
+test("messages are decompressed two at a time, unless their call is canceled or they grow too large", async () => {
   const compressed = gzipSync(Buffer.alloc(1000));
   const controller = new AbortController();
   const startDecompression = (signal = new AbortController().signal, maxBytes = 1000): Promise<number | undefined> =>

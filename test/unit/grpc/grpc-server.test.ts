@@ -305,7 +305,7 @@ test("sends grpc-go's too_many_pings GOAWAY to a client that pings too often", a
   await closed;
 });
 
-test("counts the memory of calls only while they hold it", async () => {
+test("counts the memory of requests and responses only while their calls hold them", async () => {
   const accounts = new SocketAccounts();
   const { ledger } = accounts.memory;
   let readCount = 0;

@@ -9,7 +9,7 @@ import { strictGuard } from "../../support/strict-guard.ts";
 
 const HEADER_BYTES = 100_000;
 
-test("charges each pipelined request to its connection until its response is sent", async () => {
+test("counts each pipelined request toward its connection's memory usage until the response is sent", async () => {
   const accounts = new SocketAccounts();
   const pendingResponses: ServerResponse[] = [];
   const { http1 } = httpServers(strictGuard, (_, response) => void pendingResponses.push(response), accounts);

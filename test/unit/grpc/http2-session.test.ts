@@ -117,7 +117,7 @@ function costlySessions() {
   return { handled, connect };
 }
 
-test("limits the input time per iteration for each connection and for all together, even with few frames", () => {
+test("limits the time spent on input in one event-loop iteration, per connection and in total, even with few frames", () => {
   const { handled, connect } = costlySessions();
   connect("first", 10, 1);
   expect(handled).toHaveLength(CONNECTION_INPUT_MS);
@@ -127,7 +127,7 @@ test("limits the input time per iteration for each connection and for all togeth
   expect(handled).toHaveLength(510);
 });
 
-test("a cheap connection does not wait behind those that have used up their time budget, and none of those starves", () => {
+test("a connection with a cheap request goes ahead of those that have used up their time budget, and none of them starves", () => {
   const { handled, connect } = costlySessions();
   const names = Array.from({ length: 20 }, (_, index) => `expensive ${String(index)}`);
   for (const name of names) connect(name, 20, 10);

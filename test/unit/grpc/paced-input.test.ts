@@ -5,7 +5,7 @@ import { Readable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
 import { paceInput } from "../../../server/grpc/paced-input.ts";
 
-test("delivers all input in order, one slice per iteration, and reads the socket no faster", async () => {
+test("delivers all input in order, one slice per event-loop iteration, and reads the socket no faster than it delivers", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { LARGE_MESSAGE_BYTES, RequestMessages } from "../../../server/grpc/request-messages.ts";
 import { framed } from "./framed.ts";
 
-test("charges the memory overhead of one-byte frames queued behind a waiting message", () => {
+test("counts the overhead of one-byte frames toward the call's memory while they are queued behind a large message", () => {
   let chargedBytes = 0;
   const memory = { charge: (bytes: number) => (chargedBytes += bytes) };
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
@@ -18,7 +18,7 @@ test("charges the memory overhead of one-byte frames queued behind a waiting mes
   expect(chargedBytes).toBeGreaterThan(LARGE_MESSAGE_BYTES + 1000 * 300);
 });
 
-test("delivers messages behind a large one in order, one per iteration, and later messages immediately", async () => {
+test("delivers messages queued behind a large one in order, one per event-loop iteration, and later messages immediately", async () => {
   const lengths: number[] = [];
   const messages = new RequestMessages(undefined, LARGE_MESSAGE_BYTES, {
     memory: { charge: () => undefined },

@@ -64,7 +64,7 @@ test("closes a paused connection after nothing has been sent on it for five minu
   expect(response.req.socket.destroyed).toBe(true);
 });
 
-test("lets a request wait indefinitely, as for a lock, if its connection is not paused", async () => {
+test("lets a request, such as one for a lock, wait indefinitely if its connection is not paused", async () => {
   const response = await firstPipelinedResponse(1);
   vi.advanceTimersByTime(10 * STALL_TIMEOUT_MS);
   expect(response.req.socket.destroyed).toBe(false);

@@ -22,7 +22,7 @@ async function recordedHello(): Promise<Buffer> {
   return hello;
 }
 
-test("starts simultaneous handshakes in separate iterations, even if some clients disconnect while queued", async () => {
+test("starts simultaneous handshakes in separate event-loop iterations, even if some clients disconnect while queued", async () => {
   const files = await (await TestCA.make(tempFolder(), "good")).issue("server", ["127.0.0.1"]);
   const tls = new ServerTls(files, silentLogger);
   let iteration = 0;

@@ -39,7 +39,7 @@ test.each([
   expect(rejections).toEqual(["client certificate authentication failed"]);
 });
 
-test("a connecting member enforces the allowed names on the server, which receives a TLS alert", async () => {
+test("a connecting member checks the server's certificate against the allowed names, and sends a TLS alert on a mismatch", async () => {
   const { server, createClient } = await setUp();
   const { port, rejections } = await listenTls(server);
   const strictClient = await createClient("strict", [], { allowedCommonNames: ["somebody"] });

@@ -365,7 +365,7 @@ test("discards the unsent responses of canceled streams", () => {
   expect(client.connection.hasOutput).toBe(false);
 });
 
-test("processes no more frames per iteration than its budget allows", () => {
+test("processes no more frames in one call to advance than the given limit", () => {
   const client = establishedConnection();
   client.connection.receive(concatBytes(Array.from({ length: 5 }, (_, i) => completeRequest(2 * i + 1))));
   expect(client.connection.advance(0, 2)).toBe(true);
@@ -374,7 +374,7 @@ test("processes no more frames per iteration than its budget allows", () => {
   expect(client.events).toHaveLength(5);
 });
 
-test("closes the connection after too frequent pings, unless data was sent between them", () => {
+test("closes the connection if the client pings too often, unless the server sent data between the pings", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
   const client = establishedConnection({ minPingIntervalMs: 5000 }).receive(request(1));
   for (let i = 0; i < 5; i++) {

@@ -13,7 +13,7 @@ function recordingCheck() {
 }
 
 describe("the check that a user may write all keys of a lease", () => {
-  test("examines n keys for n puts, not n²", () => {
+  test("the check examines n keys for n puts, not n²", () => {
     const keys = new Set<string>();
     const cache = new LeasePermissionCache();
     const { checkedKeys, check } = recordingCheck();
@@ -25,7 +25,7 @@ describe("the check that a user may write all keys of a lease", () => {
     expect(checkedKeys.length).toBe(999);
   });
 
-  test("rejects a denied user again by the same key, without checking the others", () => {
+  test("a repeated check for a denied user examines only the key that caused the denial", () => {
     const keys = new Set([...Array.from({ length: 1000 }, (_, i) => `a${String(i)}`), "x"]);
     const cache = new LeasePermissionCache();
     const { checkedKeys, check } = recordingCheck();
@@ -35,7 +35,7 @@ describe("the check that a user may write all keys of a lease", () => {
     expect(checkedKeys).toEqual(["x"]);
   });
 
-  test("agrees with a check of all keys after any sequence of attachments and detachments", () => {
+  test("the cached check agrees with a check of all keys after any sequence of attachments and detachments", () => {
     const step = fc.record({
       what: fc.constantFrom("attach", "detach", "check"),
       key: fc.constantFrom("a1", "a2", "a3", "x1", "x2"),

@@ -23,7 +23,7 @@ function keyNames(id: bigint): string[] {
 }
 
 describe("granting", () => {
-  test("raises short TTLs to the minimum, and accepts negative IDs", () => {
+  test("a grant raises a short TTL to the minimum, and accepts a negative ID", () => {
     expect(lessor.grant(-5n, 0, 0).ttlSeconds).toBe(2);
     expect(lessor.grant(6n, -1, 0).ttlSeconds).toBe(2);
     expect(lessor.grant(7n, 60, 0).ttlSeconds).toBe(60);
@@ -33,12 +33,12 @@ describe("granting", () => {
     ["lease-not-found", 0n, 10],
     ["lease-ttl-too-large", 1n, 9_000_000_001],
     ["lease-exist", 9n, 10],
-  ])("rejects an invalid grant with %s", (fault, id, ttl) => {
+  ])("an invalid grant is rejected with %s", (fault, id, ttl) => {
     lessor.grant(9n, 10, 0);
     expect(() => lessor.grant(id, ttl, 0)).toThrow(fault);
   });
 
-  test("stores a lease in etcd's format, and deletes its row on revocation", () => {
+  test("a lease is stored in etcd's format, and its row is deleted on revocation", () => {
     const lease = decodeLease(Buffer.from("0890e6a990c3bfe8af2c10c0fc15", "hex"));
     expect(Buffer.from(leaseKey(lease.id)).toString("hex")).toBe("2c5fa1fc320a7310");
     expect(Buffer.from(encodeLease(lease)).toString("hex")).toBe("0890e6a990c3bfe8af2c10c0fc15");
@@ -83,7 +83,7 @@ describe("keys", () => {
 });
 
 describe("expiry", () => {
-  test("nothing expires on a member that is not primary", () => {
+  test("nothing expires on a member that is not the primary lessor", () => {
     lessor.grant(1n, 10, 0);
     expect(lessor.expired(1e12, 10)).toEqual([]);
     expect(lessor.renew(1n, 0)).toEqual({ kind: "not-primary" });
@@ -115,7 +115,7 @@ describe("expiry", () => {
     expect(lessor.renew(7n, 0)).toEqual({ kind: "unknown" });
   });
 
-  test("postpone extends leases by the time in which the primary could not receive renewals", () => {
+  test("postpone extends leases by the time during which the primary could not receive keep-alives", () => {
     lessor.promote(0, 0);
     lessor.grant(1n, 10, 0);
     lessor.grant(2n, 20, 0);
@@ -148,7 +148,7 @@ describe("expiry", () => {
     expect([4999, 5000, 6000, 7000].map((nowMs) => lessor.expired(nowMs, 2000).length)).toEqual([0, 750, 750, 500]);
   });
 
-  test("a new primary schedules its leases in slices, and serves all of them in the meantime", () => {
+  test("a new primary schedules lease expiry in time slices, and serves all leases in the meantime", () => {
     for (let id = 1n; id <= 3000n; id++) lessor.grant(id, 10 + Number(id), 0);
     lessor.promote(0, 1000);
     lessor.postpone(500);

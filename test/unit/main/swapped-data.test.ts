@@ -24,6 +24,6 @@ test.each<[string, readonly RemoteMember[], readonly string[], boolean]>([
     false,
   ],
   ["before the membership is known", [], ["http://two:2380"], false],
-])("checks for swapped data when member 1 starts %s", (_, members, urls, hasAdvice) => {
+])("checks whether data directories were swapped when member 1 starts %s", (_, members, urls, hasAdvice) => {
   expect(swappedDataAdvice(members, 1n, urls) !== undefined).toBe(hasAdvice);
 });

@@ -33,13 +33,13 @@ function advanceSeconds(seconds: number): void {
   clock.advance(seconds * 1000);
 }
 
-test("a connection that fills the budget waits, and other hosts and connections keep their shares", () => {
+test("a connection that fills the response budget must wait, and other hosts and connections keep their shares", () => {
   const [greedy, neighbor, otherHost] = [connect("a", 100 * MB), connect("a"), connect("b")];
   expect([greedy, neighbor, otherHost].map(({ call }) => call().hasBudget(MB))).toEqual([false, true, true]);
   expect(otherHost.call().hasBudget(51 * MB)).toBe(false);
 });
 
-test("as many calls resume as fit in the budget, and a finished call reserves nothing", async () => {
+test("only the waiting calls that fit in the budget resume, and a finished call reserves nothing", async () => {
   const { account, call } = connect("a", 100 * MB);
   const calls = [call(), call(), call(), call()];
   const resumed: number[] = [];
@@ -72,7 +72,7 @@ test.each([
   },
 );
 
-test("slow readers do not starve a response that is larger than a share", () => {
+test("slow readers do not starve a response that is larger than its connection's share of the budget", () => {
   for (let i = 0; i < 1000; i++) connect("a", MB / 10, 2000);
   void connect("a").call().waitForBudget(MB);
   advanceSeconds(1);
@@ -107,7 +107,7 @@ test.each([
   ["etcdserverpb.KV", "Put", 30, false],
   ["etcdserverpb.KV", "Range", 30, true],
   ["etcdserverpb.Auth", "RoleGet", MB, true],
-])("with a full budget, %s/%s with responses of %d bytes waits: %s", (service, name, bytes, waits) => {
+])("with a full budget, a call to %s/%s with responses of %d bytes must wait: %s", (service, name, bytes, waits) => {
   const method = { service, name } as BoundMethod;
   const call = connect("a", 100 * MB).call();
   call.onEncoded(method, bytes);
@@ -130,7 +130,7 @@ test("a host with too many abandoned requests is rejected on every connection un
   expect(() => connect("a").call().beginHandling()).not.toThrow();
 });
 
-test("connections are polled while any is open, and the timer stops with the last one", () => {
+test("connections are polled while any is open, and the timer stops when the last one closes", () => {
   let polls = 0;
   const link = { host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh: () => void polls++, close: () => {} };
   const every = vi.spyOn(clock, "every");

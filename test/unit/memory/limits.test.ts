@@ -25,7 +25,7 @@ test.each([
   [16_384, true, 4096],
   [1024, false, 256],
   [65_536, false, 512],
-])("with %i MiB (a container limit: %s), the value cache may grow to %i MiB", (memory, hasLimit, cache) => {
+])("with %i MiB of memory (container limit: %s), the value cache may grow to %i MiB", (memory, hasLimit, cache) => {
   expect(storeLimits(memory * 2 ** 20, hasLimit).valueCacheBytes).toBe(cache * 2 ** 20);
 });
 
@@ -36,6 +36,6 @@ test("the Raft log in memory grows with a container limit, but not with the size
   ]);
 });
 
-test("the data memory limit leaves headroom for the process, and is at least a quarter of a small limit", () => {
+test("the data memory limit leaves headroom for the process, and is at least a quarter of a small container limit", () => {
   expect([96, 256, 512].map((memory) => storeLimits(memory * MIB, true).dataMemoryBytes / MIB)).toEqual([24, 128, 352]);
 });

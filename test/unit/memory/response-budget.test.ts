@@ -72,7 +72,7 @@ test("a response that exceeds its host's share waits unless it gets the overdraf
   expect(await isGranted(waiting)).toBe(true);
 });
 
-test("an unread response is canceled only when other responses wait for it", async () => {
+test("an unread response is canceled only when other responses are waiting for its memory", async () => {
   const budget = createBudget(100);
   const [stale, fresh, waiting] = [new Client("a"), new Client("a"), new Client("a")];
   expect(budget.reserve(stale, 150 * UNIT_BYTES)).toBeUndefined();
@@ -87,7 +87,7 @@ test("an unread response is canceled only when other responses wait for it", asy
   ]);
 });
 
-test("an unread overdraft is also canceled when another host waits", async () => {
+test("an unread response that holds the overdraft is also canceled when another host is waiting", async () => {
   const budget = createBudget(100);
   const [stale, other] = [new Client("a"), new Client("b")];
   expect(budget.reserve(stale, 150 * UNIT_BYTES)).toBeUndefined();
@@ -96,7 +96,7 @@ test("an unread overdraft is also canceled when another host waits", async () =>
   expect([stale.isFinished, await isGranted(reservation)]).toEqual([true, true]);
 });
 
-test("the response to an applied write is counted and does not wait", () => {
+test("the response to an applied write counts against the budget but never waits", () => {
   const budget = createBudget(100);
   const [busy, writer] = [new Client("a"), new Client("a")];
   expect(budget.reserve(busy, 150 * UNIT_BYTES)).toBeUndefined();
@@ -132,14 +132,14 @@ test("a call that finishes while it waits is rejected and leaves the queue", asy
   await expect(budget.reserve(large, UNIT_BYTES)).rejects.toMatchObject({ fault: "canceled" });
 });
 
-test("every copy of a response is counted", async () => {
+test("every copy of a response counts against the budget", async () => {
   const budget = createBudget(100);
   expect(budget.reserve(new Client("a", 4), 20 * UNIT_BYTES)).toBeUndefined();
   expect(budget.reserve(new Client("a"), 30 * UNIT_BYTES)).toBeUndefined();
   expect(await isGranted(budget.reserve(new Client("a"), UNIT_BYTES))).toBe(false);
 });
 
-test("responses that reserve in steps all finish, and no host holds more than its share plus one response", async () => {
+test("responses that reserve memory in steps all finish, and no host holds more than the budget plus one response", async () => {
   const response = fc.record({ host: fc.constantFrom("a", "b", "c"), parts: fc.array(fc.nat(60), { maxLength: 5 }) });
   await fc.assert(
     fc.asyncProperty(

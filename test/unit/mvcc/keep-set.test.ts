@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeepSet } from "../../../server/mvcc/hash.ts";
 
-test("a keep set contains exactly the added revisions up to its compact revision", () => {
+test("a keep set (the revisions that a compaction retains) contains exactly the added revisions up to its compact revision", () => {
   const base = fc.constantFrom(0, 2 ** 31 - 30, 2 ** 50);
   const revision = fc.tuple(fc.nat(70), fc.oneof(fc.constant(0), fc.nat(70), fc.constant(40_000)));
   fc.assert(

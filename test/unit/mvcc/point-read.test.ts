@@ -23,7 +23,7 @@ const request = fc.record({
   maxCreateRevision: revision,
 });
 
-test("the fast path encodes the same bytes as the general range path", () => {
+test("the fast path for single-key reads encodes the same bytes as the general range path", () => {
   const writes = fc.array(fc.tuple(key, fc.option(fc.string())), { maxLength: 10 });
   fc.assert(
     fc.property(writes, request, (history, init) => {

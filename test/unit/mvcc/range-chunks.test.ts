@@ -118,7 +118,7 @@ test.each([
   },
 );
 
-test("a streamed chunk has the same bytes as with the generated codec", () => {
+test("a streamed chunk encodes to the same bytes as with the generated codec", () => {
   const member = new TestMachine();
   for (const key of ["a", "b"]) member.put(key, "x".repeat(1_000_000));
   const chunks = readChunks(member, ALL);

@@ -39,7 +39,7 @@ const frame = fc
   );
 
 describe("a range response", () => {
-  test("encodes to the same bytes as with the generated codec", () => {
+  test("a range response encodes to the same bytes as with the generated codec", () => {
     fc.assert(
       fc.property(frame, fc.array(record, { maxLength: 30 }), (rangeFrame, records) => {
         const kvs = records.map((bytes) => {
@@ -60,7 +60,7 @@ describe("a range response", () => {
     );
   });
 
-  test("reserves memory before encoding, and yields after every 2,000 records", () => {
+  test("encoding first reserves memory, and then yields after every 2,000 records", () => {
     const records = Array.from({ length: 9000 }, (_, n) =>
       encodeRecord(new TextEncoder().encode(`k${n}`), new Uint8Array(20), {
         createRevision: n,
@@ -79,7 +79,7 @@ describe("a range response", () => {
     expect(response.takeEncoded().length).toBeGreaterThan(9000 * 20);
   });
 
-  test("is also encoded if it is a plain message", () => {
+  test("the encoder also accepts a plain message", () => {
     const message: RangeResponse = { $typeName: "etcdserverpb.RangeResponse", kvs: [], more: true, count: 7n };
     expect([...encode(message)]).toEqual([0x18, 1, 0x20, 7]);
   });

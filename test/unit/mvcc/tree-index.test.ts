@@ -218,7 +218,7 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", (
   );
 });
 
-test("a compaction never revisits keys that it has moved into the next block", () => {
+test("a compaction never revisits keys that it has moved into the index's next block", () => {
   const names = Array.from({ length: 200 }, (_, n) => `key ${String(n).padStart(3, "0")}`);
   for (let limit = 1; limit <= 40; limit++) {
     const pair = new IndexPair();
@@ -260,7 +260,7 @@ test("the index can be refilled after thousands of keys are added, deleted and c
   }
 });
 
-test("removing blocks from the middle keeps their neighbors linked", () => {
+test("removing blocks from the middle of the index keeps their neighbors linked", () => {
   const pair = new IndexPair();
   for (let i = 0; i < 5000; i++) pair.write(registryName((i * 7919) % 5000), false);
   for (let from = 4500; from > 0; from -= 1000) {

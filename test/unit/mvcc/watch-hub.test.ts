@@ -183,7 +183,7 @@ test("a few long keys with a few watchers are dispatched in many slices", () => 
   expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
 });
 
-test("thousands of overlapping ranges read from history instead of each getting an event list", () => {
+test("watchers of thousands of overlapping ranges read from history instead of each getting an event list", () => {
   const hub = new WatchHub();
   const watchers = Array.from({ length: 2000 }, (_, index) => watcher(`a${String(index)}`, "z"));
   const singleKeyWatcher = watcher("k999", "");

@@ -6,7 +6,7 @@ import { prometheusMetrics } from "../../../server/observability/prometheus-metr
 
 const BLOCKED_MS = 300;
 
-test("reports one long iteration among thousands of short ones, and resets after a scrape", async () => {
+test("reports one long event-loop iteration among thousands of short ones, and resets after a scrape", async () => {
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
   const delaysMs = async (): Promise<readonly number[]> => {

@@ -10,12 +10,12 @@ function values(pauses: GcPauses, nowMs: number): Record<string, number> {
 }
 
 describe("garbage collection pauses", () => {
-  it("have zero quantiles before the first pause", () => {
+  it("all quantiles are zero before the first pause", () => {
     const expected = { "0": 0, "0.25": 0, "0.5": 0, "0.75": 0, "1": 0 };
     expect(values(new GcPauses(0), 0)).toMatchObject(expected);
   });
 
-  it("are reported by quantile, with their sum and count", () => {
+  it("pauses are reported by quantile, with their sum and count", () => {
     const pauses = new GcPauses(0);
     for (let duration = 1; duration <= 100; duration++) pauses.add(duration, duration);
     const reported = values(pauses, 1000);
@@ -26,7 +26,7 @@ describe("garbage collection pauses", () => {
     expect(reported["go_gc_duration_seconds_count"]).toBe(100);
   });
 
-  it("expire from the quantiles after five to ten minutes, but stay in the count", () => {
+  it("a pause expires from the quantiles after five to ten minutes, but stays in the count", () => {
     const pauses = new GcPauses(0);
     pauses.add(80, 4 * MINUTE_MS);
     pauses.add(2, 6 * MINUTE_MS);

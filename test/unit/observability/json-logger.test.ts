@@ -10,7 +10,7 @@ test("truncates long fields and samples repeated messages so that a client canno
   expect(lines.length).toBeLessThan(500);
 });
 
-test("admits the first 100 lines per second for each message, and then every 100th", () => {
+test("logs the first 100 lines per second for each message, and then every 100th", () => {
   const sampler = new LogSampler();
   const admitted = (message: string, nowMs: number): number =>
     Array.from({ length: 1000 }, () => sampler.shouldWrite(message, nowMs)).filter(Boolean).length;

@@ -14,7 +14,7 @@ function nested(levels: number): Txn {
   return txn;
 }
 
-test("decodes as many levels as etcd's limit on operations allows", () => {
+test("decodes a txn that is nested as deeply as etcd's limit on operations allows", () => {
   const txn = create(TxnRequestSchema, nested(128));
   expect(decodeTxn(toBinary(TxnRequestSchema, txn))).toEqual(txn);
 });

@@ -17,7 +17,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 describe("the encoding of a membership change", () => {
-  test("round-trips", () => {
+  test("a change round-trips through its encoding", () => {
     fc.assert(
       fc.property(fc.record({ id, type, nodeId: id, context }), (change) => {
         expect(decodeConfChange(encodeConfChange(change))).toEqual(change);
@@ -31,7 +31,7 @@ describe("the encoding of a membership change", () => {
     );
   });
 
-  test("matches etcd's", () => {
+  test("the encoding matches etcd's byte for byte", () => {
     const v1 = { id: 300n, type: ConfChangeType.AddLearnerNode, nodeId: 2n ** 64n - 1n, context: Buffer.from("x") };
     expect(hex(encodeConfChange(v1))).toBe("08ac02100318ffffffffffffffffff01220178");
     const changes = [
@@ -42,7 +42,7 @@ describe("the encoding of a membership change", () => {
     expect(hex(encodeConfChangeV2(v2))).toBe("08021204080010011205080110c8011a00");
   });
 
-  test("may be absent, which decodes to the change that leaves a joint configuration", () => {
+  test("absent data decodes to the change that leaves a joint configuration", () => {
     expect(decodeConfChangeV2(undefined)).toEqual({ transition: 0, changes: [], context: undefined });
   });
 });

@@ -61,8 +61,8 @@ function serializeMembers({ configuration, progress }: Members): string {
   );
 }
 
-describe("a configuration change", () => {
-  test("makes every quorum of the new configuration intersect every quorum of the old one", () => {
+describe("configuration changes", () => {
+  test("every quorum of the new configuration intersects every quorum of the old one", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 8 }), (steps) => {
         let members = bootstrapped;
@@ -80,7 +80,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("keeps voters and learners disjoint, and tracks the progress of exactly those members", () => {
+  test("a change keeps voters and learners disjoint, and tracks the progress of exactly those members", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 20 }), (steps) => {
         let members = bootstrapped;
@@ -100,7 +100,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("does not modify its input, whether or not it is rejected", () => {
+  test("a change does not modify its input, whether or not it is rejected", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
@@ -114,7 +114,7 @@ describe("a configuration change", () => {
     );
   });
 
-  test("yields a configuration that can be restored from a snapshot's ConfState", () => {
+  test("every resulting configuration can be restored from a snapshot's ConfState", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;

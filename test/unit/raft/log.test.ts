@@ -160,7 +160,7 @@ function limitBySize(entries: readonly Entry[], maxSize: number): readonly Entry
 }
 
 describe("the log", () => {
-  test("behaves like a plain array while its entries are written late, replaced, compacted and restored", () => {
+  test("the log behaves like a plain array while its entries are written late, replaced, compacted and restored", () => {
     fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
         const harness = new Harness();
@@ -173,7 +173,7 @@ describe("the log", () => {
     );
   });
 
-  test("finds the last index at which it may match another log", () => {
+  test("findConflictByTerm returns the last index at which the log may match another log", () => {
     const terms = fc
       .array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 10 })
       .map((entryTerms) => entryTerms.toSorted((a, b) => a - b));
@@ -191,7 +191,7 @@ describe("the log", () => {
     );
   });
 
-  test("accepts a leader's entries only where the logs match, and keeps the entries they share", () => {
+  test("the log accepts a leader's entries only where both logs match, and keeps the entries they share", () => {
     const log = new Log(new MemoryStorage(), Infinity);
     log.append([emptyEntry(1, 1), emptyEntry(2, 1), emptyEntry(3, 1)]);
     expect(log.maybeAppend({ index: 3, term: 2 }, [emptyEntry(4, 2)], 0)).toBe(false);

@@ -43,7 +43,7 @@ function naiveVote(config: JointConfig, castVotes: ReadonlyMap<NodeId, boolean>)
 }
 
 describe("a majority", () => {
-  test("computes the same commit index as a brute-force search", () => {
+  test("a majority quorum computes the same commit index as a brute-force search", () => {
     fc.assert(
       fc.property(voters, acks, (incoming, acked) => {
         const index = majorityCommittedIndex(incoming, (id) => acked.get(id));
@@ -52,7 +52,7 @@ describe("a majority", () => {
     );
   });
 
-  test("decides a vote as soon as the missing votes cannot change the result", () => {
+  test("a majority quorum decides a vote as soon as the missing votes cannot change the result", () => {
     fc.assert(
       fc.property(voters, votes, (incoming, castVotes) => {
         expect(majorityVoteResult(incoming, castVotes)).toBe(naiveVote({ incoming, outgoing: new Set() }, castVotes));
@@ -62,7 +62,7 @@ describe("a majority", () => {
 });
 
 describe("a joint quorum", () => {
-  test("computes the same commit index as a brute-force search over both halves", () => {
+  test("a joint quorum computes the same commit index as a brute-force search over both halves", () => {
     fc.assert(
       fc.property(voters, voters, acks, (incoming, outgoing, acked) => {
         const config = { incoming, outgoing };
@@ -71,7 +71,7 @@ describe("a joint quorum", () => {
     );
   });
 
-  test("decides a vote as soon as the missing votes cannot change the result", () => {
+  test("a joint quorum decides a vote as soon as the missing votes cannot change the result", () => {
     fc.assert(
       fc.property(voters, voters, votes, (incoming, outgoing, castVotes) => {
         const config = { incoming, outgoing };

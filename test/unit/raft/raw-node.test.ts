@@ -11,7 +11,7 @@ import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 const threeVoters = { voters: [1n, 2n, 3n] };
 
 describe("after a process pause", () => {
-  test("a follower waits for its leader before it campaigns", () => {
+  test("a resumed follower waits for its leader before it campaigns", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     const follower = group.node(2n);
@@ -24,7 +24,7 @@ describe("after a process pause", () => {
     expect(follower.basicStatus().role).not.toBe("follower");
   });
 
-  test("a leader waits for its followers before it steps down", () => {
+  test("a resumed leader waits for its followers before it steps down", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: true });
     const leader = group.elect(1n);
     // The responses from the election satisfy the first quorum check. The second check would fail.
@@ -58,7 +58,7 @@ test.each([
   ]);
 });
 
-test("a follower throws an older-copy error when the leader's commit index is beyond its log", () => {
+test("a follower reports an outdated data directory when the leader's commit index is beyond its log", () => {
   const group = new RawNodeGroup(threeVoters);
   const { term } = group.elect(1n).basicStatus();
   const heartbeat = makeMessage({ type: MessageType.Heartbeat, from: 1n, to: 2n, term, commit: 40 });
@@ -83,7 +83,7 @@ test("a follower throws when the leader's log conflicts with one of its committe
 });
 
 describe("proposals", () => {
-  test("from one call are sent in one message to each follower and applied in order on all members", () => {
+  test("proposals from one call are sent in one message to each follower and applied in order on all members", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -98,7 +98,7 @@ describe("proposals", () => {
     for (const id of threeVoters.voters) expect(group.applied.get(id)).toEqual(["a", "b", "c"]);
   });
 
-  test("are forwarded by a follower, unless forwarding is off", () => {
+  test("a follower forwards proposals, unless forwarding is disabled", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     expect(group.node(2n).propose([bytes("x"), bytes("y")])).toBe("accepted");
@@ -110,7 +110,7 @@ describe("proposals", () => {
     expect(withoutForwarding.node(2n).propose([bytes("x")])).toBe("dropped");
   });
 
-  test("are dropped if there is no leader or the limit on uncommitted bytes is exceeded", () => {
+  test("proposals are dropped if there is no leader or the limit on uncommitted bytes is exceeded", () => {
     const group = new RawNodeGroup(threeVoters, { maxUncommittedEntriesSize: 10 });
     expect(group.node(1n).propose([bytes("x")])).toBe("dropped");
     const leader = group.elect(1n);
@@ -120,7 +120,7 @@ describe("proposals", () => {
     expect(leader.propose([new Uint8Array()])).toBe("accepted");
   });
 
-  test("are split to respect the message size limit", () => {
+  test("proposals are split across messages to respect the message size limit", () => {
     const group = new RawNodeGroup({ voters: [1n, 2n] }, { maxSizePerMessage: 30 });
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -133,7 +133,7 @@ describe("proposals", () => {
 });
 
 describe("linearizable reads", () => {
-  test("are confirmed by a quorum, at the leader and through a follower", () => {
+  test("a quorum confirms reads, both at the leader and through a follower", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     leader.propose([bytes("x")]);
@@ -146,7 +146,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(2n)).toEqual([{ index: commit, context: bytes("at follower") }]);
   });
 
-  test("are not confirmed without a quorum, and a later heartbeat confirms all pending ones", () => {
+  test("reads are not confirmed without a quorum, and a later heartbeat confirms all pending ones", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
@@ -165,17 +165,20 @@ describe("linearizable reads", () => {
     ["one of five voters", { voters: [1n, 2n, 3n, 4n, 5n] }, true],
     ["a learner", { voters: [1n, 3n, 4n], learners: [2n] }, true],
     ["a voter in only one half of a joint configuration", { voters: [1n, 2n, 3n], votersOutgoing: [1n, 3n, 4n] }, true],
-  ])("from %s need heartbeats unless that member and the leader form a quorum", (_, members, needsHeartbeats) => {
-    const group = new RawNodeGroup(members);
-    group.elect(1n);
-    group.sent.length = 0;
-    group.node(2n).readIndex(bytes("x"));
-    group.settle();
-    expect(group.readStates.get(2n)).toHaveLength(1);
-    expect(group.sent.some(({ type }) => type === MessageType.Heartbeat)).toBe(needsHeartbeats);
-  });
+  ])(
+    "a read from %s needs heartbeats unless that member and the leader form a quorum",
+    (_, members, needsHeartbeats) => {
+      const group = new RawNodeGroup(members);
+      group.elect(1n);
+      group.sent.length = 0;
+      group.node(2n).readIndex(bytes("x"));
+      group.settle();
+      expect(group.readStates.get(2n)).toHaveLength(1);
+      expect(group.sent.some(({ type }) => type === MessageType.Heartbeat)).toBe(needsHeartbeats);
+    },
+  );
 
-  test("are not confirmed by a deposed leader that receives a delayed request", () => {
+  test("a follower ignores a deposed leader's response to a delayed read request", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.cutOff.add(1n);
@@ -190,7 +193,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(2n)).toEqual([]);
   });
 
-  test("each get a response when a member sends the same ID twice, as older etcd versions do", () => {
+  test("both reads get a response when a member sends the same ID twice, as older etcd versions do", () => {
     const group = new RawNodeGroup({ ...threeVoters, learners: [4n] });
     group.elect(1n);
     group.sent.length = 0;
@@ -205,7 +208,7 @@ describe("linearizable reads", () => {
     ]);
   });
 
-  test("are not confirmed by a delayed heartbeat response for a request ID that is used again", () => {
+  test("a delayed heartbeat response does not confirm a read when a request ID is reused", () => {
     const group = new RawNodeGroup({ ...threeVoters, learners: [4n] }, { checkQuorum: false });
     const deposed = group.elect(1n);
     group.node(4n).readIndex(bytes("again"));
@@ -223,7 +226,7 @@ describe("linearizable reads", () => {
   });
 
   test.each([["0200000000000000"], ["0100000000000001"], ["01"], ["010000000000000000"]])(
-    "are not confirmed by the context %s, which no heartbeat carried",
+    "a heartbeat response with the context %s, which no heartbeat carried, does not confirm a read",
     (hex) => {
       const group = new RawNodeGroup(threeVoters);
       const leader = group.elect(1n);
@@ -238,7 +241,7 @@ describe("linearizable reads", () => {
     },
   );
 
-  test("wait until a new leader has committed in its term, even if it is the only voter", () => {
+  test("a read waits until a new leader has committed in its term, even if the leader is the only voter", () => {
     const group = new RawNodeGroup({ voters: [1n] });
     const node = group.node(1n);
     node.campaign();
@@ -252,7 +255,7 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(1n)).toEqual([{ index: 2, context: bytes("early") }]);
   });
 
-  test("need no messages in lease-based mode", () => {
+  test("a read needs no messages in lease-based mode", () => {
     const group = new RawNodeGroup(threeVoters, { readOnly: "lease-based" });
     const leader = group.elect(1n);
     group.sent.length = 0;
@@ -264,7 +267,7 @@ describe("linearizable reads", () => {
 });
 
 describe("leadership", () => {
-  test("is announced to a restarted member without waiting for a tick, and only by the leader", () => {
+  test("only the leader sends a heartbeat to a restarted member, and it does not wait for a tick", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n);
     group.restart(2n);
@@ -276,7 +279,7 @@ describe("leadership", () => {
     expect(group.node(2n).basicStatus().leader).toBe(1n);
   });
 
-  test("is transferred to a follower that is up to date", () => {
+  test("leadership is transferred to a follower that is up to date", () => {
     const group = new RawNodeGroup(threeVoters);
     group.elect(1n).transferLeader(3n);
     expect(group.node(1n).basicStatus().leadTransferee).toBe(3n);
@@ -285,7 +288,7 @@ describe("leadership", () => {
     expect([...group.nodes.values()].map((node) => node.basicStatus().leader)).toEqual([3n, 3n, 3n]);
   });
 
-  test("is transferred at the next heartbeat if the target missed the first request", () => {
+  test("leadership is transferred at the next heartbeat if the target missed the first request", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);
@@ -298,7 +301,7 @@ describe("leadership", () => {
     expect([...group.nodes.values()].map((node) => node.basicStatus().leader)).toEqual([3n, 3n, 3n]);
   });
 
-  test("stays with the leader when a transfer takes longer than an election timeout", () => {
+  test("the leader aborts a transfer that takes longer than an election timeout", () => {
     const group = new RawNodeGroup(threeVoters, { checkQuorum: false });
     const leader = group.elect(1n);
     group.cutOff.add(3n);
@@ -309,7 +312,7 @@ describe("leadership", () => {
     expect(leader.propose([bytes("x")])).toBe("accepted");
   });
 
-  test("is lost when the leader cannot reach a quorum", () => {
+  test("the leader steps down when it cannot reach a quorum", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(2n).add(3n);
@@ -317,7 +320,7 @@ describe("leadership", () => {
     expect(leader.basicStatus()).toMatchObject({ role: "follower", leader: 0n });
   });
 
-  test("is not disrupted by a member that rejoins with pre-vote enabled", () => {
+  test("with pre-vote enabled, a member that rejoins does not disrupt the leader", () => {
     const group = new RawNodeGroup(threeVoters);
     const { term } = group.elect(1n).basicStatus();
     group.cutOff.add(3n);
@@ -332,7 +335,7 @@ describe("leadership", () => {
 });
 
 describe("membership", () => {
-  test("changes through joint consensus and leaves the joint configuration automatically", () => {
+  test("a change through joint consensus leaves the joint configuration automatically", () => {
     const group = new RawNodeGroup({ voters: [1n, 2n, 3n], learners: [4n] });
     const leader = group.elect(1n);
     const changes = [
@@ -351,7 +354,7 @@ describe("membership", () => {
     });
   });
 
-  test("allows one pending change at a time and ignores a second one", () => {
+  test("the leader allows one pending change at a time and ignores a second one", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     for (const nodeId of [4n, 5n]) {
@@ -361,7 +364,7 @@ describe("membership", () => {
     expect(leader.status().configuration.learners).toEqual(new Set([4n]));
   });
 
-  test("follows a received snapshot even while earlier changes are still being applied", () => {
+  test("a node adopts a received snapshot's configuration even while earlier changes are still being applied", () => {
     const group = new RawNodeGroup(threeVoters);
     const node = group.node(3n);
     const state = { voters: [1n, 3n, 5n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -374,7 +377,7 @@ describe("membership", () => {
     expect(node.applyConfChange(change).voters).toEqual([1n, 3n, 4n, 5n]);
   });
 
-  test("is bootstrapped from the first log entries in a new cluster", () => {
+  test("a new cluster bootstraps its membership from the first log entries", () => {
     const storage = new MemoryStorage();
     const node = new RawNode({
       id: 1n,
@@ -408,7 +411,7 @@ describe("membership", () => {
 });
 
 describe("messages", () => {
-  test("are rejected if a peer sends a local message type or an unknown peer sends a response", () => {
+  test("a node rejects a local message type from a peer, and a response from an unknown peer", () => {
     const group = new RawNodeGroup(threeVoters);
     const node = group.elect(1n);
     expect(node.step(makeMessage({ type: MessageType.Hup, to: 1n, from: 2n }))).toBe("local-message");
@@ -418,7 +421,7 @@ describe("messages", () => {
     expect(node.step(appendResponse)).toBe("accepted");
   });
 
-  test("to an unreachable follower switch to probing until it responds", () => {
+  test("the leader probes an unreachable follower until it responds", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     leader.reportUnreachable(2n);
@@ -428,7 +431,7 @@ describe("messages", () => {
     expect(leader.status().progress.get(2n)?.state).toBe("replicate");
   });
 
-  test("carry a snapshot to a follower that needs compacted entries", () => {
+  test("the leader sends a snapshot to a follower that needs compacted entries", () => {
     const group = new RawNodeGroup(threeVoters);
     const leader = group.elect(1n);
     group.cutOff.add(3n);

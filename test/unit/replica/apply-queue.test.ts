@@ -127,7 +127,7 @@ describe("the apply queue", () => {
     expect(events).toEqual(["done", "batch"]);
   });
 
-  test("fetches a value that a compare needs before anything later is applied", async () => {
+  test("fetches the value that a compare needs before it applies any later entry", async () => {
     start(restartedWithAPut());
     pendingFetch = Promise.withResolvers();
     const compare = {

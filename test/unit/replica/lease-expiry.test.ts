@@ -134,7 +134,7 @@ test("a follower forwards a renewal to the leader", async () => {
   expect(requests).toEqual([[["http://other:2380"], 7n]]);
 });
 
-test("a renewal that is canceled while it is forwarded fails with etcd 3.7's error", async () => {
+test("a renewal that is canceled while it is being forwarded fails with etcd 3.7's error", async () => {
   const context = { ...INTERNAL_CONTEXT, isCancelled: false };
   const setup = setUp({
     renewLease: async () => {
@@ -221,7 +221,7 @@ function fakePauseDetector(): { isLeaderConfirmed: boolean; readonly check: () =
   return { isLeaderConfirmed: true, check: () => undefined };
 }
 
-test("an unconfirmed leader revokes nothing, and the pause does not count against leases", () => {
+test("a leader revokes nothing after a process pause until it is confirmed, and extends leases by the length of the pause", () => {
   const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -253,7 +253,7 @@ test("a revocation is canceled when the leader changes, because the new leader r
   expect(contexts.map(({ isCancelled }) => isCancelled)).toEqual([true]);
 });
 
-test("a leader applies all committed entries before it reports on a lease, because the last one may be its grant", async () => {
+test("a leader applies all committed entries before it returns a lease's TTL, because the last entry may grant the lease", async () => {
   const applied = new AppliedIndex(4);
   const setup = setUp({}, { applied, commitIndex: () => 5 });
   setLeader(setup);
@@ -286,7 +286,7 @@ test("a renewal times out on a leader that makes no progress in applying entries
   await outcome;
 });
 
-test("a renewal on an unconfirmed leader waits until its leadership is confirmed or lost", async () => {
+test("a renewal waits until the cluster has confirmed the leader, and fails if leadership is lost instead", async () => {
   const pauseDetector = fakePauseDetector();
   const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
@@ -307,7 +307,7 @@ test("a renewal on an unconfirmed leader waits until its leadership is confirmed
   await rejectedRenewal;
 });
 
-test("a forwarded renewal of an expired lease fails immediately for a retry, so that it does not block a connection", async () => {
+test("a forwarded renewal of an expired lease fails at once with a retryable error, so that it does not block a connection", async () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);

@@ -55,7 +55,7 @@ describe("NodeStats", () => {
     expect([commitSeconds.count, commitSeconds.sum]).toEqual([1, 1.5]);
   });
 
-  test("counts applied lease changes and failed promotions by fault, and keeps each check's latest result", () => {
+  test("counts lease changes, counts failed promotions by cause, and keeps the latest result of each health check", () => {
     const stats = new NodeStats();
     stats.onApplyEvents([
       { kind: "lease-granted", id: 1n, ttlSeconds: 5 },
@@ -74,7 +74,7 @@ describe("NodeStats", () => {
   });
 });
 
-test("a heartbeat is late if it follows the same leader's previous one to that peer by more than two ticks", () => {
+test("a heartbeat is late if the same leader sent the previous one to that peer more than two ticks earlier", () => {
   const clock = new ManualClock();
   let lateCount = 0;
   const monitor = new HeartbeatMonitor(100, () => lateCount++);

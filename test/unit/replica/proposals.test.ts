@@ -55,7 +55,7 @@ describe("proposals", () => {
     return proposalIds(batch?.data ?? []);
   };
 
-  test("from one iteration are batched in order, and wake the loop once", () => {
+  test("proposals from one event-loop iteration are batched in order, and wake the Raft loop once", () => {
     void put();
     void put();
     expect(wakeUpCount).toBe(1);
@@ -63,14 +63,14 @@ describe("proposals", () => {
     expect(proposals.hasQueued).toBe(false);
   });
 
-  test("that Raft drops come first in the next batch", () => {
+  test("proposals that Raft drops come first in the next batch", () => {
     void put();
     expect(offerBatch("dropped")).toEqual([1n]);
     void put();
     expect(offerBatch()).toEqual([1n, 2n]);
   });
 
-  test("are resolved once, by the outcome with their ID", async () => {
+  test("a proposal is resolved once, by the outcome with its ID", async () => {
     const first = put();
     expect(proposals.hasWaiter(1n)).toBe(true);
     proposals.settle(1n, OUTCOME);
@@ -79,18 +79,18 @@ describe("proposals", () => {
     expect(proposals.hasWaiter(1n)).toBe(false);
   });
 
-  test("that are too large are rejected", async () => {
+  test("an oversized proposal is rejected", async () => {
     await expect(put("v".repeat(2_000_000))).rejects.toThrow("request-too-large");
     expect(proposals.hasQueued).toBe(false);
   });
 
-  test("are rejected while the apply lag is too large", async () => {
+  test("proposals are rejected while the apply lag is too large", async () => {
     lag = 5001;
     await expect(put()).rejects.toThrow("too-many-requests");
     expect(proposals.pending).toBe(0);
   });
 
-  test("that revoke leases are accepted up to twice the apply lag limit", async () => {
+  test("lease revocations are accepted up to twice the apply lag limit", async () => {
     const revoke = () => proposals.propose(() => bytes(""), undefined, "LeaseRevoke");
     lag = 10_000;
     void revoke();
@@ -99,7 +99,7 @@ describe("proposals", () => {
     await expect(revoke()).rejects.toThrow("too-many-requests");
   });
 
-  test("time out individually, each at its own deadline", async () => {
+  test("each proposal times out at its own deadline", async () => {
     const first = expect(put()).rejects.toThrow("timeout");
     clock.advance(500);
     const second = put();
@@ -112,7 +112,7 @@ describe("proposals", () => {
     expect(proposals.pending).toBe(0);
   });
 
-  test("that time out before Raft accepts them are never submitted", async () => {
+  test("a proposal that times out before Raft accepts it is never submitted", async () => {
     const failed = expect(put("old")).rejects.toThrow("timeout");
     clock.advance(600);
     void put("new");
@@ -121,7 +121,7 @@ describe("proposals", () => {
     expect(offerBatch()).toEqual([2n]);
   });
 
-  test("that expire during a process pause are not submitted, even before their timer fires", async () => {
+  test("a proposal that expires during a process pause is not submitted, even before its timer fires", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     // No timer has run.
     clock.nowMs += 1000;
@@ -129,7 +129,7 @@ describe("proposals", () => {
     await failed;
   });
 
-  test("from a canceled caller are not submitted, and free their place in the queue", async () => {
+  test("a canceled proposal is not submitted, and frees its place in the queue", async () => {
     const context = { isCancelled: false };
     const failed = expect(put("old", context)).rejects.toThrow("canceled");
     void put("new");
@@ -139,7 +139,7 @@ describe("proposals", () => {
     expect(proposals.pending).toBe(1);
   });
 
-  test("are reported as abandoned only if they were already submitted", async () => {
+  test("a proposal is reported as abandoned only if it was already submitted", async () => {
     const context = { isCancelled: false };
     const queued = expect(put("v", context)).rejects.toThrow("canceled");
     context.isCancelled = true;
@@ -153,7 +153,7 @@ describe("proposals", () => {
     expect(abandonedCount).toBe(1);
   });
 
-  test("that time out while offered to Raft, and are then dropped, are not offered again", async () => {
+  test("a proposal that times out while it is offered to Raft is not offered again if Raft drops it", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     const batch = proposals.nextBatch();
     clock.advance(1250);
@@ -163,7 +163,7 @@ describe("proposals", () => {
     expect(offerBatch()).toEqual([2n]);
   });
 
-  test("that wait for a leader are bounded in bytes", async () => {
+  test("the total size of the proposals that wait for a leader is limited", async () => {
     const value = "v".repeat(1_000_000);
     const capacity = Math.ceil(MAX_QUEUED_BYTES / 1_000_000);
     const waiting = Array.from({ length: capacity + 10 }, () => put(value));
@@ -180,14 +180,14 @@ describe("proposals", () => {
     expect(faults.slice(capacity - 1)).toEqual(["stopped", ...Array.from({ length: 10 }, () => "too-many-requests")]);
   });
 
-  test("that wait for a leader are bounded in number", async () => {
+  test("the number of proposals that wait for a leader is limited", async () => {
     const outcomes = Promise.allSettled(Array.from({ length: MAX_QUEUED_PROPOSALS }, () => put()));
     await expect(put()).rejects.toThrow("too-many-requests");
     proposals.fail("stopped");
     await outcomes;
   });
 
-  test("all fail when the member stops, and later ones fail immediately", async () => {
+  test("all pending proposals fail when the member stops, and later ones fail immediately", async () => {
     const failed = expect(put()).rejects.toThrow("stopped");
     proposals.fail("stopped");
     await failed;

@@ -20,7 +20,7 @@ function exhaustedScheduler() {
   return { loop, scheduler, wait, drain: () => loop.drain(read) };
 }
 
-test("each iteration has a new time budget", async () => {
+test("each event-loop iteration has a new time budget", async () => {
   const { loop, scheduler } = exhaustedScheduler();
   expect(scheduler.hasTime(loop.nowMs - 1)).toBe(true);
   expect(scheduler.hasTime(loop.nowMs)).toBe(false);
@@ -29,7 +29,7 @@ test("each iteration has a new time budget", async () => {
   expect(scheduler.hasTime(loop.nowMs)).toBe(true);
 });
 
-test("cheap connections read first, but one expensive connection reads in every iteration", async () => {
+test("cheap connections are read first, but one expensive connection is read in every iteration", async () => {
   const { wait, drain } = exhaustedScheduler();
   for (const name of ["x", "y", "z"]) wait(name, true, TOTAL_INPUT_MS);
   for (const name of ["a", "b", "c"]) wait(name, false, TOTAL_INPUT_MS / 2);

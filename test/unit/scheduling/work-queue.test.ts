@@ -25,7 +25,7 @@ function queueWith(limits: QueueLimits) {
   return { queue, resumed, enter: enqueue, drain: () => loop.drain(resumed) };
 }
 
-test("sliced work runs one slice per iteration, in order of arrival, and returns its result", async () => {
+test("time-sliced work runs one slice per event-loop iteration, in order of arrival, and returns its result", async () => {
   const { queue, resumed, drain } = queueWith(SLICED_WORK);
   function* work(name: string): Generator<undefined, string> {
     for (const slice of ["1", "2"]) {
@@ -52,7 +52,7 @@ test("cheap steps share an iteration up to the count limit, and keep their order
 test.each([
   [2, [1, 1, 1, 1, 1]],
   [0.5, [1, 2, 2]],
-])("steps of %d ms stop at the time limit", async (costMs, counts) => {
+])("an iteration stops running steps of %d ms when it reaches its time limit", async (costMs, counts) => {
   const { enter: enqueue, drain } = queueWith(SHORT_WORK);
   for (let index = 0; index < 5; index++) enqueue("step", { costMs });
   expect((await drain()).map(({ length }) => length)).toEqual(counts);

@@ -54,7 +54,7 @@ const anyRows = fc
     return unique.map(([key, size]): Row => [key, new Uint8Array(size).fill(size)]);
   });
 
-test("reads back arbitrary rows in arbitrary buckets as they were written", async () => {
+test("arbitrary rows in arbitrary buckets are read back as they were written", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.uniqueArray(fc.string({ minLength: 1, maxLength: 5, unit: "grapheme-ascii" }), { maxLength: 6 }),
@@ -71,7 +71,7 @@ test("reads back arbitrary rows in arbitrary buckets as they were written", asyn
   );
 });
 
-test("builds a valid tree for any number of rows, with at least two children per branch", async () => {
+test("the writer builds a valid tree for any number of rows, with at least two children per branch", async () => {
   for (let count = 1; count <= 4 * 7 * 7 + 40; count++) {
     const rows = largeRows(count);
     const file = await writeBuckets(new Map([["b", rows]]));
@@ -82,7 +82,7 @@ test("builds a valid tree for any number of rows, with at least two children per
 });
 
 test.each([2, 3, 4, 5, 6, 7, 8, 9, 17, 33])(
-  "builds a valid tree from %d keys that are each longer than a page",
+  "the writer builds a valid tree from %d keys that are each longer than a page",
   async (count) => {
     const rows = Array.from({ length: count }, (_, i): Row => {
       const key = new Uint8Array(5000).fill(1);
@@ -108,7 +108,7 @@ async function branchSizes(file: DiskFile): Promise<number[]> {
   return sizes;
 }
 
-test("rejects keys that are out of order when reading", async () => {
+test("the reader rejects keys that are out of order", async () => {
   const file = await writeBuckets(new Map([["b", largeRows(10).toReversed()]]));
   await expect(gather((await BboltReader.open(file)).rows("b"))).rejects.toThrow("keys are out of order");
 });

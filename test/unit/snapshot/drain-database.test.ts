@@ -12,7 +12,7 @@ function sortRows(rows: readonly SnapshotRow[]): readonly SnapshotRow[] {
   return rows.toSorted((a, b) => a.bucket.localeCompare(b.bucket) || Buffer.compare(a.key, b.key));
 }
 
-test("yields every row of a database that Kvorum wrote, and shrinks the file while reading it", async () => {
+test("drainDatabase yields every row of a database that Kvorum wrote, and shrinks the file while reading it", async () => {
   const path = join(tempFolder(), "ours.db");
   const puts = Array.from({ length: 9000 }, (_, i) =>
     putRow(i + 2, `key${String(i)}`, new Uint8Array(i % 100 === 0 ? 30_000 : 600)),
@@ -32,11 +32,14 @@ test("yields every row of a database that Kvorum wrote, and shrinks the file whi
   await file.close();
 });
 
-test.each(["keys100", "compacted", "auth", "tree3"])("yields every row of etcd's database %s", async (name) => {
-  const path = join(tempFolder(), "theirs.db");
-  const file = await nodeDisk.open(path, "create");
-  await file.write([goldenFile(`snapshots/${name}.db`)], 0);
-  const expected = await gather(readDatabase(file));
-  expect(sortRows(await gather(drainDatabase(file)))).toEqual(sortRows(expected));
-  await file.close();
-});
+test.each(["keys100", "compacted", "auth", "tree3"])(
+  "drainDatabase yields every row of etcd's database %s",
+  async (name) => {
+    const path = join(tempFolder(), "theirs.db");
+    const file = await nodeDisk.open(path, "create");
+    await file.write([goldenFile(`snapshots/${name}.db`)], 0);
+    const expected = await gather(readDatabase(file));
+    expect(sortRows(await gather(drainDatabase(file)))).toEqual(sortRows(expected));
+    await file.close();
+  },
+);

@@ -13,14 +13,14 @@ function startClock() {
   return { clock, after: advanceBy };
 }
 
-test("advances like a normal clock while the process runs", () => {
+test("the clock advances normally while the process runs", () => {
   const { clock, after: advanceBy } = startClock();
   const fromMs = clock.nowMs();
   for (let poll = 0; poll < 100; poll++) advanceBy(50);
   expect(clock.nowMs() - fromMs).toBe(5000);
 });
 
-test("excludes a pause, but counts the time before and after it", () => {
+test("the clock excludes a pause, but counts the time before and after it", () => {
   const { clock, after: advanceBy } = startClock();
   const fromMs = clock.nowMs();
   advanceBy(10);
@@ -31,7 +31,7 @@ test("excludes a pause, but counts the time before and after it", () => {
   expect(clock.nowMs() - fromMs).toBe(50);
 });
 
-test("detects no pauses before it is started or after it is stopped", () => {
+test("the clock detects no pauses before it is started or after it is stopped", () => {
   const time = { ms: 0 };
   const clock = new AwakeClock(() => time.ms);
   time.ms = 5000;

@@ -11,7 +11,7 @@ test.each<[string, (run: () => void) => unknown]>([
   ["an interval", (run) => every(3 * MONTH_MS, run)],
   ["a pause", (run) => pause(3 * MONTH_MS).then(run)],
   ["a client's sleep", (run) => realTiming.sleep(3 * MONTH_MS).then(run)],
-])("%s fires after exactly three months when set to that duration", async (_label, wait) => {
+])("%s of three months fires after exactly that time", async (_label, wait) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const run = vi.fn<() => void>();

@@ -13,6 +13,6 @@ test.each(["README.md", "charts/kvorum/README.md", "docs/operator/install.md"])(
   },
 );
 
-test("the tests have a release of Kubernetes for each end of the supported range", () => {
+test("the tested Kubernetes versions range from the oldest to the newest supported one", () => {
   expect([KUBERNETES_MINORS[0], KUBERNETES_MINORS.at(-1)]).toEqual([OLDEST_KUBERNETES, NEWEST_KUBERNETES_MINOR]);
 });

@@ -19,7 +19,7 @@ describe("DialBackoff", () => {
 
   const enqueue = (name: string): (() => void) => backoff.enqueue(() => void events.push(name));
 
-  test("allows one attempt at a time until the peer responds, and then all of them", () => {
+  test("allows one attempt at a time until the peer responds, and then runs all waiting attempts", () => {
     for (const name of ["a", "b", "c"]) enqueue(name);
     expect(events).toEqual(["a"]);
     backoff.onResponse();
@@ -96,7 +96,7 @@ describe("DialBackoff", () => {
     expect(events).toEqual(["a", "opened", "b", "c"]);
   });
 
-  test("skips the delay when the peer seems to be back", () => {
+  test("retryNow skips the delay before the next attempt", () => {
     enqueue("a");
     backoff.onFailure();
     enqueue("b");
@@ -109,7 +109,7 @@ describe("DialBackoff", () => {
     expect(events.at(-1)).toBe("c");
   });
 
-  test("lets exactly one attempt overtake a hanging one when the peer seems to be back", () => {
+  test("retryNow starts exactly one more attempt while an earlier one hangs", () => {
     for (const name of ["a", "b", "c"]) enqueue(name);
     backoff.retryNow();
     expect(events).toEqual(["a", "b"]);

@@ -121,7 +121,7 @@ test.each([
   expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
 });
 
-test("a connection counts as a member's once it has carried Raft messages or a stream", async () => {
+test("a connection is attributed to a member once it has carried that member's Raft messages or stream", async () => {
   const [member1, member2] = await connectedPair();
   expect([member1.members.size, member2.members.size]).toEqual([2, 2]);
   const isolatedMember = await TestMember.start(N2);
@@ -137,7 +137,7 @@ test("a connection counts as a member's once it has carried Raft messages or a s
   }
 });
 
-test("a recorded append is accepted from the pipeline with an empty 204 response", async () => {
+test("an append that was recorded from etcd's pipeline is accepted with an empty 204 response", async () => {
   const member3 = await TestMember.start(N3);
   const response = await send(member3, "POST", "/raft", {
     headers: COMPATIBLE_HEADERS,
@@ -219,38 +219,45 @@ function snapshotFrame(index: number): Uint8Array {
 }
 
 test.each([
-  [false, "aborts an incoming one", "that has become obsolete", ["cut", "whole 8"]],
-  [true, "waits for an incoming one", "that is still needed", ["whole 7", "whole 8"]],
-])("a newer snapshot (older one is useful: %s) %s %s", async (isUseful, _does, _when, outcomes) => {
-  const member2 = await TestMember.start(N2);
-  const events: string[] = [];
-  const receiveStarted = Promise.withResolvers<undefined>();
-  const usefulnessChecked = Promise.withResolvers<undefined>();
-  member2.handlers.onSnapshot = async ({ snapshot }, body) => {
-    receiveStarted.resolve(undefined);
-    try {
-      for await (const _ of body);
-      events.push(`whole ${String(snapshot?.metadata.index)}`);
-    } catch (error) {
-      events.push("cut");
-      throw error;
-    }
-  };
-  member2.handlers.isSnapshotStillUseful = () => {
-    usefulnessChecked.resolve(undefined);
-    return isUseful;
-  };
-  const first = request(`${member2.url}/raft/snapshot`, { method: "POST", headers: COMPATIBLE_HEADERS, agent: false });
-  const ended = new Promise((resolve) => first.once("error", resolve).once("response", resolve));
-  first.write(Buffer.concat([snapshotFrame(7), Buffer.from("a part")]));
-  await receiveStarted.promise;
-  const second = send(member2, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body: snapshotFrame(8) });
-  await usefulnessChecked.promise;
-  if (isUseful) first.end("the rest");
-  expect((await second).status).toBe(204);
-  await ended;
-  expect(events).toEqual(outcomes);
-});
+  [false, "aborts a transfer", "that has become obsolete", ["cut", "whole 8"]],
+  [true, "waits for a transfer", "that is still needed", ["whole 7", "whole 8"]],
+])(
+  "an older snapshot is still arriving (useful: %s), and a newer snapshot %s %s",
+  async (isUseful, _does, _when, outcomes) => {
+    const member2 = await TestMember.start(N2);
+    const events: string[] = [];
+    const receiveStarted = Promise.withResolvers<undefined>();
+    const usefulnessChecked = Promise.withResolvers<undefined>();
+    member2.handlers.onSnapshot = async ({ snapshot }, body) => {
+      receiveStarted.resolve(undefined);
+      try {
+        for await (const _ of body);
+        events.push(`whole ${String(snapshot?.metadata.index)}`);
+      } catch (error) {
+        events.push("cut");
+        throw error;
+      }
+    };
+    member2.handlers.isSnapshotStillUseful = () => {
+      usefulnessChecked.resolve(undefined);
+      return isUseful;
+    };
+    const first = request(`${member2.url}/raft/snapshot`, {
+      method: "POST",
+      headers: COMPATIBLE_HEADERS,
+      agent: false,
+    });
+    const ended = new Promise((resolve) => first.once("error", resolve).once("response", resolve));
+    first.write(Buffer.concat([snapshotFrame(7), Buffer.from("a part")]));
+    await receiveStarted.promise;
+    const second = send(member2, "POST", "/raft/snapshot", { headers: COMPATIBLE_HEADERS, body: snapshotFrame(8) });
+    await usefulnessChecked.promise;
+    if (isUseful) first.end("the rest");
+    expect((await second).status).toBe(204);
+    await ended;
+    expect(events).toEqual(outcomes);
+  },
+);
 
 test("the probing endpoint returns the time in the format of etcd's prober", async () => {
   const response = await send(await TestMember.start(N2), "GET", "/raft/probing");

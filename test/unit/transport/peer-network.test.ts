@@ -191,7 +191,7 @@ test("buffering for a peer that does not read is bounded, and further messages a
   expect(member1.network.pendingBytesTo(N2)).toBe(0);
 });
 
-test("a proposal is sent together with the other messages of its iteration", async () => {
+test("a proposal is sent together with the other messages of the same event-loop iteration", async () => {
   const [member1, member2] = await connectedPair();
   const proposal = message({ type: MessageType.Prop, entries: [entry(0)] });
   member1.network.send([heartbeat(1), proposal, heartbeat(2), proposal]);
@@ -326,7 +326,7 @@ test("an unresponsive peer is dialed over one connection at a time, and its queu
   expect(await settledConnectionCount(sockets)).toBe(2);
 });
 
-test("the attempt after one that hung goes to the next URL", async () => {
+test("after a dial attempt hangs, the next attempt goes to the next URL", async () => {
   const clock = new ManualClock();
   const [first, second] = [await startSilentPort(), await startSilentPort()];
   await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [first.url, second.url] }] });
@@ -346,7 +346,7 @@ test("a peer that dials in is redialed immediately, even while an earlier attemp
   expect(await settledConnectionCount(sockets)).toBe(2);
 });
 
-test("redials wait until 100 ms after the last one", async () => {
+test("a redial waits until 100 ms after the previous dial", async () => {
   const clock = new ManualClock();
   let dials = 0;
   const rejectingServer = createServer((_request, response) => {
@@ -411,7 +411,7 @@ test("after a process pause, a peer counts as seen only once it sends a message"
   await vi.waitFor(() => expect(member1.network.isSeenSincePause(N2)).toBe(true), WAIT_OPTIONS);
 });
 
-test("a snapshot arrives whole, is reported once and released once", async () => {
+test("a snapshot arrives complete, and is reported once and released once", async () => {
   const [member1, member2] = await connectedPair();
   const chunks = Array.from({ length: 200 }, (_, i) => new Uint8Array(64 * 1024).fill(i));
   const arrived: Buffer[] = [];
@@ -548,8 +548,11 @@ test("replies to an unknown sender go to the URLs that it advertised", async () 
 });
 
 test.each([
-  ["is of a local type", message({ type: MessageType.Hup })],
-  ["comes from a local target", { ...heartbeat(1), from: 0xffff_ffff_ffff_ffffn }],
+  ["has a type that is only for local use", message({ type: MessageType.Hup })],
+  [
+    "has the ID of one of Raft's local storage threads as its sender",
+    { ...heartbeat(1), from: 0xffff_ffff_ffff_ffffn },
+  ],
   ["is for another member", heartbeat(1, N3)],
   ["comes from a removed member", heartbeat(1, N2, N3)],
   ["is a snapshot without its data", snapshotMessage()],

@@ -8,7 +8,7 @@ import { connectedPair, message, N2 } from "../../support/peer-member.ts";
 
 const confState = { voters: [N2], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
-test("a sender waits as long as the import makes progress, and ten minutes after that", async () => {
+test("a snapshot sender waits as long as the receiver's import makes progress, and aborts after ten minutes without progress", async () => {
   const clock = new ManualClock();
   const [sender, receiver] = await connectedPair({ clock });
   const importing = Promise.withResolvers<(() => void) | undefined>();

@@ -40,19 +40,19 @@ const snapshotItem = (index: number): WalItem => ({
   snapshot: { index, term: 1, confState: undefined },
 });
 
-test("does not emit an entry that was replaced before it was committed", () => {
+test("an entry that was replaced before it was committed is not emitted", () => {
   const items = [entryItem(1, 1), entryItem(2, 1), entryItem(3, 1), commitItem(1), entryItem(2, 2), commitItem(2)];
   expect(collect(items)).toEqual({ entries: ["1.1", "2.2"], gaps: [], lost: undefined, uncommitted: 0 });
 });
 
-test("holds back entries that are still uncommitted at the end of the log", () => {
+test("entries that are still uncommitted at the end of the log are not emitted", () => {
   expect(collect([entryItem(1, 1), entryItem(2, 1), commitItem(1)])).toMatchObject({
     entries: ["1.1"],
     uncommitted: 1,
   });
 });
 
-test("reports a gap for a snapshot beyond the log, but not for one within it", () => {
+test("a gap is reported for a snapshot beyond the log, but not for one within it", () => {
   const items = [
     entryItem(1, 1),
     commitItem(1),
@@ -65,15 +65,15 @@ test("reports a gap for a snapshot beyond the log, but not for one within it", (
   expect(collect(items)).toEqual({ entries: ["1.1", "8.3"], gaps: ["2-7"], lost: undefined, uncommitted: 0 });
 });
 
-test("reports an initial gap if the start of the log was released", () => {
+test("an initial gap is reported if the log's first entries were deleted", () => {
   expect(collect([commitItem(4), entryItem(5, 1), commitItem(5)])).toMatchObject({ entries: ["5.1"], gaps: ["1-4"] });
 });
 
-test("reports committed entries that are missing", () => {
+test("committed entries that are missing from the log are reported as lost", () => {
   expect(collect([entryItem(1, 1), commitItem(3)]).lost).toEqual({ from: 2, to: 3 });
 });
 
-test("resumes after the given index", () => {
+test("only entries after the given index are emitted", () => {
   expect(collect([entryItem(1, 1), entryItem(2, 1), commitItem(2), entryItem(3, 1), commitItem(3)], 2).entries).toEqual(
     ["3.1"],
   );
@@ -81,7 +81,7 @@ test("resumes after the given index", () => {
 
 const step = fc.record({ back: fc.nat(3), count: fc.integer({ min: 1, max: 4 }), commits: fc.nat(4) });
 
-test("emits the committed prefix of the final log, regardless of which entries were overwritten", () => {
+test("the committed prefix of the final log is emitted, regardless of which entries were overwritten", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const items: WalItem[] = [];

@@ -25,7 +25,7 @@ test.each([
   ["member", "member", 0, 0],
   ["segments", "segments", 0, 0],
   ["segments", "segments-from-19", 19, 1],
-])("reads the same contents from etcd's log %s as etcd does: %s", async (name, expected, index, term) => {
+])("reading etcd's log %s gives the same contents as etcd reads (%s.json)", async (name, expected, index, term) => {
   const { wal, ...contents } = await Wal.open(nodeDisk, copyGoldenFolder(`wal/${name}`), { from: { index, term } });
   const { snapshots, ...golden } = goldenJson(`wal/${expected}.json`);
   expect(asGoContents(contents)).toEqual(golden);
@@ -34,7 +34,7 @@ test.each([
 });
 
 // A single etcd 3.7.4 member wrote this log, with puts of the keys a and b.
-test("reads a log from etcd 3.7, whose normal entries have no type", async () => {
+test("a log from etcd 3.7, whose normal entries have no type, can be read", async () => {
   const from = { index: 0, term: 0 };
   const { wal, entries, hardState } = await Wal.open(nodeDisk, copyGoldenFolder("wal/member-3.7"), { from });
   await wal.close();
@@ -47,7 +47,7 @@ test("reads a log from etcd 3.7, whose normal entries have no type", async () =>
   expect(keys).toEqual(["a", "b"]);
 });
 
-test("rejects a record without a type, which etcd 3.7 refuses to write", async () => {
+test("a record without a type, which etcd 3.7 refuses to write, is rejected", async () => {
   const folder = copyGoldenFolder("wal/member-3.7");
   const file = join(
     folder,
@@ -61,7 +61,7 @@ test("rejects a record without a type, which etcd 3.7 refuses to write", async (
   await expect(Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } })).rejects.toThrow("unknown record type 0");
 });
 
-test("finds the same valid snapshot markers as etcd", async () => {
+test("the valid snapshot records are the same ones that etcd finds", async () => {
   const markers = await readSnapshotMarkers(nodeDisk, goldenPath("wal/member"));
   expect(markers).toHaveLength(goldenJson("wal/member.json").snapshots.length);
   expect(markers[0]).toEqual({ index: 0, term: 0, confState: undefined });
@@ -72,7 +72,7 @@ test("finds the same valid snapshot markers as etcd", async () => {
   });
 });
 
-test("writes the same bytes as etcd's wal package for the same appends", async () => {
+test("the same appends produce the same bytes as in etcd's wal package", async () => {
   const folder = join(tempFolder(), "wal");
   await writeSampleLog(nodeDisk, folder, 40960, 40);
   const [name = ""] = readdirSync(goldenPath("wal/single"));
@@ -80,7 +80,7 @@ test("writes the same bytes as etcd's wal package for the same appends", async (
   expect(Buffer.compare(readFileSync(join(folder, name)), goldenFile(`wal/single/${name}`))).toBe(0);
 });
 
-test("reads a log item by item without opening it for writing", async () => {
+test("a log can be read item by item without opening it for writing", async () => {
   const items: WalItem[] = [];
   await readWal(nodeDisk, goldenPath("wal/segments"), (item) => items.push(item));
   const kinds = Map.groupBy(items, (item) => item.kind);
@@ -89,7 +89,7 @@ test("reads a log item by item without opening it for writing", async () => {
   expect(kinds.get("snapshot")).toHaveLength(2);
 });
 
-test("appends to a log that etcd wrote", async () => {
+test("entries can be appended to a log that etcd wrote", async () => {
   const folder = copyGoldenFolder("wal/segments");
   const from = { index: 19, term: 1 };
   const { wal, ...before } = await Wal.open(nodeDisk, folder, { from, segmentBytes: 8192 });

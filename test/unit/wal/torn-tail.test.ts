@@ -98,7 +98,7 @@ test("a final write that is torn at any sector boundary is truncated to complete
   }
 });
 
-test("a torn segment is preserved in a .broken file, and an intact segment is not", async () => {
+test("a torn segment is copied to a .broken file, and an intact segment is not", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1, 300), entry(2, 2000)], sync: true });
   await wal.close();

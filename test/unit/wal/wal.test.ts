@@ -111,7 +111,7 @@ test.each([
   expect(counts.get("fillHole")).toBeLessThanOrEqual(maxFills);
 });
 
-test("the next segment is preallocated under large batches too", async () => {
+test("the next segment is also preallocated when batches are large", async () => {
   const disk = await newDisk();
   const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 2_000_000 });
   const counts = countOperations(disk);
@@ -176,7 +176,7 @@ test("released segments are deleted, and reading from the snapshot still works",
   await expect(Wal.open(disk, folder, { from })).rejects.toThrow("no segment covers index 0");
 });
 
-test("released segments are kept on request", async () => {
+test("released segments are not deleted if keepReleasedSegments is set", async () => {
   const disk = await newDisk();
   const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 1024, keepReleasedSegments: true });
   for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], sync: true });
@@ -185,7 +185,7 @@ test("released segments are kept on request", async () => {
   expect(await disk.list(folder)).toEqual(before);
 });
 
-test("a snapshot that replaces the log may be far ahead of it", async () => {
+test("a snapshot that replaces the log may have an index far beyond the last entry", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });
   await wal.append({
@@ -202,7 +202,7 @@ test("a snapshot that replaces the log may be far ahead of it", async () => {
 
 test.each([
   ["a different term", { index: 0, term: 3 }, "the snapshot at 0 has term 0, not 3"],
-  ["no marker in the log", { index: 1, term: 1 }, "there is no snapshot at index 1, term 1"],
+  ["no snapshot record in the log", { index: 1, term: 1 }, "there is no snapshot at index 1, term 1"],
 ])("reading from a snapshot with %s is rejected", async (_, position, message) => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });
@@ -211,7 +211,7 @@ test.each([
 });
 
 test.each(["write", "datasync", "rename", "syncFolder"])(
-  "a failed %s is permanent, and a later append rejects with the same error",
+  "a failed %s fails the log permanently, and a later append rejects with the same error",
   async (operation) => {
     const { disk, wal } = await newWal(100);
     disk.hook = (currentOperation) => {
@@ -309,7 +309,7 @@ test("a temporary failure to preallocate a segment does not fail the log or leav
   expect(entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
 });
 
-test("a deferred hard state costs no write of its own and is written with the next append", async () => {
+test("a deferred hard state causes no write of its own and is written with the next append", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], hardState: hardStateAt(0), sync: true });
   const counts = countOperations(disk);

@@ -13,8 +13,8 @@ export const KEYS: Axis = {
   name: "keys",
   unit: "keys",
   method:
-    "One store of 256-byte values grows from point to point. A restart follows kill -9, and lasts until the first read. " +
-    "The bytes per key are the memory after the restart, less that of an empty member. They include the revisions of the timed puts.",
+    "One store of 256-byte values grows to each measured size. A restart is timed after kill -9, until the first successful read. " +
+    "The bytes per key are based on the memory after the restart, minus the memory of an empty member. They include the revisions of the timed puts.",
   defaultPoints: () => [100_000, 1_000_000, 3_000_000, 10_000_000],
   minPoint: 1,
   curves: [

@@ -10,8 +10,8 @@ export const LARGEST: Axis = {
   name: "largest",
   unit: "GB",
   method:
-    "One member holds values of 10 KiB. A restart follows kill -9, and lasts until the first read. " +
-    "The snapshot is streamed beside a lone writer, checked and discarded.",
+    "One member holds values of 10 KiB. A restart is timed after kill -9, until the first successful read. " +
+    "The snapshot is streamed while a single client writes, and is then checked and discarded.",
   defaultPoints: () => [Math.max(1, Math.min(MAX_DEFAULT_GB, Math.floor(freeBytes() / 2 / GB)))],
   minPoint: 0.001,
   isKvorumOnly: true,

@@ -30,9 +30,9 @@ export const LEASES: Axis = {
   name: "leases",
   unit: "leases",
   method:
-    "One member gains long leases without keys from point to point. At each point, further leases expire within one second: " +
-    "a tenth as many, but at least enough to outlast the observation. Both servers limit the rate of revocation. " +
-    "A lone writer observes the start of the expiry. Its rate and cost are then measured without any client.",
+    "One member is given more long-lived leases without keys at each point. Additional leases then expire within one second: " +
+    "a tenth as many, but enough for revocation to last through the measurement. Both servers limit the rate of revocation. " +
+    "A single client writes while the expiry starts. The rate and CPU cost of revocation are then measured without any client.",
   defaultPoints: () => [10_000, 100_000, 1_000_000],
   minPoint: 1,
   curves: [

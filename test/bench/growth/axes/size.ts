@@ -24,8 +24,8 @@ export const SIZE: Axis = {
   name: "size",
   unit: "GB",
   method:
-    "One store of 10 KiB values grows from point to point, and keeps the revisions of the timed puts. " +
-    "The snapshot is saved to a file, which the server's own etcdutl restores. A lone writer runs beside the snapshot and the catch-up. " +
+    "One store of 10 KiB values grows to each measured size, and keeps the revisions of the timed puts. " +
+    "The snapshot is saved to a file, which the server's own etcdutl restores. A single client writes during the snapshot and the catch-up. " +
     "A new learner has caught up when it serves reads and is less than half a second behind. Its keys are then counted and sampled.",
   defaultPoints: () => [1, 3, 10],
   minPoint: 0.001,
@@ -36,8 +36,8 @@ export const SIZE: Axis = {
     { step: "restore", figure: "seconds", title: "time, s" },
     { step: "restore", figure: "peakMib", title: "peak memory, MiB" },
     { step: "catch-up", figure: "seconds", title: "time, s" },
-    { step: "catch-up", figure: "leaderPeakMib", title: "leader's peak, MiB" },
-    { step: "catch-up", figure: "learnerPeakMib", title: "learner's peak, MiB" },
+    { step: "catch-up", figure: "leaderPeakMib", title: "leader's peak memory, MiB" },
+    { step: "catch-up", figure: "learnerPeakMib", title: "learner's peak memory, MiB" },
     { step: "catch-up", figure: "longestWaitMs", title: "writer's longest wait, ms", isDetail: true },
   ],
   // The store, the snapshot and the restored copy exist together. etcd does not compress, and keeps a longer log.

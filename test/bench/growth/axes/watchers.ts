@@ -18,7 +18,7 @@ export const WATCHERS: Axis = {
   unit: "watchers",
   method:
     "A fresh member has watchers of single keys or of ranges, on 10 streams. A put of 256 bytes matches 0, 1 or 100 of them. " +
-    "Every event must arrive. The CPU time includes the delivery of events that lag behind the puts, and the rate does not.",
+    "Every event must arrive. The CPU time includes the delivery of events that lag behind the puts. The put rate does not include that time.",
   defaultPoints: () => [1000, 10_000, 100_000],
   minPoint: SHARED_WATCHERS + 1,
   curves: [

@@ -110,7 +110,7 @@ export class ServerFixture implements ServerEndpoints {
       name: bytes(this.uniqueName()),
       lease: await this.createLease(),
     });
-    if (!leader) throw new Error("root has won no election");
+    if (!leader) throw new Error("root's campaign returned no leader key");
     return leader;
   }
 

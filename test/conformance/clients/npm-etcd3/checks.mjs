@@ -73,7 +73,7 @@ const CHECKS = {
     await lease.keepaliveOnce();
     await lease.revoke();
     const value = await client.get(`${PREFIX}l`).string();
-    expect(value === null, `the key is still there: ${String(value)}`);
+    expect(value === null, `the key still exists: ${String(value)}`);
   },
   lock: async (client) => {
     const first = client.lock(`${PREFIX}lock`).ttl(10);

@@ -76,7 +76,7 @@ test("removes the archiver during hibernation and when spec.archive is removed",
   expect([hasArchiver(), archivingCondition(), scheduleStatus().archive]).toEqual([false, undefined, undefined]);
 });
 
-test("rejects a volume that only one node can mount", async () => {
+test("rejects a backup store on a volume that only one node can mount", async () => {
   simulation.objects.create("stores", etcdBackupStore(VOLUME, "v"));
   simulation.objects.create("claims", {
     kind: "PersistentVolumeClaim",
@@ -99,7 +99,7 @@ test("a backup from the archive needs no cluster, and never counts as the cluste
 
 const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T11:00:00.000Z", revision: 9 };
 
-test("a gap sets Archiving to False, raises one event, and triggers a backup even right after the initial one", async () => {
+test("a gap in the archive sets Archiving to False, raises one event, and triggers a backup even right after the initial backup", async () => {
   const events = collectEvents(simulation);
   await createArchivingSchedule();
   await reportArchiveState({}, { backupCause: "a start", isInterrupted: true });
@@ -147,7 +147,7 @@ test("the Job that checks a backup for an in-place restore references the first 
   expect(spec.containers[0].volumeMounts.map((mount) => mount.name)).not.toContain(name);
 });
 
-test("a rehearsal rebuilds the revision in status.archive, and a failure message names the archive", async () => {
+test("a rehearsal (a trial restore) rebuilds the revision in status.archive, and its failure message names the archive", async () => {
   await createArchivingSchedule({ immediate: true });
   await reportArchiveState(WINDOW);
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@hourly" } } });

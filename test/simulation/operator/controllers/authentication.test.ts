@@ -78,7 +78,7 @@ test("migrates a cluster to TLS while authentication is enabled", async () => {
 describe("spec.auth", () => {
   const SPEC = { replicas: 1, storage: { size: "1Gi" }, tls: { mode: "Required" } } as const;
 
-  test("enables authentication, still scales the cluster, and disables authentication before TLS", async () => {
+  test("enabling authentication still allows scaling, and authentication is disabled before TLS is", async () => {
     await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
     expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, { enabled: true }]);
     await simulation.settle({ replicas: 2 });
@@ -88,7 +88,7 @@ describe("spec.auth", () => {
     expect(simulation.cluster().status?.tls?.mode).toBe("Disabled");
   });
 
-  test("leaves authentication unchanged when unset, and keeps TLS while authentication is enabled", async () => {
+  test("unsetting spec.auth leaves authentication unchanged, and TLS stays on while authentication is enabled", async () => {
     await createHealthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
     await simulation.settle({ auth: null });
     expect([isAuthEnabled(), simulation.cluster().status?.auth]).toEqual([true, undefined]);
@@ -112,14 +112,14 @@ describe("the Secret of a user whose cluster is hibernated", () => {
     await simulation.settle({ replicas: 0 });
   });
 
-  test("is renewed", async () => {
+  test("the user's certificate is renewed during hibernation", async () => {
     await simulation.advanceDays(400);
     expect(secretCertificate(simulation.readSecret("shop"))?.validToDate.getTime()).toBeGreaterThan(
       simulation.clock.nowMs,
     );
   });
 
-  test("is re-created after it is deleted", async () => {
+  test("the user's Secret is re-created if it is deleted during hibernation", async () => {
     simulation.objects.delete("secrets", "shop");
     await simulation.advanceDays(1);
     expect(simulation.objects.find("secrets", "shop")).toBeDefined();

@@ -69,7 +69,7 @@ const EVENTS = {
 const EVENT_NAMES = ["authority", "host", "loss", "months"] as const;
 
 test.each(EVENT_NAMES.flatMap((first) => EVENT_NAMES.map((second) => [first, second] as const)))(
-  "a member that was offline for up to 80 days stays trusted, and the original CA is dropped: authority, %s, %s",
+  "a member that was offline for up to 80 days stays trusted, and the original CA is dropped, after a CA switch followed by the events %s and %s",
   async (...events) => {
     const original = secretCertificate(simulation.readSecret("x-kvorum-authority"))?.toString();
     await simulation.advanceDays(200);

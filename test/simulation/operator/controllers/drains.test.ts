@@ -87,6 +87,6 @@ test("deletes a pod that cannot start if the disruption budget rejects its evict
   for (const { metadata } of simulation.objects.list("pods")) simulation.objects.delete("pods", metadata.name);
   await simulation.runUntil("no pod is ready", () => simulation.cluster().status?.readyReplicas === 0);
   simulation.objects.patch("clusters", "x", { spec: { image: { repository: null } } });
-  await simulation.runUntil("the former image has healed the cluster", () => isHealthy(3));
+  await simulation.runUntil("the cluster is healthy with the former image", () => isHealthy(3));
   expect(simulation.kube.requestedPermissions).toContain("delete core/pods");
 });

@@ -34,7 +34,7 @@ function expectBlocked(reason: string, message: string, podsCreated = 1): void {
 }
 
 describe("limits that do not fit the data or the volumes", () => {
-  test("a quota below the data size changes neither a pod nor the template until the data fits", async () => {
+  test("a quota below the data size is not applied to the template or to any pod until the data fits", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     const before = template();
@@ -130,7 +130,7 @@ describe("lower limits while the members' sizes are unknown", () => {
     expect(memoryLimit()).toBe("256Mi");
   });
 
-  test("a memory limit that has reached the template is compared with the running pods", async () => {
+  test("a lower memory limit that is already in the template is still checked against the running members' key index", async () => {
     await createHealthyCluster(simulation, SPEC);
     simulation.beforeReconcile = () => {
       if (memoryLimit() === "256Mi") simulation.members.space.indexBytes = 70 * MEBIBYTE;
@@ -150,7 +150,7 @@ function refuseDryRun(refusedKind: string, message: string | undefined, status =
     verb === "dry-run" && kind === refusedKind && message ? new KubeError(fault, message, { status }) : undefined;
 }
 
-describe("the dry run of a replacement", () => {
+describe("the dry run that precedes the replacement of a pod or claim", () => {
   test.each([
     ["a LimitRange", LIMIT_RANGE_MESSAGE, 403],
     ["a webhook that is down", "failed calling webhook", 500],
@@ -194,7 +194,7 @@ describe("the dry run of a replacement", () => {
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
 
-  test("no member is removed for a renewal while its new pod or claim would be rejected", async () => {
+  test("no member is removed to get a new volume while its new pod or claim would be rejected", async () => {
     await createHealthyCluster(simulation, { ...SPEC, replicas: 3 });
     const [raft] = simulation.members.rafts.values();
     refuseDryRun("Pod", LIMIT_RANGE_MESSAGE);

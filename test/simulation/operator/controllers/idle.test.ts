@@ -20,7 +20,7 @@ test("a cluster in its desired state causes no API requests other than lists and
   expect(operator.kube.calls.slice(callsBefore).filter(({ verb }) => verb !== "watch" && verb !== "list")).toEqual([]);
 });
 
-test("a new operator applies each object once, and does not write the status", async () => {
+test("a newly started operator applies each object once, and does not write the status", async () => {
   const writesBefore = operator.kube.writes.length;
   await operator.startProcess();
   await operator.advance(QUIET_MS);

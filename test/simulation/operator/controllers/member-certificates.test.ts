@@ -133,7 +133,7 @@ test("a new member's certificate includes a removed host name that the other cer
   ]);
 });
 
-test("a new CA waits for the Secret of every member", async () => {
+test("a CA rotation does not advance until every member's Secret trusts the new CA", async () => {
   refuseSecret("x-kvorum-member-2");
   simulation.objects.delete("secrets", "x-kvorum-authority");
   await simulation.advanceDays(1);
@@ -183,7 +183,7 @@ test("under a quota, creates the Secrets that are in use before those that no po
   expect([memberSecretNames(), objects.list("secrets").length]).toEqual(["members", maxSecrets]);
 });
 
-describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods %s is re-created", (podBehavior) => {
+describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods %s", (podBehavior) => {
   async function deleteStatefulSet(): Promise<void> {
     const { objects } = simulation;
     await simulation.settle({ paused: true });
@@ -197,7 +197,7 @@ describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods
   }
 
   test.each(["x-kvorum-member-3", "x-kvorum-backup"])(
-    "although the Secret %s, which no pod reads, is rejected",
+    "the StatefulSet is re-created although the Secret %s, which no pod reads, is rejected",
     async (name) => {
       refuseSecret(name);
       if (name === "x-kvorum-backup") simulation.objects.delete("secrets", name);
@@ -207,14 +207,14 @@ describe.each(["stay", "are deleted with it"])("a deleted StatefulSet whose pods
     },
   );
 
-  test("with the shared certificate while a member's own Secret is rejected", async () => {
+  test("the StatefulSet is re-created with the shared certificate while a member's own Secret is rejected", async () => {
     await revertToSharedCertificate();
     refuseSecret("x-kvorum-member-1");
     await deleteStatefulSet();
     expect(state()).toEqual([true, ["Shared", "Shared", "Shared"], []]);
   });
 
-  test("only when every member has a certificate", async () => {
+  test("the StatefulSet is not re-created while a member has no certificate", async () => {
     refuseSecret("x-kvorum-member-2");
     simulation.objects.delete("secrets", "x-kvorum-member-2");
     await deleteStatefulSet();

@@ -76,7 +76,7 @@ test("emits LearnerAdded once per learner, after the learner has been added", as
   ]);
 });
 
-test("logs a change that the members do not accept yet only once, and gives the reason in the condition", async () => {
+test("a membership change that the members do not accept yet is logged only once, and the condition gives the reason", async () => {
   const { log, messages } = await collectOutput("a cluster scales from three to five members");
   const refused = log.filter((line) => line.includes("does not accept the change yet"));
   expect(refused.length).toBeGreaterThan(0);

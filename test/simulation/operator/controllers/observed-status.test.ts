@@ -34,8 +34,8 @@ function setClaimCondition(type: string, message: string): void {
   simulation.objects.setStatus("claims", "data-x-0", { conditions });
 }
 
-describe("an expansion that the provider does not perform", () => {
-  test("keeps the real size in the status, stalls with the claim's warning, and can be reverted", async () => {
+describe("a volume expansion that the storage provider does not perform", () => {
+  test("the status keeps the real size, the expansion stalls with the claim's warning, and the change can be reverted", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     await simulation.settle({ storage: { size: "20Ti" } });
     expect([
@@ -59,7 +59,7 @@ describe("an expansion that the provider does not perform", () => {
     expect([conditionState("Ready"), simulation.environment.podsCreated]).toEqual(["True ClusterAvailable", 1]);
   });
 
-  test("stalls five minutes after its request, even if the cluster was not Ready before", async () => {
+  test("the expansion stalls five minutes after it is requested, even if the cluster was not Ready before", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     simulation.members.space.store(50 * MEBIBYTE);
     await simulation.settle({ server: { quotaBackendBytes: "16Mi" } });
@@ -70,7 +70,7 @@ describe("an expansion that the provider does not perform", () => {
     expect(conditionState("Ready")).toBe("False ExpansionStalled");
   });
 
-  test("stalls at once if the claim has an error, and a corrected size reaches the claim", async () => {
+  test("the expansion stalls at once if the claim has an error, and a corrected size is applied to the claim", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     await simulation.settle({ storage: { size: "20Ti" } });
     setClaimCondition("ControllerResizeError", "too large");
@@ -80,7 +80,7 @@ describe("an expansion that the provider does not perform", () => {
     expect(requestedSize()).toBe("20Gi");
   });
 
-  test("names FileSystemResizePending, and blocks neither a restart nor a defragmentation", async () => {
+  test("the status reports FileSystemResizePending, which blocks neither a restart nor a defragmentation", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     await simulation.settle({ storage: { size: "1Gi" } });
     setClaimCondition("FileSystemResizePending", "");
@@ -93,7 +93,7 @@ describe("an expansion that the provider does not perform", () => {
     expect(simulation.members.space.defragmented).toHaveLength(1);
   });
 
-  test("is reverted by removing autoGrow, if autoGrow started it", async () => {
+  test("removing autoGrow reverts an expansion that autoGrow started", async () => {
     await createHealthyCluster(simulation, {
       ...NON_EXPANDING_SPEC,
       storage: { ...NON_EXPANDING_SPEC.storage, autoGrow: { limit: "1Gi" } },
@@ -106,14 +106,14 @@ describe("an expansion that the provider does not perform", () => {
   });
 });
 
-test("a volume that is larger than requested shows its capacity, and needs no expansion up to it", async () => {
+test("the status shows the capacity of a volume that is larger than requested, and no expansion is needed up to that capacity", async () => {
   simulation.environment.smallestVolume = "1Gi";
   await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
   await simulation.settle({ storage: { size: "1Gi" } });
   expect([status().volumeSize, requestedSize(), isClusterHealthy(simulation)]).toEqual(["1Gi", "256Mi", true]);
 });
 
-test("a first claim that never binds is named, has no size, and degrades the cluster after five minutes", async () => {
+test("if the first claim never binds, the status names it and shows no size, and a problem is reported after five minutes", async () => {
   simulation.objects.create(
     "clusters",
     etcdCluster({ ...NON_EXPANDING_SPEC, storage: { storageClassName: BAD_CLASS } }),
@@ -129,7 +129,7 @@ test("a first claim that never binds is named, has no size, and degrades the clu
 describe("a crash loop", () => {
   const CRASH = "CrashLoopBackOff, exit code 1: cannot open the data directory";
 
-  test("of a new cluster's only pod degrades the cluster and is reported as a problem", async () => {
+  test("a crash loop of a new cluster's only pod degrades the cluster and is reported as a problem", async () => {
     simulation.objects.create(
       "clusters",
       etcdCluster({ ...NON_EXPANDING_SPEC, image: { repository: CRASHING_IMAGE } }),
@@ -145,7 +145,7 @@ describe("a crash loop", () => {
     expect(conditionState("Degraded")).toBe("True MemberUnhealthy");
   });
 
-  test("of a pod that is not a member yet degrades the cluster too", async () => {
+  test("a crash loop of a pod that is not a member yet also degrades the cluster", async () => {
     await createHealthyCluster(simulation, NON_EXPANDING_SPEC);
     simulation.beforeReconcile = () => {
       const claim = simulation.objects.find("claims", "data-x-1");
@@ -187,7 +187,7 @@ test("a lost quorum and hibernation both clear the leader in the status, and emi
   ]).toEqual([true, added, [], []]);
 });
 
-test("a restore that an alarm blocks names the alarm and its runbook, and completes once the alarm is cleared", async () => {
+test("a restore that is blocked by an alarm names the alarm and its runbook, and completes once the alarm is cleared", async () => {
   await createHealthyCluster(simulation, { ...NON_EXPANDING_SPEC, maintenance: { defragment: "Disabled" } });
   simulation.objects.create("backups", etcdBackup());
   await simulation.settle();

@@ -56,7 +56,7 @@ async function deleteCluster(cascade: Cascade): Promise<void> {
 }
 
 async function adopt(formerUid: string): Promise<void> {
-  await simulation.runUntil("the status names the step", () => {
+  await simulation.runUntil("the status explains how to adopt the volumes", () => {
     const message = findCondition(simulation.cluster().status?.conditions, "Ready")?.message;
     return message?.includes(`spec.bootstrap.adopt to ${formerUid}`) === true;
   });
@@ -73,7 +73,7 @@ describe("an in-place restore that is created again", () => {
   test.each([
     ["backupRef", {}],
     ["latest", { source: { latest: { storeRef: { name: "s" } } } }],
-  ])("does nothing with source.%s, but runs under another name", async (_, spec) => {
+  ])("a re-created restore with source.%s does nothing, but a restore with another name runs", async (_, spec) => {
     expect(await restoreInPlace("r", spec)).toBe("RestoreCompleted");
     const [{ clusterID } = {}, pods] = [simulation.cluster().status, uidsOf("pods")];
     simulation.objects.delete("restores", "r");
@@ -87,7 +87,7 @@ describe("an in-place restore that is created again", () => {
     expect(await restoreInPlace("r", spec)).toBe("AlreadyRestored");
   });
 
-  test("does nothing after the first disk was replaced", async () => {
+  test("a re-created restore does nothing even after the first disk was replaced", async () => {
     await restoreInPlace();
     simulation.objects.delete("restores", "r");
     simulation.objects.delete("claims", "data-x-0");
@@ -99,7 +99,7 @@ describe("an in-place restore that is created again", () => {
     expect(await restoreInPlace()).toBe("AlreadyRestored");
   });
 
-  test("runs if it failed the first time", async () => {
+  test("a re-created restore runs if it failed the first time", async () => {
     simulation.environment.jobs.isFetchDamaged = true;
     simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
     await simulation.runUntil("it fails", () => restore().status?.phase === "Failed" && isClusterHealthy(simulation));
@@ -109,9 +109,9 @@ describe("an in-place restore that is created again", () => {
   });
 });
 
-describe("a deletion", () => {
+describe("deletion", () => {
   test.each(["background", "foreground"] as const)(
-    "with --cascade=%s takes the final backup after the pods have stopped, and then deletes the claims",
+    "deleting a cluster with --cascade=%s takes the final backup after the pods have stopped, and then deletes the claims",
     async (cascade) => {
       const name = finalBackupName("x", await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP }));
       await deleteCluster(cascade);
@@ -127,7 +127,7 @@ describe("a deletion", () => {
   );
 
   test.each(["VolumeUnreadable", "StoreRefused"] as const)(
-    "keeps the claims after %s, and reports that in an event",
+    "deleting a cluster keeps the claims if the final backup fails with %s, and reports that in an event",
     async (failure) => {
       await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP });
       const claims = uidsOf("claims");
@@ -138,7 +138,7 @@ describe("a deletion", () => {
     },
   );
 
-  test("completes and keeps the claims if a quota rejects the Job", async () => {
+  test("deleting a cluster completes and keeps the claims if a quota rejects the final backup's Job", async () => {
     await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP });
     const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota: count/jobs.batch", { status: 403 });
     simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
@@ -149,7 +149,7 @@ describe("a deletion", () => {
   });
 
   test.each([{ deletionPolicy: "Delete" } as const, WITH_FINAL_BACKUP])(
-    "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest adopts all objects",
+    "deleting a cluster with --cascade=orphan and $deletionPolicy keeps all its objects, and the same manifest adopts them",
     async (policy) => {
       const formerUid = await createCluster(policy);
       const kinds = ["claims", "secrets", "services", "serviceAccounts", "disruptionBudgets"] as const;
@@ -169,7 +169,7 @@ describe("a deletion", () => {
     },
   );
 
-  test("of an EtcdUser with --cascade=orphan keeps the user, and a new EtcdUser adopts the Secret", async () => {
+  test("deleting an EtcdUser with --cascade=orphan keeps the user, and a new EtcdUser adopts the Secret", async () => {
     await createCluster({ replicas: 1 });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await simulation.settle();
@@ -181,7 +181,7 @@ describe("a deletion", () => {
     expect(simulation.objects.get("secrets", "shop").metadata.ownerReferences).toMatchObject([{ uid }]);
   });
 
-  test("of an EtcdBackup with --cascade=orphan keeps its snapshot", async () => {
+  test("deleting an EtcdBackup with --cascade=orphan keeps its snapshot", async () => {
     await createCluster({ ...PLAIN, replicas: 1 });
     await takeBackup(etcdBackup({ deletionPolicy: "Delete" }));
     deleteWithCascade(simulation, "backups", "b", "orphan");
@@ -206,8 +206,8 @@ async function deleteAndAdopt(
   return simulation.cluster().status?.tls;
 }
 
-describe("adopted volumes", () => {
-  test("keep the TLS mode Required, and the status reports that clients need the new Secret", async () => {
+describe("a new cluster that adopts the volumes of a deleted one", () => {
+  test("the cluster keeps the TLS mode Required, and the status reports that clients need the new Secret", async () => {
     const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {});
     expect(tls).toMatchObject({
       mode: "Required",
@@ -218,7 +218,7 @@ describe("adopted volumes", () => {
     expect(simulation.cluster().status?.tls?.notice).toBeUndefined();
   });
 
-  test("keep etcd 3.6 compatibility and get no NetworkPolicy", async () => {
+  test("the cluster keeps etcd 3.6 compatibility, and gets no NetworkPolicy if the deleted cluster had none", async () => {
     const formerUid = await createCluster({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
     // Make the cluster look as if an earlier release had created it.
     simulation.objects.setStatus("clusters", "x", { restricted: null });
@@ -232,22 +232,22 @@ describe("adopted volumes", () => {
     expect(uidsOf("networkPolicies")).toEqual([]);
   });
 
-  test("keep the TLS mode Disabled", async () => {
+  test("the cluster keeps the TLS mode Disabled", async () => {
     expect(await deleteAndAdopt(PLAIN, {})).toEqual({ mode: "Disabled" });
   });
 
-  test("get the TLS mode that the spec sets", async () => {
+  test("the cluster gets the TLS mode that its spec sets", async () => {
     expect((await deleteAndAdopt({}, { tls: { mode: "Optional" } }))?.mode).toBe("Optional");
   });
 
-  test("get Optional and a warning if no TLS mode is recorded", async () => {
+  test("the cluster gets the TLS mode Optional and a warning if the claims record no mode", async () => {
     expect((await deleteAndAdopt({}, {}, removeClaimAnnotations))?.mode).toBe("Optional");
     expect(eventsOf("TlsChanged")).toEqual([expect.stringContaining("set spec.tls.mode")]);
   });
 });
 
 describe("objects that are created again with new UIDs", () => {
-  test("are adopted in one step, and no backup or restore runs twice", async () => {
+  test("re-created objects are adopted in one step, and no backup or restore runs twice", async () => {
     const formerUid = await createCluster({});
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await takeBackup();

@@ -114,7 +114,7 @@ test("reports a certificate that expires while in use", async () => {
   );
 });
 
-test("accepts a new root CA in three steps, but not in one", async () => {
+test("accepts a new root CA if both CAs are trusted during the change, and rejects a direct switch", async () => {
   await createCluster();
   const [before, secondCA] = [simulation.readSecret("x-kvorum-members"), await createCompanyCA("second")];
   await provideSecret("members", secondCA);

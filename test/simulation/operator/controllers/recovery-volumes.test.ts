@@ -18,7 +18,7 @@ const volumeBackups = () =>
   (simulation.objects.list("backups") as unknown as EtcdBackup[]).filter(({ spec }) => spec.fromVolume === true);
 const waitUntilHealthy = () => simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 
-test("backs up a crashing member's volume after its pod is deleted and before the restore, and skips an empty volume", async () => {
+test("a recovery backs up a crashing member's volume after its pod is deleted and before the restore, and skips an empty volume", async () => {
   requestRecovery(simulation);
   await waitUntilHealthy();
   expect(volumeBackups()).toMatchObject([{ spec: { member: "x-1" }, status: { phase: "Verified", member: "x-1" } }]);
@@ -47,12 +47,12 @@ test("reports an unreadable volume, and completes the recovery", async () => {
 
 test.each<readonly [label: string, repair: () => unknown, phases: readonly string[]]>([
   [
-    "another attempt",
+    "the user requests another attempt",
     () => simulation.objects.patch("clusters", "x", { spec: { recovery: { attempt: 2 } } }),
     ["Failed", "Verified"],
   ],
-  ["the deletion of the claim", () => simulation.objects.delete("claims", "data-x-1"), ["Failed"]],
-])("keeps a volume whose backup the store rejects until %s", async (_, repair, phases) => {
+  ["the user deletes the claim", () => simulation.objects.delete("claims", "data-x-1"), ["Failed"]],
+])("if the store rejects a volume's backup, the recovery is blocked until %s", async (_, repair, phases) => {
   const { uid } = simulation.objects.get("claims", "data-x-1").metadata;
   simulation.environment.jobs.volumeFailure = "StoreRefused";
   requestRecovery(simulation);

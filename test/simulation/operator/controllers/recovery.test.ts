@@ -23,7 +23,7 @@ async function recover(): Promise<void> {
   await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
 }
 
-test("ignores a request that is left in the spec during the next outage, and accepts a new one", async () => {
+test("a recovery request that is left in the spec is ignored during the next outage, and a new request is accepted", async () => {
   await recover();
   const { clusterID, quorumLostAt } = clusterStatus();
   expect(quorumLostAt).toBeUndefined();
@@ -35,7 +35,7 @@ test("ignores a request that is left in the spec during the next outage, and acc
   expect(simulation.environment.jobs.stored.size).toBe(2);
 });
 
-test("withdrawing a failed recovery brings the survivor back, and the recovery can be requested again", async () => {
+test("withdrawing a failed recovery restarts the surviving member, and the recovery can be requested again", async () => {
   const { clusterID } = clusterStatus();
   simulation.environment.jobs.isFetchDamaged = true;
   requestRecovery(simulation);
@@ -64,7 +64,7 @@ function selectedPods(pods: readonly StoredObject[]): readonly string[] {
   return pods.filter(({ metadata }) => covers(metadata.labels, selector)).map(({ metadata }) => metadata.name);
 }
 
-test("the client Service selects the pods of the new incarnation and none of the former one", async () => {
+test("after a recovery, the client Service selects the new pods and none of the former ones", async () => {
   const former = simulation.objects.list("pods");
   expect(selectedPods(former)).toHaveLength(3);
   await recover();
@@ -72,25 +72,28 @@ test("the client Service selects the pods of the new incarnation and none of the
   expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test("the client Service still selects a pod that an earlier release created without the incarnation label", async () => {
+test("after a recovery, the client Service still selects a pod that an earlier release created without the kvorum.io/life label", async () => {
   await recover();
   simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
   await simulation.runUntil("the simulation settles", () => true);
   expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test.each(["EtcdBackup", "Job"])("reports a webhook that blocks the %s, and stops nothing", async (blockedKind) => {
-  const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
-  simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === blockedKind ? timeout : undefined);
-  requestRecovery(simulation);
-  await simulation.runUntil(
-    "the status reports the problem",
-    () => condition("Ready")?.message.includes(timeout.message) === true,
-  );
-  expect(clusterStatus().restoring).toBeUndefined();
-  simulation.kube.refuse = () => undefined;
-  await recover();
-});
+test.each(["EtcdBackup", "Job"])(
+  "reports a webhook that blocks the creation of the %s, and does not begin the restore",
+  async (blockedKind) => {
+    const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
+    simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === blockedKind ? timeout : undefined);
+    requestRecovery(simulation);
+    await simulation.runUntil(
+      "the status reports the problem",
+      () => condition("Ready")?.message.includes(timeout.message) === true,
+    );
+    expect(clusterStatus().restoring).toBeUndefined();
+    simulation.kube.refuse = () => undefined;
+    await recover();
+  },
+);
 
 test("reports a foreign Job with a conflicting name, and does not replace it", async () => {
   const { uid } = simulation.objects.create("jobs", { metadata: { name: "x-restore", namespace: "ns" } }).metadata;

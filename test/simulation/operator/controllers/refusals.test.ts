@@ -47,7 +47,7 @@ describe("a rejected volume expansion in the same edit as a scale-up by two memb
     return voters === 5 && readyReplicas === 5 && operation === undefined;
   };
 
-  test("is reported, and does not block the scale-up", async () => {
+  test("the rejected expansion is reported, and does not block the scale-up", async () => {
     await simulation.runUntil(
       "the status reports the refusal",
       () => progressing(simulation)?.reason === "ObjectRefused",
@@ -62,7 +62,7 @@ describe("a rejected volume expansion in the same edit as a scale-up by two memb
     expect(events).not.toContain("StepFailed");
   });
 
-  test("does not block the replacement of a lost disk", async () => {
+  test("the rejected expansion does not block the replacement of a lost disk", async () => {
     await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.objects.delete("claims", "data-x-1");
     simulation.objects.delete("pods", "x-1");
@@ -70,13 +70,13 @@ describe("a rejected volume expansion in the same edit as a scale-up by two memb
     await simulation.runUntil("the member is replaced", () => raft?.membersCreated === 6 && hasFiveMembers());
   });
 
-  test("can be reverted", async () => {
+  test("the rejected expansion can be reverted", async () => {
     await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.objects.patch("clusters", "x", { spec: { storage: { size: "1Gi" } } });
     await simulation.runUntil("the cluster matches its spec", () => progressing(simulation)?.reason === "AsWanted");
   });
 
-  test("restarts no pod, either while it is rejected or once it is accepted", async () => {
+  test("the expansion restarts no pod, either while it is rejected or once it is accepted", async () => {
     await simulation.runUntil("there are five members", hasFiveMembers);
     simulation.kube.refuse = () => undefined;
     await simulation.runUntil("the cluster matches its spec", () => progressing(simulation)?.reason === "AsWanted");

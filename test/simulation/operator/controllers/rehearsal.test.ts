@@ -94,7 +94,7 @@ test("a Job that cannot run sets Restorable to Unknown, which does not replace F
   }
 });
 
-test("an external etcd is backed up and rehearsed without a cluster, once its Secret allows that", async () => {
+test("an external etcd is backed up and rehearsed without an EtcdCluster, once its Secret has the required label", async () => {
   simulation.objects.create("secrets", { kind: "Secret", metadata: { name: "root" }, data: { password: "cA==" } });
   const external = { endpoints: ["http://etcd.shop.svc:2379"], userSecretRef: { name: "root" } };
   await createRehearsingSchedule({ clusterRef: { name: "shop" }, external });

@@ -42,7 +42,7 @@ async function createCluster(newSimulation, spec = SPEC) {
     const belongsToVoter = raft().voters.some(({ peerUrl }) =>
       peerUrl.includes(`//${metadata.name.slice("data-".length)}.`),
     );
-    if (belongsToVoter) throw new Error(`${metadata.name} is deleted while its member votes`);
+    if (belongsToVoter) throw new Error(`${metadata.name} is deleted while its member is a voter`);
   });
 }
 
@@ -56,7 +56,7 @@ function runOnceWhen(predicate, action) {
   };
 }
 
-describe("renewal", () => {
+describe("volume renewal, which replaces members one at a time to give them new volumes", () => {
   beforeEach(async () => {
     simulation = await Simulation.start();
   });
@@ -93,7 +93,7 @@ describe("renewal", () => {
     ]);
   });
 
-  test("a higher generation renews all volumes, and reverting it renews only those that were already replaced", async () => {
+  test("a higher spec.storage.generation renews all volumes, and reverting it renews only those that were already replaced", async () => {
     await createCluster(simulation);
     await simulation.settle({ storage: { renewal: "Automatic", generation: 2 } });
     expect(renewedCount()).toBe(3);
@@ -144,7 +144,7 @@ describe("renewal", () => {
     expect(withdrawnForMs).toBeGreaterThanOrEqual(5000);
   });
 
-  test("volumes that are larger than requested keep their quota, and data that needs them blocks a renewal", async () => {
+  test("volumes that are larger than requested keep their quota, and a renewal is blocked if the data would not fit the requested size", async () => {
     await createCluster(simulation, { ...SPEC, storage: { size: "1Gi", renewal: "Automatic" } });
     for (const { metadata } of claims())
       simulation.objects.setStatus("claims", metadata.name, { capacity: { storage: "10Gi" } });
@@ -165,7 +165,7 @@ describe("renewal", () => {
     expect([quotasMib(), readyCondition().reason]).toEqual([[5120, 5120, 5120, 5120], "RenewalBlocked"]);
   });
 
-  test("no member leaves while another one is down", async () => {
+  test("no member is removed while another one is down", async () => {
     await createCluster(simulation);
     simulation.environment.crashing.add(claims()[2].metadata.uid);
     simulation.objects.delete("pods", "x-2");
@@ -177,7 +177,7 @@ describe("renewal", () => {
     ]);
   });
 
-  test("a smaller size defragments first, and lowers the quota", async () => {
+  test("a smaller volume size triggers a defragmentation before the first member is removed, and lowers the quota", async () => {
     await createCluster(simulation);
     simulation.members.space.store(600 * MEBIBYTE);
     simulation.members.space.store(400 * MEBIBYTE);
@@ -206,7 +206,7 @@ describe("renewal", () => {
     expect([simulation.objects.get("statefulSets", "x").spec, renewedCount()]).toEqual([before, 0]);
   });
 
-  test("keeps a grown volume within the autoGrow limit, and shrinks it once autoGrow is removed", async () => {
+  test("an automatically grown volume is kept while autoGrow is set, and shrinks once autoGrow is removed", async () => {
     await createCluster(simulation, {
       ...SPEC,
       storage: { size: "1Gi", renewal: "Automatic", autoGrow: { limit: "2Gi" } },
@@ -264,21 +264,24 @@ describe("renewal", () => {
   test.each([
     ["the class", { storageClassName: "slow" }],
     ["the whole change", ORIGINAL_STORAGE],
-    ["to no class", { storageClassName: null, renewal: null }],
-  ])("a class that never binds blocks the renewal, and reverting %s heals the cluster", async (_label, storage) => {
-    await createCluster(simulation);
-    await simulation.settle({ storage: { ...FAST_CLASS_STORAGE, storageClassName: BAD_CLASS } });
-    await simulation.advanceDays(0.01);
-    expect([raft().voters.length, readyCondition().reason]).toEqual([2, "RenewalBlocked"]);
-    expect(readyCondition().message).toMatch(
-      /PVC data-x-1 of StorageClass missing is Pending \(ProvisioningFailed: .* not found/,
-    );
-    setStorage(storage);
-    await waitUntilHealthy();
-    expect([storageClasses().includes(BAD_CLASS), renewedCount()]).toEqual([false, 1]);
-  });
+    ["to an unset class", { storageClassName: null, renewal: null }],
+  ])(
+    "a class that never binds blocks the renewal, and the cluster recovers after reverting %s",
+    async (_label, storage) => {
+      await createCluster(simulation);
+      await simulation.settle({ storage: { ...FAST_CLASS_STORAGE, storageClassName: BAD_CLASS } });
+      await simulation.advanceDays(0.01);
+      expect([raft().voters.length, readyCondition().reason]).toEqual([2, "RenewalBlocked"]);
+      expect(readyCondition().message).toMatch(
+        /PVC data-x-1 of StorageClass missing is Pending \(ProvisioningFailed: .* not found/,
+      );
+      setStorage(storage);
+      await waitUntilHealthy();
+      expect([storageClasses().includes(BAD_CLASS), renewedCount()]).toEqual([false, 1]);
+    },
+  );
 
-  test("a revert of a smaller size restores the size and the quota", async () => {
+  test("reverting a size reduction restores the original size and quota", async () => {
     await createCluster(simulation);
     runOnceWhen(
       () => quotasMib().includes(512) && renewedCount() === 1,

@@ -21,7 +21,7 @@ const restartedAt = (time: string) => ({
 });
 
 describe("kubectl rollout restart", () => {
-  test("restarts each member once, the leader last", async () => {
+  test("a rollout restart restarts each member once, and the leader last", async () => {
     await createHealthyCluster(simulation);
     simulation.objects.patch("statefulSets", "x", restartedAt("2026-11-01T11:00:00Z"));
     await waitUntilHealthy();
@@ -30,7 +30,7 @@ describe("kubectl rollout restart", () => {
     expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ updateStrategy: { type: "OnDelete" } });
   });
 
-  test("restarts nothing if it predates the operator upgrade, but a later one restarts every member", async () => {
+  test("a rollout restart from before the operator upgrade is ignored, but a later one restarts every member", async () => {
     await createHealthyCluster(simulation);
     const metadata = { annotations: { [ANNOTATIONS.restartBaseline]: null } };
     simulation.objects.patch("statefulSets", "x", { metadata, ...restartedAt("2026-10-01T00:00:00Z") });
@@ -53,7 +53,7 @@ function selectedPods(): readonly string[] {
 
 describe("the client Service", () => {
   test.each([false, true])(
-    "drops a member seconds before it is removed (pods predate the label: %s)",
+    "the Service stops selecting a member seconds before the member is removed (pods predate the serving label: %s)",
     async (podsPredateLabel) => {
       await createHealthyCluster(simulation);
       const [raft] = simulation.members.rafts.values();
@@ -69,7 +69,7 @@ describe("the client Service", () => {
     },
   );
 
-  test("selects a member again if the scale-down is reverted in time", async () => {
+  test("the Service selects a member again if the scale-down is reverted in time", async () => {
     await createHealthyCluster(simulation);
     simulation.disturb = () => {
       if (selectedPods().length === 2) simulation.objects.patch("clusters", "x", { spec: { replicas: 3 } });

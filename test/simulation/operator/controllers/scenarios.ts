@@ -62,7 +62,7 @@ export async function loseQuorum(simulation: Simulation, podsLosingDisks = ["x-0
     if (podsLosingDisks.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
     simulation.objects.delete("pods", pod);
   }
-  await simulation.runUntil("the survivor is named", () => {
+  await simulation.runUntil("the status offers a recovery", () => {
     return findCondition(simulation.cluster().status?.conditions, "RecoveryPossible")?.status === "True";
   });
 }
@@ -284,7 +284,7 @@ export const SCENARIOS: readonly Scenario[] = [
         throw new Error("the adopted cluster does not have the original members");
       // The leader depends on which member started first, so choose one to make the final state deterministic.
       moveLeader(simulation, 0);
-      await simulation.runUntil("x-0 leads", () => simulation.cluster().status?.leader === "x-0");
+      await simulation.runUntil("x-0 is the leader", () => simulation.cluster().status?.leader === "x-0");
     },
   },
   {

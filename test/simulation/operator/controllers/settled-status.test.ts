@@ -56,13 +56,16 @@ test("a new operator does not report Ready while it still has objects to change"
 test.each([
   [250, [true]],
   [400, [true, false, true]],
-])("a renewal sets Ready to False only if the certificates have expired: after %i days", async (days, expected) => {
-  const before = simulation.readSecret("x-connection")["tls.crt"];
-  const values = recordReadyValues();
-  await simulation.advanceDays(days);
-  expect(simulation.readSecret("x-connection")["tls.crt"]).not.toBe(before);
-  expect(values).toEqual(expected);
-});
+])(
+  "a certificate renewal after %i days sets Ready to False only if the certificates have expired",
+  async (days, expected) => {
+    const before = simulation.readSecret("x-connection")["tls.crt"];
+    const values = recordReadyValues();
+    await simulation.advanceDays(days);
+    expect(simulation.readSecret("x-connection")["tls.crt"]).not.toBe(before);
+    expect(values).toEqual(expected);
+  },
+);
 
 test("a member that loses its claim as hibernation starts keeps its Secret, and Ready does not flap", async () => {
   const before = simulation.readSecret("x-kvorum-member-2");

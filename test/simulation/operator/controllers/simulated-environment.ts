@@ -177,7 +177,7 @@ export class SimulatedEnvironment {
       const status = (statefulSet["status"] ?? {}) as { readonly observedGeneration?: number };
       if (status.observedGeneration !== generation) {
         this.#objects.setStatus("statefulSets", name, { observedGeneration: generation });
-        return `the template of ${name} is seen`;
+        return `the template of ${name} is observed`;
       }
       const event = this.#scale(statefulSet);
       if (event !== undefined) return event;

@@ -163,7 +163,7 @@ export class SimulatedMembers {
   /** Transfers the volume and its cluster's Raft state to the adopting EtcdCluster. */
   #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerResponse {
     if (disk.incarnation !== former || disk.memberId !== memberId)
-      return json(409, { error: "another member was left here" });
+      return json(409, { error: "the volume holds another member's data" });
     const raft = this.rafts.get(former);
     if (raft) this.rafts.set(clusterUid, raft);
     disk.incarnation = clusterUid;
@@ -176,7 +176,8 @@ export class SimulatedMembers {
     const { podUid, clusterUid, disk } = process;
     const permit = JSON.parse(Buffer.from(payload, "base64").toString()) as Permit;
     if (permit.podUid !== podUid) return json(409, { error: "the permit is for another pod" });
-    if (permit.clusterUid !== clusterUid) return json(409, { error: "the permit is for another life of the cluster" });
+    if (permit.clusterUid !== clusterUid)
+      return json(409, { error: "the permit is for another incarnation of the cluster" });
     if (hasPreparedRestore(process) && permit.mode === "Restore") {
       delete disk.memberId;
       Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true, preparedFor: undefined });
@@ -184,11 +185,11 @@ export class SimulatedMembers {
     }
     if (permit.mode === "Adopt") return this.#adopt(process, permit);
     if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
-      return json(409, { error: "the volume has another life" });
+      return json(409, { error: "the volume belongs to another incarnation" });
     if (disk.memberId !== undefined) return json(409, { error: "the volume holds a member's data" });
-    if (disk.permit?.podUid === podUid) return json(409, { error: "a permit was taken already" });
+    if (disk.permit?.podUid === podUid) return json(409, { error: "a permit was already accepted" });
     if ((permit.mode === "Restore") !== (disk.isRestored === true))
-      return json(409, { error: `the permit is to ${permit.mode}, the volume says otherwise` });
+      return json(409, { error: `the permit is to ${permit.mode}, which does not match the volume's contents` });
     Object.assign(disk, { permit, incarnation: clusterUid });
     return json(200, {});
   }

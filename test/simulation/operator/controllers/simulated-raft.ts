@@ -90,7 +90,7 @@ export class SimulatedRaft {
     if (this.leader === undefined && this.isQuorate && candidate) {
       this.leader = candidate.id;
       this.term++;
-      return `${candidate.id} leads`;
+      return `${candidate.id} becomes leader`;
     }
     const learner = this.members.find(({ id, isLearner, isCaughtUp }) => isLearner && !isCaughtUp && this.#isAlive(id));
     if (!learner || !this.isServing) return undefined;

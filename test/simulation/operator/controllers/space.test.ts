@@ -101,7 +101,7 @@ describe("defragmentation", () => {
   });
 
   test.each([
-    ["is set to Disabled", () => simulation.settle({ maintenance: { defragment: "Disabled" } })],
+    ["has defragmentation disabled", () => simulation.settle({ maintenance: { defragment: "Disabled" } })],
     ["is paused", () => simulation.settle({ paused: true })],
     [
       "was last reconciled by an earlier operator release",
@@ -116,7 +116,7 @@ describe("defragmentation", () => {
     expect([space().defragmented, space().alarms.length]).toEqual([[], 1]);
   });
 
-  test("removing the field keeps the setting, and an adopted cluster starts with Disabled", async () => {
+  test("removing spec.maintenance keeps the defragmentation setting, and an adopted cluster starts with Disabled", async () => {
     const mode = () => simulation.cluster().status?.maintenance?.defragment;
     await createHealthyCluster(simulation, { ...SPEC, maintenance: { defragment: "Disabled" } });
     await simulation.settle({ maintenance: null });
@@ -134,7 +134,7 @@ describe("defragmentation", () => {
 });
 
 describe("the SpaceLow condition", () => {
-  test("warns once at 80%, and clears below 75%", async () => {
+  test("SpaceLow raises one warning at 80%, and clears below 75%", async () => {
     await createHealthyCluster(simulation, SPEC);
     const observed = [];
     for (const quotaFraction of [0.79, 0.81, 0.77, 0.82, 0.74]) {
@@ -148,13 +148,13 @@ describe("the SpaceLow condition", () => {
     expect(eventNotes("ActionNeeded")[0]).not.toContain("autoCompaction");
   });
 
-  test("shows the actual percentage, even above 100", async () => {
+  test("SpaceLow shows the actual percentage, even above 100", async () => {
     await createHealthyCluster(simulation, SPEC);
     await setDataSize(3.155 * QUOTA);
     expect(condition("SpaceLow")?.message).toContain("uses 315% of its quota of 512Mi");
   });
 
-  test("names autoCompaction if old revisions are the cause", async () => {
+  test("SpaceLow suggests autoCompaction if old revisions are the cause", async () => {
     await createHealthyCluster(simulation, SPEC);
     space().oldRevisions = 1000;
     await setDataSize(0.85 * QUOTA);
@@ -185,7 +185,7 @@ describe("autoGrow", () => {
     expect([eventNotes("VolumesGrowing").length, simulation.cluster().spec.storage.size]).toEqual([2, "1Gi"]);
   });
 
-  test("the quota waits until every volume has its new capacity", async () => {
+  test("the quota does not grow until every volume has its new capacity", async () => {
     await createHealthyCluster(simulation, {
       ...AUTO_GROW_SPEC,
       storage: { ...AUTO_GROW_SPEC.storage, storageClassName: NON_EXPANDING_CLASS },
@@ -248,7 +248,7 @@ describe("autoGrow", () => {
     expect(quotasMib()).toEqual([768, 768, 768]);
   });
 
-  test("reports a growth that some claims reject, and cancels it when autoGrow is removed", async () => {
+  test("reports an expansion that is rejected for some claims, and cancels it when autoGrow is removed", async () => {
     await createHealthyCluster(simulation, AUTO_GROW_SPEC);
     simulation.kube.refuse = ({ verb, kind }) =>
       verb === "patch" &&

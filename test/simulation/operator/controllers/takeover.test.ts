@@ -55,7 +55,7 @@ describe("a takeover", () => {
   });
   afterEach(() => simulation.stop());
 
-  test("holds once it has a majority and the leader, and removes the source's members only after they have stopped", async () => {
+  test("a takeover holds once the new members have a majority and the leader, and removes the source's members only after they have stopped", async () => {
     await startAndHold({ size: 3 });
     expect([hosts().length, leader(), readyCondition().status]).toEqual([7, "x-0", "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
@@ -71,7 +71,7 @@ describe("a takeover", () => {
     expect(simulation.objects.find("configMaps", "x-takeover")).toBeUndefined();
   });
 
-  test("gives the cluster back only while the source's members are up, and can then start again", async () => {
+  test("the cluster is given back to the source only while the source's members are up, and the takeover can then start again", async () => {
     await startAndHold();
     setSourceUp(false);
     setGoal("GiveBack");
@@ -89,7 +89,7 @@ describe("a takeover", () => {
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
-  test("gives the cluster back before a deletion and before hibernation", async () => {
+  test("the cluster is given back to the source before a deletion and before hibernation", async () => {
     await startAndHold();
     await simulation.settle({ replicas: 0 });
     await waitForPhase("GivenBack");
@@ -125,7 +125,7 @@ describe("a takeover", () => {
     },
   );
 
-  test("with Finish, a deletion still gives the cluster back to a source that was only briefly down", async () => {
+  test("a deletion in the Finishing phase still gives the cluster back to a source that was only briefly down", async () => {
     await startAndHold();
     setGoal("Finish");
     await waitForPhase("Finishing");
@@ -137,7 +137,7 @@ describe("a takeover", () => {
     expect(hosts()).toEqual(["etcd-0"]);
   });
 
-  test("is blocked when another tool removes one of its members, and resumes when that member's claim is deleted", async () => {
+  test("a takeover is blocked when another tool removes one of the new members, and resumes when that member's claim is deleted", async () => {
     await startAndHold();
     raft.remove(raft.members.find((member) => hostOf(member) === "x-1").id);
     await waitUntilBlocked();
@@ -154,7 +154,7 @@ describe("a takeover", () => {
       'not a plain URL of a Service in this namespace: use "kubectl kvorum import"',
     ],
     [
-      "another namespace",
+      "a source in another namespace",
       { bootstrap: { takeOver: { endpoints: ["http://etcd.other.svc:2379"] } } },
       "http://etcd.other.svc:2379 is not",
     ],
@@ -166,7 +166,7 @@ describe("a takeover", () => {
       { bootstrap: { takeOver: { endpoints: ENDPOINTS, userSecretRef: { name: "root" } } } },
       "the Secret root does not exist",
     ],
-  ])("refuses %s, and changes nothing", async (_label, options, message) => {
+  ])("a takeover is refused and changes nothing, given %s", async (_label, options, message) => {
     requestTakeover(options);
     await waitUntilBlocked();
     expect(readyCondition().message).toContain(message);

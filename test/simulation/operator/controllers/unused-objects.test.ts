@@ -31,7 +31,7 @@ test.each([
   ["networkPolicies", "x-kvorum", { access: { networkPolicy: "None" } }],
   ["disruptionBudgets", "x-kvorum", { disruption: { podDisruptionBudget: "None" } }],
 ] as const)(
-  "an unused object in %s that a foreign finalizer keeps does not block other changes",
+  "an unused object in %s does not block other changes while a third party's finalizer delays its deletion",
   async (kind, name, spec) => {
     simulation.objects.patch(kind, name, WITH_FINALIZER);
     await simulation.settle(spec);
@@ -56,7 +56,7 @@ test("an unused Secret that cannot be deleted blocks neither a CA rotation nor t
   expect(trustedCAs("x-kvorum-member-0")).toEqual(trustedCAs("x-kvorum-authority"));
 });
 
-test("a compromised CA does not return from an unused Secret that a finalizer keeps", async () => {
+test("a compromised CA is not trusted again because of an unused Secret whose deletion a finalizer delays", async () => {
   simulation.objects.patch("secrets", UNUSED_SECRET, WITH_FINALIZER);
   await simulation.settle({ replicas: 2 });
   for (const name of ["x-kvorum-authority", "x-kvorum-member-0", "x-kvorum-member-1", ...CLIENT_SECRETS])

@@ -67,7 +67,7 @@ function outcome(check: () => void): string {
 }
 
 describe("operations that write a key twice", () => {
-  test("are rejected in exactly the cases in which etcd's algorithm rejects them", () => {
+  test("a transaction is rejected in exactly the cases in which etcd's algorithm rejects it", () => {
     fc.assert(
       fc.property(operations, (list) => {
         const actual = outcome(() => runToCompletion(checkOverlaps(list.map(toRequestOp))));
@@ -77,7 +77,7 @@ describe("operations that write a key twice", () => {
     );
   });
 
-  test("are detected among 100,000 operations, in many time slices", () => {
+  test("a duplicate key is detected among 100,000 operations, and the check runs in many time slices", () => {
     const many = Array.from({ length: 100_000 }, (_, index) => {
       const name = `k${String(index).padStart(6, "0")}`;
       return index % 2 === 0 ? { put: name } : { delete: [name, ""] as const };

@@ -9,7 +9,7 @@ import { encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { bytes } from "../../../support/test-machine.ts";
 
-test("counts a shared revision once while any stream holds it, and counts each copy separately", () => {
+test("a revision that several streams share counts toward only one stream's backlog, and each copy counts separately", () => {
   const revision = Array.from({ length: 1000 }, () => create(EventSchema));
   const copy = [...revision];
   const backlogBytes = [0, 0, 0];
@@ -58,7 +58,7 @@ function readOverlappingRanges(keyCount: number, rangeCount: number) {
   return { lists, deferredCount };
 }
 
-test("counts events once for overlapping ranges that are read in one pass", () => {
+test("events count toward the backlog only once if overlapping ranges are read in one pass", () => {
   const backlogBytes = readOverlappingRanges(2000, 3).lists.map((events) => {
     let heldBytes = 0;
     new LargeRevisionTracker({ setBacklog: (totalBytes: number) => void (heldBytes = totalBytes) } as CallMemory).add(

@@ -6,7 +6,7 @@ import type { Node } from "../../../../server/node/node.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
-test("a previous value retains no other record's memory, because a stalled client is charged only for that value", () => {
+test("a previous value retains no other record's memory, because only that value counts toward a stalled client's memory use", () => {
   const member = new TestMachine();
   for (const value of ["before", "after"]) member.put("key", value);
   const events = member.range({ key: bytes("key") }).kvs.map((kv) => create(EventSchema, { kv }));

@@ -7,7 +7,7 @@ import type { Node } from "../../../../server/node/node.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/test-machine.ts";
 
-test("encodes a large response in slices to the same bytes as the generated codec, and its events once for all watchers", async () => {
+test("encodes a large response in time slices to the same bytes as the generated codec, and encodes shared events only once", async () => {
   let pauses = 0;
   const read = <T>(work: Fetching<T>): T => {
     let step = work.next();

@@ -9,7 +9,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const responseOfSize = (bytes: number) =>
   create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });
 
-test("events that wait for memory budget are counted, shared ones once, and their streams accept no more", async () => {
+test("while the memory budget is full, waiting events count as client memory (shared events once), and their streams accept no more", async () => {
   const memory = new ClientMemory({ responseBudgetBytes: 100_000, maxClientBytes: Infinity }, new ManualClock());
   const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
   account.setBuffered(100_000, 0);

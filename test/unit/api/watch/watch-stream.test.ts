@@ -122,7 +122,7 @@ function countQueueReads(): { count: number } {
 }
 
 test.each(["read", "cancelled", "closed"])(
-  "a large revision counts fully against memory until it is %s",
+  "a large revision counts in full toward the client's memory use until it is %s",
   async (end) => {
     const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
     const events = Array.from({ length: 30_000 }, () => EVENT);
@@ -136,7 +136,7 @@ test.each(["read", "cancelled", "closed"])(
   },
 );
 
-test("the ID of a compacted watcher counts against memory until the client cancels it", () => {
+test("the ID of a compacted watcher counts toward the client's memory use until the client cancels the watcher", () => {
   const { stream, sinks, state } = watchedStream({ watchers: 1 });
   sinks[0]?.onCompacted(2);
   expect(state.keptBytes).toBeGreaterThan(0);
@@ -249,7 +249,7 @@ test("a progress request checks only the watchers that may be behind", async () 
   stream.close();
 });
 
-test("a batch that previous values make too large for the client is split at revision boundaries", async () => {
+test("a batch is split at revision boundaries if its previous values make it too large for the client", async () => {
   const { stream, sinks, sent, read } = watchedStream({ watchers: 1, prevKv: true });
   await Promise.resolve();
   const revisions = Array.from({ length: 20 }, (_, index) => [index + 2, index + 2]).flat();
@@ -314,7 +314,7 @@ test.each([
   },
 );
 
-test("the watchers of a closed stream are removed over many iterations, and queue no events in the meantime", async () => {
+test("the watchers of a closed stream are removed over many event-loop iterations, and queue no events in the meantime", async () => {
   const { stream, sinks, state, watchStats } = watchedStream();
   stream.close();
   expect(state.removed).toBeLessThan(WATCHERS / 4);
@@ -338,7 +338,7 @@ test("progress notifications do not accumulate for a client that does not read",
   expect(sent.length).toBeLessThan(30 * WATCHERS);
 });
 
-test("periodic progress reaches every watcher of a large stream, in slices", async () => {
+test("periodic progress notifications check every watcher of a large stream, in time slices", async () => {
   const { clock, state } = watchedStream({ progressNotify: true });
   // New watchers skip the first interval.
   await passProgressInterval(clock);

@@ -12,7 +12,7 @@ const sameUrls = sameUrlsByAddress({
   logger: silentLogger,
 });
 
-describe("bootstrapping a cluster", () => {
+describe("verifyBootstrap", () => {
   test.each([
     "",
     "--name a",
@@ -22,7 +22,7 @@ describe("bootstrapping a cluster", () => {
     "--name a --initial-cluster a=http://a:1 --initial-cluster-state existing",
     "--name a --initial-cluster a=http://vm:2380 --initial-advertise-peer-urls http://127.0.0.1:2380",
     "--name a --initial-cluster a=http://vm:2380",
-  ])("is possible with: %s", async (line) => {
+  ])("accepts the flags: %s", async (line) => {
     expect(await verifyBootstrap(loadValid(line), sameUrls)).toBeUndefined();
   });
 
@@ -45,7 +45,7 @@ describe("bootstrapping a cluster", () => {
       "--name a --initial-cluster a=http://vm:2380 --initial-advertise-peer-urls http://a:2380",
       "--initial-cluster has a=http://vm:2380 but missing from --initial-advertise-peer-urls=http://a:2380",
     ],
-  ])("is refused with %s", async (line, message) => {
+  ])("rejects the flags: %s", async (line, message) => {
     expect(await verifyBootstrap(loadValid(line), sameUrls)).toBe(message);
   });
 });

@@ -6,7 +6,7 @@ import { ALL_FLAGS, OPTION_GROUPS } from "../../../../server/config/flags/option
 
 const listed = OPTION_GROUPS.flatMap(({ options }) => options);
 
-describe("the help", () => {
+describe("the --help output", () => {
   test("shows every flag with its default", () => {
     const text = helpText();
     for (const { name, default: defaultValue, defaultShown } of listed) {
@@ -26,7 +26,7 @@ describe("the help", () => {
   });
 });
 
-describe("the reference", () => {
+describe("the flag reference", () => {
   test("has a row for every flag, and names environment variables", () => {
     const text = flagsReference();
     for (const { name } of listed) expect(text).toContain(`| \`--${name}\``);

@@ -87,18 +87,18 @@ test("a removed flag in the environment is ignored with a warning", () => {
   });
 });
 
-describe.each(["3.6", "3.7"])("in %s mode, an experimental flag", (release) => {
+describe.each(["3.6", "3.7"])("in %s mode", (release) => {
   const expected = {
     config: { watchProgressNotifyIntervalMs: 5000, featureGates: { InitialCorruptCheck: true } },
     warnings: warningWith("--watch-progress-notify-interval"),
   };
 
-  test("works on the command line, as kubeadm passes it", () => {
+  test("an experimental flag works on the command line, as kubeadm passes it", () => {
     const flags = "--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s";
     expect(load(release, flags)).toMatchObject(expected);
   });
 
-  test("works in the environment", () => {
+  test("an experimental flag works in the environment", () => {
     const env = {
       ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true",
       ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL: "5s",
@@ -106,13 +106,13 @@ describe.each(["3.6", "3.7"])("in %s mode, an experimental flag", (release) => {
     expect(load(release, "--name=default", env)).toMatchObject(expected);
   });
 
-  test("works in a configuration file", () => {
+  test("an experimental flag works in a configuration file", () => {
     const file = "experimental-initial-corrupt-check: true\nexperimental-watch-progress-notify-interval: 5s";
     const args = [`--compatibility=${release}`, "--config-file=f"];
     expect(loadConfig({ args, env: {}, readFile: () => file })).toMatchObject(expected);
   });
 
-  test.each(ALIASES)("warns with the new name of $name", (alias) => {
+  test.each(ALIASES)("the experimental flag $name causes a warning that names its replacement", (alias) => {
     const value = must(findFlag(alias.name)).default;
     expect(load(release, `--${alias.name}=${value}`)).toMatchObject({
       warnings: warningWith(`Use '${aliasReplacement(alias, value)}'`),

@@ -35,7 +35,7 @@ describe("a command line in Go's syntax", () => {
     ["--quota-backend-bytes=8_589_934_592", 8589934592],
     ["--quota-backend-bytes=-1", -1],
     ["--quota-backend-bytes=9223372036854775807", 2 ** 63],
-  ])("reads the number of %s as %d", (line, bytes) => {
+  ])("parses the number in %s as %d", (line, bytes) => {
     expect(loadValid(line).quotaBackendBytes).toBe(bytes);
   });
 

@@ -58,7 +58,7 @@ test("a member that is exiting takes no part in elections, even if it has a lead
   expect(electionHold.isActive).toBe(true);
 });
 
-test("logs once a minute what the member is waiting for and what to do", () => {
+test("logs once a minute which peers the member is waiting for, with advice for the administrator", () => {
   const { clock, warn } = startMember([2n]);
   clock.advance(4900);
   expect(warn).not.toHaveBeenCalled();

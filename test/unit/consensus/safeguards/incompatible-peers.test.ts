@@ -56,17 +56,17 @@ test("lost-disk mismatches in either direction are logged, but never make this m
 });
 
 test.each<[string, readonly NodeId[], readonly NodeId[], boolean, readonly (readonly NodeId[])[]]>([
-  ["one peer outside the configuration is believed", [1n], [2n], true, [[2n]]],
+  ["a report from one peer outside the configuration is accepted", [1n], [2n], true, [[2n]]],
   [
-    "one peer in a cluster of three is not believed, because it may have forced a new cluster",
+    "a report from one peer in a cluster of three is not accepted, because that peer may have forced a new cluster",
     [1n, 2n, 3n],
     [2n],
     true,
     [],
   ],
-  ["both peers in a cluster of three are believed", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
-  ["a member that has been in service ignores all reports", [1n], [2n, 3n], false, []],
-])("reports that this member is superseded: %s", (_, voters, peers, mayBeSuperseded, supersededBy) => {
+  ["reports from both peers in a cluster of three are accepted", [1n, 2n, 3n], [2n, 3n], true, [[2n, 3n]]],
+  ["a member that has already served ignores all reports", [1n], [2n, 3n], false, []],
+])("peers report that this member's data is superseded: %s", (_, voters, peers, mayBeSuperseded, supersededBy) => {
   const mismatches = peers.map((peer) => [peer, "superseded"] as const);
   expect(reportMismatches(voters, mismatches, mayBeSuperseded)).toEqual({
     verdicts: [],

@@ -54,7 +54,7 @@ test.each([
   ["one of two", [1n, 2n], [2n], true],
   ["two of five", [1n, 2n, 3n, 4n, 5n], [2n, 3n], true],
 ])(
-  "older copies elect no leader without the newest log, and vote normally once they have it: %s",
+  "members on older copies elect no leader without the newest log, and vote normally once they have that log: %s",
   (_, voters, olderCopies, preVote) => {
     const { group, guards, run: runElections } = groupWithOlderCopies(voters, olderCopies, preVote);
     expect(runElections([1n])).toEqual([]);
@@ -73,7 +73,7 @@ test("an older copy of a sole voter does not become leader until the peers that 
   expect(runElections([])).toEqual([1n]);
 });
 
-test("an older copy does not wait for a voter's vote request if that voter has reported its log end", () => {
+test("an older copy does not wait for a vote request from a voter that has reported its last log entry", () => {
   const { guards, run: runElections } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
   expect(runElections([3n])).toEqual([]);
   guards.get(2n)?.onFirstContact(3n, { ...emptyLog.end(), index: 2, term: 2 });
@@ -84,9 +84,9 @@ test.each([
   ["has since been removed", { appliedIndex: 3, voters: [1n, 2n] }, [1n]],
   ["is still a voter", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
   ["had not yet joined at the peer's applied index", { appliedIndex: 1, voters: [1n, 2n] }, []],
-  ["the peer has no information about", { appliedIndex: 3, voters: [] }, []],
+  ["is unknown to the peer", { appliedIndex: 3, voters: [] }, []],
 ])(
-  "an older copy waits for an unreachable voter unless a peer has applied its removal: a member that %s",
+  "an older copy waits for an unreachable voter unless a peer has applied that voter's removal: the voter %s",
   (_, reportedEnd, leaders) => {
     const { guards, run: runElections } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
     guards.get(2n)?.onFirstContact(1n, { index: 3, term: 2, fingerprint: 0, appliedTerm: 2, ...reportedEnd });
@@ -107,7 +107,7 @@ test("an older copy has not caught up while its leader has a higher commit index
   expect([reportedIndexAt(50), reportedIndexAt(4)]).toEqual([0, 4]);
 });
 
-test("a different fingerprint contradicts the log only at the same index and term", () => {
+test("a peer's log fingerprint conflicts with the local one only if it differs at the same index and term", () => {
   const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
   const changes = [
@@ -120,7 +120,7 @@ test("a different fingerprint contradicts the log only at the same index and ter
   expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
 });
 
-test("a leader resets the heartbeat's commit index, which would crash a follower that runs on an older copy", () => {
+test("a leader resets the commit index in its heartbeats, because a higher one would crash a follower on an older copy", () => {
   const { group, guards, run: runElections } = groupWithOlderCopies([1n, 2n], [1n]);
   runElections([]);
   group.tick(1n, 1);
@@ -132,7 +132,7 @@ test("a leader resets the heartbeat's commit index, which would crash a follower
   expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
 });
 
-test("a different term contradicts the log only at an index that both members have committed", () => {
+test("a peer's term conflicts with the local log only if it differs at an index that both members have committed", () => {
   const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   expect([2, 3].map((appliedIndex) => guard.contradicts({ ...guard.end(), appliedIndex, appliedTerm: 9 }))).toEqual([
     true,
@@ -140,7 +140,7 @@ test("a different term contradicts the log only at an index that both members ha
   ]);
 });
 
-test("an older copy that has elected itself as sole voter exits when a member that it has never known connects", () => {
+test("an older copy that has elected itself as sole voter exits when an unknown member connects", () => {
   const { guards, removed, failures, run: runElections } = groupWithOlderCopies([1n], [1n]);
   removed.add(REPORTING_PEER);
   runElections([]);

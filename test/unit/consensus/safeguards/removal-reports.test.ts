@@ -40,7 +40,7 @@ test.each([
   ["its only peer", [1n, 2n], [2n]],
   ["both peers in a cluster of three", [1n, 2n, 3n], [2n, 3n]],
   ["three peers in a cluster of five", [1n, 2n, 3n, 4n, 5n], [3n, 4n, 5n]],
-])("a member is removed immediately after reports from %s", (_, voters, reporters) => {
+])("a member considers itself removed immediately after reports from %s", (_, voters, reporters) => {
   const { reports, onRemoved } = setUp(voters);
   for (const id of reporters) {
     expect(onRemoved).not.toHaveBeenCalled();
@@ -58,7 +58,7 @@ test("repeated reports from a single re-created peer do not remove a member of t
   expect(onRemoved).not.toHaveBeenCalled();
 });
 
-test("a peer that a working cluster has refuted is still ignored while another member restarts", () => {
+test("a peer whose report was refuted is still ignored while another member restarts", () => {
   const { reports, onRemoved, clock, state } = setUp([1n, 2n, 3n], [2n, 3n]);
   state.leader = 3n;
   reports.report(2n);
@@ -75,7 +75,7 @@ test("a peer that a working cluster has refuted is still ignored while another m
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("a leader that is lost soon after a report does not refute it", () => {
+test("a report is not refuted if the leader is lost soon after it", () => {
   const { reports, onRemoved, clock, state } = setUp([1n, 2n, 3n], [2n]);
   state.leader = 3n;
   reports.report(2n);
@@ -94,7 +94,7 @@ test("a member does not wait for reports from unreachable peers", () => {
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("a member that returns to a cluster that has continued without it does not campaign to form a second one", () => {
+test("a member does not campaign after a removal report at startup, so that it cannot form a second cluster", () => {
   const { reports, onRemoved, clock } = setUp([1n, 2n, 3n], [2n, 3n], false);
   expect(reports.blocksCampaign).toBe(false);
   reports.report(2n);
@@ -103,7 +103,7 @@ test("a member that returns to a cluster that has continued without it does not 
   expect(onRemoved).toHaveBeenCalled();
 });
 
-test("a peer that a working cluster has refuted is still ignored after a full restart, unless it has rejoined", () => {
+test("a peer whose report was refuted is still ignored after a full restart, unless that peer has rejoined", () => {
   const beforeRestart = setUp([1n, 2n, 3n], [2n, 3n]);
   beforeRestart.state.leader = 3n;
   beforeRestart.reports.report(2n);
@@ -124,7 +124,7 @@ test("a peer that a working cluster has refuted is still ignored after a full re
   expect(onRemoved).toHaveBeenCalledWith([2n]);
 });
 
-test("a report that arrives before the first leader is recorded immediately, and cleared once there is a leader", () => {
+test("a report that arrives before any leader is known is recorded immediately, and cleared once there is a leader", () => {
   const { reports, onDisputed, clock, state } = setUp([1n, 2n, 3n], [2n, 3n], false);
   for (let i = 0; i < 2; i++) reports.report(2n);
   expect(onDisputed.mock.calls).toEqual([[{ unconfirmed: [2n], refuted: [] }]]);

@@ -72,7 +72,7 @@ function join(
 }
 
 describe("joining a running cluster with an assigned member ID", () => {
-  test("succeeds as the learner with this member's URL, even if a voter shares it or other members exist", async () => {
+  test("joining succeeds as the learner with this member's URL, even if a voter shares the URL or other members exist", async () => {
     for (const members of [
       [RUNNING, LEARNER],
       [RUNNING, OLD_VOTER, LEARNER],
@@ -114,7 +114,7 @@ describe("joining a running cluster with an assigned member ID", () => {
       "member 3 has run before",
       true,
     ],
-  ])("fails if %s", async (_what, members, joinsAs, message, isFinal) => {
+  ])("joining fails if %s", async (_what, members, joinsAs, message, isFinal) => {
     const error: unknown = await join(members, joinsAs).catch((reason: unknown) => reason);
     expect(String(error)).toContain(message);
     expect(error instanceof WrongMemberError).toBe(isFinal);
@@ -158,7 +158,7 @@ describe("rejoining with an empty disk", () => {
     ["the only other member has all the data", 2, 0],
     ["both other members of three can serve reads", 3, 2],
     ["three other members of five can serve reads", 5, 3],
-  ])("is allowed for a voter that has run before if %s", async (_, size, servingCount) => {
+  ])("a voter that has run before may rejoin if %s", async (_, size, servingCount) => {
     expect((await joinWith(size, others.slice(0, servingCount))).selfId).toBe(2n);
   });
 
@@ -168,7 +168,7 @@ describe("rejoining with an empty disk", () => {
     [4, 2, "and 3 are needed"],
     [5, 2, "only 2 of"],
   ])(
-    "is rejected for a voter in a cluster of %d if only %d other members can serve reads",
+    "a voter may not rejoin a cluster of %d if only %d other members can serve reads",
     async (size, servingCount, message) => {
       await expect(joinWith(size, others.slice(0, servingCount))).rejects.toThrow(message);
     },
@@ -184,7 +184,7 @@ describe("rejoining with an empty disk", () => {
     expect((await joinWith(3, membersServingReads)).selfId).toBe(2n);
   });
 
-  test("needs no readable peers for a learner, or for a member that has never run", async () => {
+  test("a learner, or a member that has never run, may rejoin even if no peer can serve reads", async () => {
     for (const self of [
       { ...OLD_VOTER, clientUrls: [] },
       { ...OLD_VOTER, isLearner: true },

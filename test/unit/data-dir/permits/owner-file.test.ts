@@ -58,7 +58,7 @@ const owner: fc.Arbitrary<OwnerFile> = fc.oneof(
 );
 
 describe("an owner file", () => {
-  test("survives a round trip through formatting and parsing", () => {
+  test("an owner file survives a round trip through formatting and parsing", () => {
     fc.assert(
       fc.property(owner, (file) => {
         expect(parseOwnerFile(formatOwnerFile(file))).toEqual(file);
@@ -66,7 +66,7 @@ describe("an owner file", () => {
     );
   });
 
-  test("is human-readable JSON, with IDs in hex", () => {
+  test("an owner file is human-readable JSON, with IDs in hex", () => {
     expect(JSON.parse(formatOwnerFile({ ...STARTED, permit: JOIN_PERMIT }))).toMatchObject({
       format: 1,
       state: "started",
@@ -85,7 +85,7 @@ describe("an owner file", () => {
     ["with an unknown state", JSON.stringify({ ...rest, format: 1, state: "running" }), `unknown state "running"`],
     ["without a permit", JSON.stringify({ ...rest, format: 1, permit: undefined }), "the permit is not a JSON object"],
     ["with a member ID of 0", JSON.stringify({ ...rest, format: 1, memberId: "0" }), "memberId"],
-  ])("%s is rejected", (_what, content, message) => {
+  ])("an owner file %s is rejected", (_what, content, message) => {
     expect(() => parseOwnerFile(content)).toThrow(message);
   });
 });
@@ -148,7 +148,7 @@ describe("the files on a volume", () => {
     expect((await readVolume(disk, folder)).owner).toEqual({ kind: "present", content: GRANTED });
   });
 
-  test("whole, partial and missing member data are distinguished", async () => {
+  test("complete, partial and missing member data are distinguished", async () => {
     const disk = await freshDisk();
     expect((await readVolume(disk, folder)).data).toBe("whole");
     await disk.remove("/data/member/wal");

@@ -15,22 +15,22 @@ import { ADOPT_PERMIT, JOIN_PERMIT, NEW_PERMIT } from "../permit-table.ts";
 const permitText = (change: Readonly<Record<string, unknown>> = {}): string =>
   JSON.stringify({ ...permitJson(JOIN_PERMIT), ...change });
 
-describe("a permit", () => {
-  test("is parsed from the format that the operator writes", () => {
+describe("permits", () => {
+  test("a permit is parsed from the format that the operator writes", () => {
     const text = `{"clusterUid":"u","podName":"x-0","podUid":"p1","mode":"Join","memberId":"b","etcdClusterId":"c",
       "initialCluster":[{"name":"x-1","peerUrls":["http://x-1.x-peers:2380"]},
         {"name":"x-0","peerUrls":["http://x-0.x-peers:2380"]}],"token":"u","issuedAt":"2026-01-01T00:00:00Z"}`;
     expect(parsePermit(text)).toEqual(JOIN_PERMIT);
   });
 
-  test("to adopt a volume names its former cluster", () => {
+  test("a permit to adopt a volume names the volume's former cluster", () => {
     expect(parsePermit(JSON.stringify(permitJson(ADOPT_PERMIT)))).toEqual(ADOPT_PERMIT);
     expect(permittedMember(ADOPT_PERMIT)).toEqual({ selfId: 0xan, clusterId: 0xcn });
     const { formerClusterUid: _, ...rest } = permitJson(ADOPT_PERMIT);
     expect(() => parsePermit(JSON.stringify(rest))).toThrow("formerClusterUid is missing");
   });
 
-  test("may name members that have no name yet", () => {
+  test("a permit may list members that have no name yet", () => {
     const initialCluster = [{ name: "", peerUrls: ["http://x-1:2380"] }];
     expect(parsePermit(permitText({ initialCluster })).initialCluster).toEqual(initialCluster);
   });
@@ -63,18 +63,18 @@ describe("a permit", () => {
       permitText({ issuedAt: "yesterday" }),
       `issuedAt is "yesterday": it must be a timestamp`,
     ],
-  ])("%s is rejected", (_what, text, message) => {
+  ])("a permit %s is rejected", (_what, text, message) => {
     expect(() => parsePermit(text)).toThrow(message);
   });
 
-  test("equals another permit only if all fields match", () => {
+  test("two permits are equal only if all fields match", () => {
     expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT })).toBe(true);
     expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT, issuedAt: "2026-01-01T00:00:01Z" })).toBe(false);
     expect(isSamePermit(JOIN_PERMIT, { ...JOIN_PERMIT, memberId: 7n })).toBe(false);
     expect(isSamePermit(JOIN_PERMIT, NEW_PERMIT)).toBe(false);
   });
 
-  test("always yields the same member identity, however often it is used", () => {
+  test("a permit always yields the same member identity, however often it is used", () => {
     expect(permittedMember(JOIN_PERMIT)).toEqual({ selfId: 0xbn, clusterId: 0xcn });
     expect(
       isSameMember(permittedMember(NEW_PERMIT), permittedMember({ ...NEW_PERMIT, issuedAt: "2027-01-01T00:00:00Z" })),

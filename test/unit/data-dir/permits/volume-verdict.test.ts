@@ -67,12 +67,12 @@ describe.each(volumes)("a volume with owner file $owner, data $data, restored ma
   const contents = contentsOf(volume);
   const row = findRow(volume);
 
-  test(`becomes ${row.becomes}`, () => {
+  test(`the verdict is ${row.becomes}`, () => {
     const verdict = decideVolumeAction(TARGET_POD, contents);
     expect(verdict.kind === "wait" ? verdict.volume : verdict.kind).toBe(row.becomes);
   });
 
-  test.each(Object.entries(row.permits))("gives the %s permit the result %s", (name, code) => {
+  test.each(Object.entries(row.permits))("validating the %s permit gives the result %s", (name, code) => {
     const rejection = validatePermit(PERMITS[name]!, TARGET_POD, contents, NOW_MS);
     const expectedMessage = REJECTION_MESSAGES[code];
     if (expectedMessage === undefined) expect(rejection).toBeUndefined();

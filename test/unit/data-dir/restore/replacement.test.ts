@@ -37,7 +37,7 @@ function expectReplaced(root: string): void {
   expect(contentOf(root, "former/member/wal/0.wal")).toBe("old");
 }
 
-test("new data replaces the old data, which is kept aside until a member serves", async () => {
+test("restored data replaces the old data, which is kept until it is explicitly discarded", async () => {
   const root = createDataDir();
   const folder = dataFolder(root, undefined);
   expect(await finishReplacement(nodeDisk, folder)).toBe(false);
@@ -49,7 +49,7 @@ test("new data replaces the old data, which is kept aside until a member serves"
 });
 
 test.each([true, false])(
-  "a second replacement deletes data that never served, and keeps the last data that did",
+  "a second replacement deletes the data from the first, which was never used, and keeps the original data",
   async (keepsFormer) => {
     const root = createDataDir();
     const folder = dataFolder(root, undefined);

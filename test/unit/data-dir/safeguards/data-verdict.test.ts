@@ -45,7 +45,11 @@ describe("the check of the data directory at startup", () => {
       { log: { contents, identity: undefined }, store: { ...store, identity: undefined } },
       "resume",
     ],
-    ["a WAL with a marker beside a store without one", { store: { ...store, identity: undefined } }, "resume"],
+    [
+      "a WAL with an identity marker beside a store without one",
+      { store: { ...store, identity: undefined } },
+      "resume",
+    ],
     [
       "a store without its WAL",
       { log: undefined },
@@ -77,7 +81,7 @@ describe("the check of the data directory at startup", () => {
       "resume",
     ],
     [
-      "a WAL without a marker beside an unused data directory",
+      "a WAL without an identity marker beside an unused data directory",
       { isPrepared: false, store: undefined, log: { contents, identity: undefined } },
       /the WAL in \/wal belongs to etcd or/,
     ],
@@ -102,16 +106,16 @@ describe("the check of the data directory at startup", () => {
       /does not belong to the store/,
     ],
     [
-      "a WAL without a marker beside a store with one",
+      "a WAL without an identity marker beside a store with one",
       { log: { contents, identity: undefined } },
       /does not belong to the store/,
     ],
     [
-      "a WAL with another member's marker",
+      "a WAL with another member's identity marker",
       { log: { contents, identity: { ...identity, selfId: 9n } } },
       /its marker file names member 9/,
     ],
-  ])("%s", (_, found, verdict) => {
+  ])("checks the identity of %s", (_, found, verdict) => {
     const result = checkDataIdentity({ ...survey, ...found });
     if (typeof verdict === "string") expect(result.kind).toBe(verdict);
     else expect(result).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });
@@ -182,7 +186,7 @@ describe("the check of the data directory at startup", () => {
       4,
       /term 5 in the WAL and term 4 in the store/,
     ],
-  ])("%s", (_, found, foundStore, index, term, verdict) => {
+  ])("checks the log positions of %s", (_, found, foundStore, index, term, verdict) => {
     const result = checkLogPositions({ identity, contents: found }, foundStore, { index, term });
     if (typeof verdict === "string") expect(result.kind).toBe(verdict);
     else expect(result).toEqual({ kind: "refuse", reason: expect.stringMatching(verdict) as string });

@@ -90,7 +90,7 @@ test("an unconfirmed removal report survives a power cut", async () => {
   expect([afterRestart.pastRemoval?.reporters, afterRestart.refuted]).toEqual([[2n], []]);
 });
 
-test("a refuted peer is remembered, and its unconfirmed report is cleared", async () => {
+test("a peer whose removal report was disproved is remembered, and its unconfirmed report is cleared", async () => {
   const machine = new Machine();
   const marker = await machine.start();
   marker.recordDispute({ unconfirmed: [2n], refuted: [] });
@@ -102,7 +102,7 @@ test("a refuted peer is remembered, and its unconfirmed report is cleared", asyn
   expect((await machine.start()).refuted).toEqual([]);
 });
 
-test("a refutation does not clear the marker of an earlier process or of an exiting member", async () => {
+test("a disproved report does not clear the marker of an earlier process or of an exiting member", async () => {
   const machine = await machineWithMarker();
   const marker = await machine.start();
   marker.recordDispute({ unconfirmed: [], refuted: [5n] });

@@ -11,7 +11,7 @@ const SIGNATURE =
 const bytes = (hex: string): Buffer => Buffer.from(hex, "hex");
 const base64 = (hex: string): string => bytes(hex).toString("base64");
 
-describe("the operator's key", () => {
+describe("the public key that verifies the operator's signatures", () => {
   const key = PermitKey.parse(base64(KEY))!;
 
   test("accepts a valid signature", () => {
@@ -34,7 +34,7 @@ describe("the operator's key", () => {
     ["33 bytes", base64(`${KEY}00`)],
     ["hex", KEY],
     ["a PEM", "-----BEGIN PUBLIC KEY-----"],
-  ])("cannot be parsed from %s", (_label, text) => {
+  ])("a key cannot be parsed from %s", (_label, text) => {
     expect(PermitKey.parse(text)).toBeUndefined();
   });
 });

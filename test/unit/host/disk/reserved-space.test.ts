@@ -65,7 +65,7 @@ test("removes a partial reservation if the disk fills up, and can still release 
   expect(existsSync(withSpace)).toBe(false);
 });
 
-test("a WAL write succeeds while the store, which hit the full disk first, is releasing the reserve", async () => {
+test("a WAL write succeeds while the reserve is being released, as happens if the store finds the disk full first", async () => {
   const folder = tempFolder();
   const slowDisk: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
   const reserve = new ReservedSpace(slowDisk, [folder], logger);

@@ -74,7 +74,7 @@ test("a scan keeps a consistent view during arbitrary writes and after a rewind"
   await store.close();
 });
 
-test("a scan that is opened during a write sees all of it or none of it", async () => {
+test("a scan that is opened during a write sees either the whole write or none of it", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const operations = Array.from({ length: 10_000 }, (_, index) => ({
     key: Buffer.from(String(index)),
@@ -93,7 +93,7 @@ test("a scan that is opened during a write sees all of it or none of it", async 
   await store.close();
 });
 
-test("appended records add no memory to an open scan", async () => {
+test("records that are appended while a scan is open do not increase the scan's memory use", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   for (let index = 0; index < 20; index++)
@@ -102,7 +102,7 @@ test("appended records add no memory to an open scan", async () => {
   await store.close();
 });
 
-test("aborts a scan that would have to retain more than 128 MiB", async () => {
+test("aborts a scan that would have to retain more than 128 MiB of old values", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;
   const value = new Uint8Array(1024 * 1024);

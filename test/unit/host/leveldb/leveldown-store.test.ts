@@ -166,13 +166,13 @@ describe("a damaged database", () => {
   test.each([
     ["a changed byte", (bytes: Buffer) => bytes.fill(0xff, 70_000, 70_001)],
     ["a zeroed page", (bytes: Buffer) => bytes.fill(0, 69_632, 73_728)],
-  ])("is rejected if there is %s in the middle of its log, because batches would be missing", async (_, damage) => {
+  ])("opening fails if there is %s in the middle of the log, because batches would be missing", async (_, damage) => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     await expect(openLeveldownStore(folder)).rejects.toThrow(/corrupt at offset \d+: restore an intact copy/);
   });
 
-  test.each(["MANIFEST", "CURRENT"])("is rejected with recovery advice if its %s file is damaged", async (name) => {
+  test.each(["MANIFEST", "CURRENT"])("opening fails with recovery advice if the %s file is damaged", async (name) => {
     const { folder } = await storeWithLog();
     const file = must(readdirSync(folder).find((entry) => entry.startsWith(name)));
     if (name === "CURRENT") writeFileSync(join(folder, file), "");
@@ -183,7 +183,7 @@ describe("a damaged database", () => {
   test.each([
     ["truncated", (bytes: Buffer) => bytes.subarray(0, 100_000)],
     ["zeroed", (bytes: Buffer) => bytes.fill(0, 100_000)],
-  ])("keeps all earlier batches if the end of its log is %s", async (_, damage) => {
+  ])("all earlier batches are kept if the end of the log is %s", async (_, damage) => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     const store = await openLeveldownStore(folder);
@@ -219,7 +219,7 @@ describe("a store that is reopened after a full disk", () => {
     });
   }
 
-  test("preserves a scan's view and serves the queued reads", async () => {
+  test("reopening preserves a scan's view and serves the queued reads", async () => {
     const unreadable = vi.fn();
     const store = await openWithRows(unreadable);
     const scan = store.scan(ALL_KEYS);
@@ -273,7 +273,7 @@ test("a closed store rejects writes and compactions, including a compaction in p
   await expect(store.compact(ALL_KEYS)).rejects.toThrow("the store is closed");
 });
 
-test("frees the space that an open scan kept from being compacted once the scan closes", async () => {
+test("closing a scan frees the disk space that the scan kept from being compacted", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
   await store.compact(ALL_KEYS);

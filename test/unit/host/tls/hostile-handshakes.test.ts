@@ -94,11 +94,16 @@ const HOSTILE_CHAINS = [
     forge(attacker, attacker, [extensionWithText(VALID_CERTIFICATE)]),
     "unknown authority",
   ],
-  ["a compressed point", member, chainWithExtraKey(compressedKey()), "unsupported public key"],
-  ["a huge exponent", member, chainWithExtraKey(rsaKey(384, 384)), "unsupported public key"],
-  ["a huge modulus", member, chainWithExtraKey(rsaKey(2048, 3)), "unsupported public key"],
   [
-    "a relative distribution point",
+    "a key with a compressed elliptic curve point",
+    member,
+    chainWithExtraKey(compressedKey()),
+    "unsupported public key",
+  ],
+  ["an RSA key with a huge exponent", member, chainWithExtraKey(rsaKey(384, 384)), "unsupported public key"],
+  ["an RSA key with a huge modulus", member, chainWithExtraKey(rsaKey(2048, 3)), "unsupported public key"],
+  [
+    "a relative CRL distribution point",
     member,
     VALID_CERTIFICATE + forge(upperIntermediate, upperIntermediate, [RELATIVE_CRL]),
     "distribution point",
@@ -143,7 +148,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
     await expect(requestOverTls(port, clientTls(memberFiles(), silentLogger))).rejects.toThrow(message);
   });
 
-  test("rejects a key that is slow to decode without decoding it", async () => {
+  test("rejects a key that would be slow to decode, and does not decode it", async () => {
     const { port } = await listenTls(memberFiles());
     const cert = chainWithExtraKey(customCurveKey());
     const start = process.threadCpuUsage();

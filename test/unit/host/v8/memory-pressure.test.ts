@@ -18,6 +18,6 @@ test("after a collection that frees nothing, the next one waits until a quarter 
   expect(triggeringReadings(256, [210, 210, 221, 222, 222, 231])).toEqual([210, 222, 231]);
 });
 
-test("once memory is free again, the first threshold applies again", () => {
+test("the threshold returns to its initial value once memory has been freed", () => {
   expect(triggeringReadings(256, [240, 130, 205])).toEqual([240, 205]);
 });

@@ -12,7 +12,7 @@ test("the launcher's Node flags do not invalidate Node's code cache", () => {
   expect(evaluate(NODE_FLAGS, tag)).toBe(evaluate([], tag));
 });
 
-test("after tuning, the main thread and workers can request a young collection", () => {
+test("after tuning, the main thread and workers can request a collection of the young generation", () => {
   const program = `
     require("./server/host/v8/tune-collector.ts").tuneCollector();
     const collect = 'gc({ type: "minor" }); console.log("collected")';
@@ -26,9 +26,12 @@ test.each([
   { heap: 30, buffers: 64, between: 18 },
   { heap: 30, buffers: 544, between: 72 },
   { heap: 1000, buffers: 544, between: 600 },
-])("a heap of $heap MiB with $buffers MiB of buffers is collected after $between MiB", ({ heap, buffers, between }) => {
-  expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
-});
+])(
+  "a heap of $heap MiB with $buffers MiB of buffers is collected after it has grown by $between MiB",
+  ({ heap, buffers, between }) => {
+    expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
+  },
+);
 
 test("a bulk load may allocate more between two collections", () => {
   expect(growingPercent(20 * 2 ** 20, 10 * 2 ** 20, 32 * 2 ** 20)).toBe(240);

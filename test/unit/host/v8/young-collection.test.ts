@@ -21,7 +21,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test("collects the young generation once for every 2 MiB reported", async () => {
+test("collects the young generation once for every 2 MiB that callers report", async () => {
   const collect = vi.fn();
   vi.stubGlobal("gc", collect);
   for (let step = 0; step < 16; step++) {

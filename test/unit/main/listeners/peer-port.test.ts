@@ -28,7 +28,7 @@ test("responds to /members with 503 before the start, so that members of a new c
   expect([response.status, await response.text()]).toEqual([503, "the member has not started yet\n"]);
 });
 
-test("holds every other request until the member serves", async () => {
+test("delays requests for other paths until the member has started", async () => {
   const { port, url } = await bindPort();
   const pendingResponse = fetch(`${url}/version`);
   // Once this later request has its response, the first one is known to be waiting.

@@ -53,7 +53,7 @@ describe("the peer port of a supervised member", () => {
     expect([status, JSON.parse(text)]).toEqual([200, IDENTITY]);
   });
 
-  test("passes on a signed permit unchanged", async () => {
+  test("passes a signed permit to the member unchanged", async () => {
     const offered: Permit[] = [];
     const url = await serve({
       offer: async (permit) => {

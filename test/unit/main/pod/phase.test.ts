@@ -10,17 +10,17 @@ const initialMember = permittedMember(NEW_PERMIT);
 
 test.each<[string, Phase, object]>([
   [
-    "an empty volume",
+    "a pod with an empty volume",
     { kind: "waiting", volume: "Empty", message: "waits", member: undefined },
     { phase: "Waiting", volume: "Empty", message: "waits" },
   ],
   [
-    "a lost member",
+    "a pod whose member has lost its data",
     { kind: "waiting", volume: "Lost", message: "gone", member: PREVIOUS_MEMBER },
     { phase: "Waiting", volume: "Lost", memberId: "a", etcdClusterId: "c", message: "gone" },
   ],
   [
-    "a pod with a permit to bootstrap a cluster",
+    "a pod that the operator has permitted to bootstrap a cluster",
     { kind: "starting", owner: { state: "granted", permit: NEW_PERMIT }, message: "starts" },
     {
       phase: "Starting",
@@ -31,7 +31,7 @@ test.each<[string, Phase, object]>([
     },
   ],
   [
-    "a pod with a permit to join",
+    "a pod that the operator has permitted to join a cluster",
     { kind: "starting", owner: { state: "granted", permit: JOIN_PERMIT }, message: "starts" },
     { phase: "Starting", volume: "Granted", memberId: "b", etcdClusterId: "c", message: "starts" },
   ],

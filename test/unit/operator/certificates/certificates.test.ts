@@ -130,7 +130,7 @@ test("during a CA rotation, a Secret trusts both CAs before it gets a certificat
   expect(trustedFingerprints(reissued)).toEqual([fingerprint(nextCA), fingerprint(caSecret)]);
 });
 
-test("the previous CA stays trusted while any certificate from it is in use, however often the names change", async () => {
+test("the previous CA stays trusted while any certificate from it is in use, however often the host names change", async () => {
   const nextCA = await issue("Authority");
   const others = [connection];
   let current = await issue("Members", nextCA, members);
@@ -307,7 +307,7 @@ test("members and applications accept each other's certificates under each of th
     expect(await authenticatedClientName(members, connection, servername)).toBe("client of x");
 });
 
-test("a user with the name of the Service cannot pose as a member", async () => {
+test("a client certificate whose common name is the Service's name cannot pose as a member", async () => {
   const user = { ...desired("Connection"), commonName: "x-client" };
   const impostor = await issueSecret(user, { caSecret, former: undefined, nowMs: NOW_MS });
   await expect(authenticatedClientName(impostor, connection, "x-client")).rejects.toThrow("certificate purpose");

@@ -175,7 +175,7 @@ test.each([
   expect(output).toContain(reason);
 });
 
-test("revisions do not decrease when the seed's disk is lost and the backup is from an earlier incarnation", async () => {
+test("revisions do not decrease when the first member's disk is lost and the backup predates an earlier restore", async () => {
   const [fetched, data] = [tempFolder(), tempFolder()];
   writeFileSync(join(fetched, "old.db"), goldenSnapshot);
   const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };
@@ -188,7 +188,7 @@ test("revisions do not decrease when the seed's disk is lost and the backup is f
   expect(result).toMatchObject({ revision: 2_000_000_500 });
 });
 
-test("a new EtcdBackup with the name of an old one neither reports, replaces nor deletes its snapshot", async () => {
+test("a new EtcdBackup with the name of an old one does not report, replace or delete the old snapshot", async () => {
   const fake = await fakeS3();
   const commandFor = (backupTask: BackupTask): readonly string[] => backupCommand(backupTask, storeAccessFor(fake));
   const upload = { ...UPLOAD, endpoint: await startFakeMember() };

@@ -7,7 +7,7 @@ import { OPERATOR_VERSION } from "../../../../operator/config/version.ts";
 import { KVORUM_VERSION } from "../../../../server/base/versions.ts";
 
 describe("settings", () => {
-  test("have defaults", () => {
+  test("every setting has a default", () => {
     expect(loadConfig({}, {})).toEqual({
       watchNamespaces: [],
       image: "",
@@ -29,7 +29,7 @@ describe("settings", () => {
     });
   });
 
-  test("prefer flags to the environment and the environment to defaults, and treat empty variables as unset", () => {
+  test("flags override environment variables, which override the defaults, and an empty variable counts as unset", () => {
     const environment = {
       KVORUM_OPERATOR_CONCURRENCY: "7",
       KVORUM_OPERATOR_LOG_LEVEL: "debug",
@@ -39,7 +39,7 @@ describe("settings", () => {
     expect([config.logLevel, config.concurrency, config.resyncPeriod]).toEqual(["warn", 7, 600_000]);
   });
 
-  test("ignore the variables that Kubernetes sets for a Service with the operator's name", () => {
+  test("the variables that Kubernetes sets for a Service with the operator's name are ignored", () => {
     const environment = { KVORUM_OPERATOR_PORT: "tcp://10.0.0.1:8080", KVORUM_OPERATOR_SERVICE_HOST: "10.0.0.1" };
     expect(loadConfig({}, environment)).toEqual(loadConfig({}, {}));
     const serviceVariablePattern =
@@ -58,7 +58,7 @@ test.each<[flag: string, text: string, value: unknown]>([
   ["metrics-addr", "127.0.0.1:9", { host: "127.0.0.1", port: 9 }],
   ["metrics-addr", "[::1]:9", { host: "::1", port: 9 }],
   ["health-addr", "0", undefined],
-])("--%s %s is %j", (flag, text, value) => {
+])("--%s %s is parsed as %j", (flag, text, value) => {
   const [, property] = Object.entries(loadConfig({ [flag]: text }, {})).find(
     ([name]) => name.toLowerCase() === flag.replaceAll("-", ""),
   )!;
@@ -76,11 +76,14 @@ test.each<[flag: string, text: string, problem: string]>([
   ["metrics-addr", "8080", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not "8080"'],
   ["metrics-addr", ":99999", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not ":99999"'],
   ["log-level", "trace", 'must be debug or info or warn or error, not "trace"'],
-])("--%s %s is rejected with the expected format, as a flag and as an environment variable", (flag, text, problem) => {
-  expect(() => loadConfig({ [flag]: text }, {})).toThrow(`--${flag} ${problem}`);
-  const variable = environmentName({ name: flag });
-  expect(() => loadConfig({}, { [variable]: text })).toThrow(`${variable} ${problem}`);
-});
+])(
+  "--%s %s is rejected with a message that gives the valid format, both as a flag and as an environment variable",
+  (flag, text, problem) => {
+    expect(() => loadConfig({ [flag]: text }, {})).toThrow(`--${flag} ${problem}`);
+    const variable = environmentName({ name: flag });
+    expect(() => loadConfig({}, { [variable]: text })).toThrow(`${variable} ${problem}`);
+  },
+);
 
 test("reports all invalid settings in one error", () => {
   const combinedError = new ConfigError(

@@ -14,13 +14,13 @@ import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 afterEach(() => armFailpoints(undefined));
 
 describe("failpoints", () => {
-  test("do nothing and return no promise unless they are armed", () => {
+  test("a failpoint does nothing and returns no promise unless it is armed", () => {
     expect(failpoint("after-add-learner")).toBeUndefined();
     armFailpoints("");
     expect(failpoint("after-add-learner")).toBeUndefined();
   });
 
-  test("are parsed with their actions", () => {
+  test("failpoints are parsed with their actions", () => {
     expect([...parseFailpoints("after-promote, after-add-learner:error,after-move-leader:pause=250")]).toEqual([
       ["after-promote", { kind: "exit" }],
       ["after-add-learner", { kind: "error" }],
@@ -33,25 +33,25 @@ describe("failpoints", () => {
     ["constructor", 'unknown failpoint "constructor"'],
     ["after-promote:panic", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "panic"'],
     ["after-promote:pause", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "pause"'],
-  ])("are rejected if they are invalid: %s", (text, message) => {
+  ])("an invalid failpoint is rejected: %s", (text, message) => {
     expect(() => armFailpoints(text)).toThrow(ConfigError);
     expect(() => armFailpoints(text)).toThrow(message);
   });
 
-  test("throw if armed with error, and do not affect other failpoints", async () => {
+  test("a failpoint that is armed with error throws, and does not affect other failpoints", async () => {
     armFailpoints("after-promote:error");
     await expect(failpoint("after-promote")).rejects.toThrow(FailpointError);
     await expect(failpoint("after-add-learner")).resolves.toBeUndefined();
   });
 
-  test("delay the caller if armed with pause", async () => {
+  test("a failpoint that is armed with pause delays the caller", async () => {
     armFailpoints("after-promote:pause=20");
     const startMs = performance.now();
     await failpoint("after-promote");
     expect(performance.now() - startMs).toBeGreaterThanOrEqual(19);
   });
 
-  test("notify a listener in the same process, and propagate its errors", async () => {
+  test("a failpoint notifies a listener in the same process, and propagates the listener's errors", async () => {
     const reached: string[] = [];
     setFailpointListener((name) => {
       reached.push(name);
@@ -63,7 +63,7 @@ describe("failpoints", () => {
     expect(failpoint("after-promote")).toBeUndefined();
   });
 
-  test("kill the process like kill -9 if armed with exit, so that no later code runs", () => {
+  test("a failpoint that is armed with exit kills the process like kill -9, so that no later code runs", () => {
     expect(runUntilExit("")).toEqual({
       status: null,
       signal: "SIGKILL",
@@ -72,7 +72,7 @@ describe("failpoints", () => {
     });
   });
 
-  test("exit with 137 if the process cannot kill itself, as with PID 1 in a container", () => {
+  test("a failpoint exits with 137 if the process cannot kill itself, as with PID 1 in a container", () => {
     expect(runUntilExit("process.kill = () => true;")).toEqual({
       status: 137,
       signal: null,

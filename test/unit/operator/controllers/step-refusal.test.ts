@@ -14,7 +14,11 @@ test.each<[name: string, error: Error, isRefusal: boolean]>([
   ["an invalid request is a refusal", kubeError({ kind: "Invalid", causes: [] }, 422), true],
   ["a webhook that cannot be called is a refusal", kubeError({ kind: "Unavailable", isSent: true }, 500), true],
   ["a webhook that hangs is a refusal", kubeError({ kind: "Timeout" }), true],
-  ["a foreign object is a refusal", new ForeignObjectError("Service", "x"), true],
+  [
+    "a name collision with an object that does not belong to the cluster is a refusal",
+    new ForeignObjectError("Service", "x"),
+    true,
+  ],
   ["an unreachable API server is not a refusal", kubeError({ kind: "Unavailable", isSent: false }), false],
   ["a conflict is not a refusal", kubeError({ kind: "Conflict" }, 409), false],
   ["an error from the members is not a refusal", new StepError("no"), false],

@@ -54,7 +54,7 @@ test("enabling and disabling authentication are both idempotent", async () => {
   }
 });
 
-test("converts spec.permissions to etcd's form, with one permission for each key range", () => {
+test("converts spec.permissions to etcd's representation, with one permission for each key range", () => {
   expect(
     keyPermissions([
       { access: "Read", key: "a" },

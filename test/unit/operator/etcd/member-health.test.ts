@@ -88,7 +88,7 @@ test("a read that fails with permission denied counts as healthy, because a quor
   expect(await checkHealth({ maintenance: { status: () => status }, kv: { range } })).toMatchObject({ healthy: true });
 });
 
-test("a member that requires a login is not unreachable, and is healthy if a quorum confirms a read", async () => {
+test("a member that requires authentication counts as reachable, and is healthy if a quorum confirms a read", async () => {
   const refusal = refuse(Code.INVALID_ARGUMENT, "etcdserver: user name is empty");
   const reads = [
     [refusal, true],

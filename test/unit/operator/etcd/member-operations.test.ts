@@ -87,7 +87,7 @@ test("adding a learner at a voter's URL is a conflict, and sends no add request"
   expect(calls).toEqual(["MemberList"]);
 });
 
-test("returns the existing learner if it shares its URL with the voter that it replaces", async () => {
+test("adding a learner returns the existing learner if it shares its URL with the voter that it replaces", async () => {
   const successor = { ...learner, peerURLs: [URL_0] };
   const { client } = await connect({ cluster: { memberList: () => ({ members: [voter, successor] }) } });
   expect(await addLearner(client, URL_0)).toMatchObject({ ok: true, value: { id: "2" } });
@@ -97,7 +97,7 @@ test.each([
   ["the leader accepts it", () => ({}), "Promoted"],
   ["the learner has not caught up", refuse("learner-not-ready"), "NotInSync"],
   ["the member is already a voter", refuse("member-not-learner"), "Promoted"],
-] as const)("promotion when %s: %3$s", async (_label, memberPromote, value) => {
+] as const)("when %s, promoting a learner returns %3$s", async (_label, memberPromote, value) => {
   const { client } = await connect({ cluster: { memberPromote } });
   expect(await promoteLearner(client, "2")).toEqual({ ok: true, value });
 });
@@ -132,7 +132,7 @@ test("transfers leadership to the given member", async () => {
   expect(targets).toEqual([0xffn]);
 });
 
-test("a replacement reports its successor first as a learner and then as a voter", async () => {
+test("replacing a member reports the new member first as a learner and then as a voter", async () => {
   let isLearner = true;
   const { client } = await connect({
     membership: { replace: () => ({ successor: { ...learner, isLearner } }) },
@@ -150,7 +150,7 @@ test.each([
     { phase: "Replaced", successor: "9" },
   ],
   ["fails if the member does not exist and no voter has its URL", [{ ...learner, peerURLs: [URL_0] }], undefined],
-])("a replacement %s", async (_label, members, value) => {
+])("replacing a member %s", async (_label, members, value) => {
   const { client } = await connect({
     membership: { replace: refuse("member-not-found") },
     cluster: { memberList: () => ({ members }) },

@@ -37,7 +37,7 @@ test("a permit can be verified with only the 32 bytes of the public key", () => 
   expect(isSignedBy(signer.publicKey, bytes, signature)).toBe(false);
 });
 
-test("the same key gives the same public key after a restart", () => {
+test("the same private key yields the same public key after a restart", () => {
   const pem = generatePermitKey();
   expect(new PermitSigner(pem).publicKey).toBe(new PermitSigner(pem).publicKey);
 });

@@ -53,7 +53,7 @@ describe("Applier", () => {
     expect(writeCount()).toBe(1);
   });
 
-  test("with the unchanged precondition, overwrites only the observed version", async () => {
+  test("overwrites only the observed version if the precondition is 'unchanged'", async () => {
     const observed = await apply(desired(3));
     harness.kube.store.mergePatch(objectTarget, { spec: { replicas: 5 } }, otherWriter);
     const staleApply = applier.apply(statefulSetKind, desired(4), observed, cache, "unchanged");

@@ -41,7 +41,7 @@ const eventCounts = () => events().map(({ note, series }) => `${note} ${series?.
 const flush = () => harness.advanceUntilSettled(recorder.flush());
 
 describe("an event", () => {
-  test("has all the fields that the API server requires", async () => {
+  test("an event has all the fields that the API server requires", async () => {
     recorder.emit(notice("db-1 is a learner"));
     await flush();
     const [event] = events();
@@ -59,7 +59,7 @@ describe("an event", () => {
     expect(event?.series).toBeUndefined();
   });
 
-  test("has its note truncated to the limit, and uses the default namespace if its object has none", async () => {
+  test("a long note is truncated, and an event for a cluster-scoped object uses the default namespace", async () => {
     recorder.emit(notice("x".repeat(5000)));
     const { namespace: _namespace, ...metadata } = regarding.metadata;
     recorder.emit(notice("clusterwide", { regarding: { ...regarding, metadata } }));
@@ -72,7 +72,7 @@ describe("an event", () => {
 const eventName = () => (events()[0] as unknown as { metadata: { name: string } }).metadata.name;
 
 describe("events that repeat", () => {
-  test("form one series, which is written on the second occurrence and then once a minute", async () => {
+  test("repeated events form one series, which is written on the second occurrence and then once a minute", async () => {
     for (let index = 0; index < 10; index++) recorder.emit(notice("again"));
     await harness.waitForResponses();
     expect(eventCounts()).toEqual(["again 2"]);
@@ -84,13 +84,13 @@ describe("events that repeat", () => {
     expect(harness.kube.writes.length).toBe(3);
   });
 
-  test("are written with their final count when the operator stops", async () => {
+  test("a series is written with its final count when the operator stops", async () => {
     for (let index = 0; index < 5; index++) recorder.emit(notice("again"));
     await flush();
     expect(eventCounts()).toEqual(["again 5"]);
   });
 
-  test("start a new series after six minutes without an occurrence", async () => {
+  test("a repeated event starts a new series after six minutes without an occurrence", async () => {
     recorder.emit(notice("again"));
     await harness.waitForResponses();
     harness.clock.advance(6 * 60_000);
@@ -99,7 +99,7 @@ describe("events that repeat", () => {
     expect(eventCounts()).toEqual(["again 1", "again 1"]);
   });
 
-  test("start a new series if the API server has deleted the previous one", async () => {
+  test("a repeated event starts a new series if the API server has deleted the previous one", async () => {
     recorder.emit(notice("again"));
     await flush();
     harness.kube.store.delete({ ...harness.kube.writes[0]!, apiVersion: "", name: eventName() }, {});
@@ -110,7 +110,7 @@ describe("events that repeat", () => {
     expect(eventCounts()).toEqual(["again 1"]);
   });
 
-  test("are distinguished by their note, type and object", async () => {
+  test("events with a different note, type or object do not count as repeats", async () => {
     recorder.emit(notice("one"));
     recorder.emit(notice("two"));
     recorder.emit(notice("one", { type: "Warning" }));
@@ -121,7 +121,7 @@ describe("events that repeat", () => {
 });
 
 describe("excess events", () => {
-  test("are dropped beyond a burst of 60 for one object, and then limited to one every ten seconds", async () => {
+  test("events for one object are dropped beyond a burst of 60, and then limited to one every ten seconds", async () => {
     for (let index = 0; index < 100; index++) {
       recorder.emit(notice(`n${index}`));
       await harness.waitForResponses();
@@ -134,7 +134,7 @@ describe("excess events", () => {
     expect(events().length).toBe(61);
   });
 
-  test("are dropped once 200 are queued for a slow server", async () => {
+  test("events are dropped once 200 are queued for a slow server", async () => {
     harness.kube.fail(() => ({ kind: "hang" }));
     for (let index = 0; index < 300; index++) {
       recorder.emit(

@@ -96,7 +96,7 @@ function createPods(count: number): void {
 }
 
 describe("lists", () => {
-  test("are fetched in pages of 500, and every item has its kind and API version", async () => {
+  test("a list is fetched in pages of 500, and every item has its kind and API version", async () => {
     createPods(1234);
     const { items, resourceVersion } = await client.list(podKind);
     expect(items.length).toBe(1234);
@@ -107,7 +107,7 @@ describe("lists", () => {
     expect(harness.kube.callsOf("list").every(({ query }) => query.get("resourceVersion") === null)).toBe(true);
   });
 
-  test("are fetched again without paging if the continue token expires", async () => {
+  test("a list is fetched again without paging if the continue token expires", async () => {
     createPods(600);
     harness.kube.fail(({ query }) => {
       if (query.get("continue") === null) return undefined;
@@ -121,7 +121,7 @@ describe("lists", () => {
     expect(harness.kube.callsOf("list").map(({ query }) => query.get("limit"))).toEqual(["500", "500", null]);
   });
 
-  test("can be filtered by namespace and by label", async () => {
+  test("a list can be filtered by namespace and by label", async () => {
     createPods(4);
     await client.create(podKind, { metadata: { name: "else", namespace: "other" } });
     const names = async (selection: Parameters<KubeClient["list"]>[1]) =>
@@ -312,7 +312,7 @@ function startWatch(resourceVersion: string, signal = new AbortController().sign
 }
 
 describe("watches", () => {
-  test("deliver past events, new events and bookmarks", async () => {
+  test("a watch delivers past events, new events and bookmarks", async () => {
     const { metadata } = await client.create(podKind, pod("a"));
     await client.create(podKind, pod("b"));
     const { events } = startWatch(metadata.resourceVersion);
@@ -333,13 +333,13 @@ describe("watches", () => {
     ]);
   });
 
-  test("fail with Gone if their resource version was compacted", async () => {
+  test("a watch fails with Gone if its resource version was compacted", async () => {
     harness.kube.store.advanceVersion(10);
     harness.kube.store.compact();
     expect((await expectKubeError(startWatch("5").ended)).fault.kind).toBe("Gone");
   });
 
-  test("time out if they are idle for too long", async () => {
+  test("a watch times out if it is idle for too long", async () => {
     const { events, ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     await harness.settle();
@@ -353,7 +353,7 @@ describe("watches", () => {
     await expect(ended).rejects.toMatchObject({ fault: { kind: "Timeout" } });
   });
 
-  test("finish when the server closes them, and are canceled when the caller aborts", async () => {
+  test("a watch finishes when the server closes it, and is canceled when the caller aborts", async () => {
     const { ended } = startWatch(String(harness.kube.store.version));
     await harness.until("the watch", () => harness.kube.watches === 1);
     harness.kube.endWatches();

@@ -46,7 +46,7 @@ function writeKubeconfig(cluster: object, user: object): string {
 }
 
 describe("a kubeconfig", () => {
-  test("provides the server, the context's namespace and the token", async () => {
+  test("a kubeconfig provides the server, the context's namespace and the token", async () => {
     const file = writeKubeconfig({ "insecure-skip-tls-verify": true }, { token: "secret" });
     const connection = kubeconfigConnection({ file });
     expect(connection).toMatchObject({ server: "https://127.0.0.1:1", namespace: "team-a" });
@@ -57,7 +57,7 @@ describe("a kubeconfig", () => {
     expect(kubeconfigConnection({ file, context: "second" }).namespace).toBeUndefined();
   });
 
-  test("supports basic authentication with a user name and a password", async () => {
+  test("a kubeconfig can specify basic authentication with a user name and a password", async () => {
     const connection = kubeconfigConnection({ file: writeKubeconfig({}, { username: "me", password: "pw" }) });
     const { headers } = await connection.credentials();
     expect(headers["Authorization"]).toBe(`Basic ${Buffer.from("me:pw").toString("base64")}`);
@@ -75,7 +75,7 @@ describe("a kubeconfig", () => {
       () => ({ file: writeKubeconfig({ server: "http://x" }, {}) }),
       /plain HTTP: .*insecure-skip-tls-verify/,
     ],
-  ])("that is unusable is rejected with the reason: %s", (_label, choice, message) => {
+  ])("an unusable kubeconfig is rejected with the reason: %s", (_label, choice, message) => {
     expect(() => kubeconfigConnection(choice())).toThrow(message);
   });
 });

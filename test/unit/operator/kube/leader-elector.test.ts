@@ -71,7 +71,7 @@ const holderInLease = () =>
   (harness.kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
 describe("an election", () => {
-  test("with one candidate elects it at once, and it renews the Lease with one call every two seconds", async () => {
+  test("a single candidate is elected at once, and renews the Lease with one call every two seconds", async () => {
     const a = startCandidate("a");
     await advanceTime(0);
     await harness.until("the lease", () => a.elector.isLeader());
@@ -87,7 +87,7 @@ describe("an election", () => {
     expect(a.events).toEqual(["acquired"]);
   });
 
-  test("with two concurrent candidates has one winner, and the other waits", async () => {
+  test("one of two concurrent candidates wins, and the other waits", async () => {
     const [a, b] = [startCandidate("a"), startCandidate("b")];
     await harness.until("a leader", () => holders().length === 1);
     await advanceTime(30_000, 1000);
@@ -95,9 +95,9 @@ describe("an election", () => {
     expect(a.elector.holder()).toBe(b.elector.holder());
   });
 
-  test("elects the next candidate as soon as the leader shuts down gracefully", async () => {
+  test("the next candidate is elected as soon as the leader shuts down gracefully", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     const b = startCandidate("b");
     await advanceTime(4000);
     await a.elector.stop();
@@ -109,9 +109,9 @@ describe("an election", () => {
     expect(a.events).toEqual(["acquired"]);
   });
 
-  test("elects the next candidate after the leader crashes, but only once the Lease has expired", async () => {
+  test("the next candidate is elected after the leader crashes, but only once the Lease has expired", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     const b = startCandidate("b");
     await advanceTime(2000);
     a.isPaused = true;
@@ -124,9 +124,9 @@ describe("an election", () => {
 });
 
 describe("a leader", () => {
-  test("that resumes after a long pause detects from its clock that it has lost leadership", async () => {
+  test("a leader that resumes after a long pause detects from its clock that it has lost leadership", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     const b = startCandidate("b");
     a.isPaused = true;
     await advanceTime(20_000);
@@ -140,7 +140,7 @@ describe("a leader", () => {
     expect(b.events).toEqual(["acquired"]);
   });
 
-  test("that cannot reach the server steps down before another candidate can take over", async () => {
+  test("a leader that cannot reach the server steps down before another candidate can take over", async () => {
     const [a, b] = [startCandidate("a"), startCandidate("b")];
     await harness.until("a leader", () => holders().length === 1);
     const [leader] = holders();
@@ -159,10 +159,10 @@ describe("a leader", () => {
   });
 
   test.each(["down", "500", "429", "conflict on every write"])(
-    "survives a short API server fault (%s), but not a long one",
+    "a leader survives a short API server fault (%s), but not a long one",
     async (fault) => {
       const a = startCandidate("a");
-      await harness.until("a leads", () => a.elector.isLeader());
+      await harness.until("candidate a to become the leader", () => a.elector.isLeader());
       const injectFault = async () => {
         if (fault === "down") return harness.kube.down();
         const code = fault === "conflict on every write" ? 409 : Number(fault);
@@ -189,26 +189,26 @@ describe("a leader", () => {
     },
   );
 
-  test("keeps leadership if the response to a successful renewal is lost", async () => {
+  test("a leader keeps leadership if the response to a successful Lease renewal is lost", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     harness.kube.fail(({ verb }) => (verb === "update" ? { kind: "lost-answer" } : undefined), 1);
     await advanceTime(12_000);
     expect(a.elector.isLeader()).toBe(true);
     expect(a.events).toEqual(["acquired", "Unavailable"]);
   });
 
-  test("that finds another holder in the Lease steps down at once", async () => {
+  test("a leader that finds another holder in the Lease steps down at once", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     harness.kube.store.mergePatch(leaseTarget, { spec: { holderIdentity: "b" } }, { manager: "b", isStatus: false });
     await advanceTime(2500);
     expect(a.events).toEqual(["acquired", "lost: b has acquired the Lease"]);
   });
 
-  test("whose Lease was deleted re-creates it", async () => {
+  test("a leader re-creates its Lease if the Lease is deleted", async () => {
     const a = startCandidate("a");
-    await harness.until("a leads", () => a.elector.isLeader());
+    await harness.until("candidate a to become the leader", () => a.elector.isLeader());
     harness.kube.store.delete(leaseTarget, {});
     await advanceTime(5000);
     expect(holderInLease()).toBe("a");
@@ -241,7 +241,7 @@ function seededRandom(seed: number): () => number {
 }
 
 test.each(Array.from({ length: 8 }, (_, index) => index + 1))(
-  "under random faults (seed %i), at most one of five candidates leads, and there is a leader after the faults stop",
+  "under random faults (seed %i), at most one of five candidates is the leader, and there is a leader after the faults stop",
   async (seed) => {
     for (const name of ["a", "b", "c", "d", "e"]) startCandidate(name);
     const random = seededRandom(seed);

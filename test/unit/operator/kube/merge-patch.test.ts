@@ -26,7 +26,7 @@ const { value } = fc.letrec((tie) => ({
 const object = fc.dictionary(fc.constantFrom("a", "b", "c", "d"), value, { maxKeys: 4 });
 
 describe("a merge patch", () => {
-  test("transforms one object into the other, and is undefined for equal objects", () => {
+  test("a merge patch transforms one object into the other, and is undefined for equal objects", () => {
     fc.assert(
       fc.property(object, object, (from, to) => {
         const patch = mergePatch(from, to);
@@ -37,13 +37,13 @@ describe("a merge patch", () => {
     );
   });
 
-  test("contains only the fields that differ", () => {
+  test("a merge patch contains only the fields that differ", () => {
     const from = { phase: "A", members: [1, 2], operation: { type: "X", attempt: 1 }, seed: { uid: "u" } };
     const to = { phase: "A", members: [1, 2, 3], operation: { type: "X", attempt: 2 }, endpoints: undefined };
     expect(mergePatch(from, to)).toEqual({ members: [1, 2, 3], operation: { attempt: 2 }, seed: null });
   });
 
-  test("from undefined contains every defined field", () => {
+  test("a merge patch from undefined contains every defined field", () => {
     expect(mergePatch(undefined, { phase: "A", none: undefined })).toEqual({ phase: "A" });
     expect(mergePatch(undefined, {})).toBeUndefined();
   });

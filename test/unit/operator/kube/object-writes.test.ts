@@ -34,7 +34,7 @@ const writeCount = () => harness.kube.writes.length - 1;
 describe("a status", () => {
   const status = { replicas: 3, conditions: [{ type: "Available", status: "True" }], leader: "db-1" };
 
-  test("is written only if it has changed", async () => {
+  test("a status is written only if it has changed", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
     expect(live.status).toEqual(status);
     expect(cachedObjects).toEqual([live]);
@@ -42,13 +42,13 @@ describe("a status", () => {
     expect(writeCount()).toBe(1);
   });
 
-  test("drops the fields that the new status omits", async () => {
+  test("a status write removes the fields that the new status omits", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
     live = await patchStatus(client, clusterKind, live, { replicas: 3 }, cache);
     expect(live.status).toEqual({ replicas: 3 });
   });
 
-  test("is not written if the object has changed since it was read", async () => {
+  test("a status is not written if the object has changed since it was read", async () => {
     harness.kube.store.mergePatch(clusterTarget, { spec: { replicas: 5 } }, otherWriter);
     await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
       fault: { kind: "Conflict" },
@@ -57,7 +57,7 @@ describe("a status", () => {
     expect(cachedObjects).toEqual([]);
   });
 
-  test("is never written to another object of the same name", async () => {
+  test("a status is never written to another object of the same name", async () => {
     harness.kube.store.delete(clusterTarget, {});
     await client.create(clusterKind, { metadata: { namespace: "a", name: "db" } });
     await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
@@ -65,7 +65,7 @@ describe("a status", () => {
     });
   });
 
-  test("write whose response was lost fails with a conflict, so that the caller reads the object again", async () => {
+  test("a status write whose response was lost fails with a conflict, so that the caller reads the object again", async () => {
     harness.kube.fail(({ verb }) => (verb === "patch" ? { kind: "lost-answer" } : undefined), 1);
     const written = patchStatus(client, clusterKind, live, status, cache);
     await expect(harness.advanceUntilSettled(written)).rejects.toMatchObject({ fault: { kind: "Conflict" } });
@@ -74,7 +74,7 @@ describe("a status", () => {
 });
 
 describe("a finalizer", () => {
-  test("is added once and removed, without affecting other finalizers", async () => {
+  test("a finalizer is added once and removed, without affecting other finalizers", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
     live = await client.get(clusterKind, { namespace: "a", name: "db" });
@@ -86,7 +86,7 @@ describe("a finalizer", () => {
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
 
-  test("that is removed last from a deleted object does not put the object back into the cache", async () => {
+  test("removing the last finalizer from a deleted object does not put the object back into the cache", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     await setFinalizer(client, clusterKind, live, finalizer, cache);
     harness.kube.store.delete(clusterTarget, {});
@@ -96,14 +96,14 @@ describe("a finalizer", () => {
     expect(cachedObjects).toEqual([]);
   });
 
-  test("is not added to an object that has changed since it was read", async () => {
+  test("a finalizer is not added to an object that has changed since it was read", async () => {
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: ["theirs"] } }, otherWriter);
     const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isDesired: true }, cache);
     await expect(set).rejects.toMatchObject({ fault: { kind: "Conflict" } });
     expect(harness.kube.store.get(clusterTarget).metadata.finalizers).toEqual(["theirs"]);
   });
 
-  test("counts as removed from an object that does not exist, but cannot be added to it", async () => {
+  test("if the object does not exist, removing a finalizer succeeds and adding one fails", async () => {
     const finalizer = { name: "kvorum.io/cluster", isDesired: true };
     live = await setFinalizer(client, clusterKind, live, finalizer, cache);
     harness.kube.store.mergePatch(clusterTarget, { metadata: { finalizers: [] } }, otherWriter);
@@ -121,18 +121,18 @@ const createPod = () => client.create(podKind, { metadata: { namespace: "a", nam
 const modifyPod = () => harness.kube.store.mergePatch(podTarget, { metadata: { labels: { x: "y" } } }, otherWriter);
 
 describe("a deletion", () => {
-  test("removes the observed object", async () => {
+  test("a deletion removes the observed object", async () => {
     await deleteObject(client, podKind, await createPod(), "unchanged");
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("succeeds if the object is already deleted", async () => {
+  test("a deletion succeeds if the object is already deleted", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     await expect(deleteObject(client, podKind, pod, "unchanged")).resolves.toBeUndefined();
   });
 
-  test("does not remove another object with the same name", async () => {
+  test("a deletion does not remove another object with the same name", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     await createPod();
@@ -142,7 +142,7 @@ describe("a deletion", () => {
     expect(harness.kube.store.find(podTarget)).toBeDefined();
   });
 
-  test("does not remove a modified object if the caller requires it to be unchanged", async () => {
+  test("a deletion does not remove a modified object if the caller requires it to be unchanged", async () => {
     const pod = await createPod();
     modifyPod();
     await expect(deleteObject(client, podKind, pod, "unchanged")).rejects.toMatchObject({
@@ -152,7 +152,7 @@ describe("a deletion", () => {
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("throws for an object without a UID", async () => {
+  test("a deletion throws for an object without a UID", async () => {
     const podWithoutUid = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "a", name: "db-0" } } as Pod;
     await expect(deleteObject(client, podKind, podWithoutUid, "unchanged")).rejects.toThrow("its UID is unknown");
   });
@@ -165,12 +165,12 @@ const createBudget = (minAvailable: number) =>
   } as DesiredKubeObject);
 
 describe("an eviction", () => {
-  test("removes the observed pod", async () => {
+  test("an eviction removes the observed pod", async () => {
     expect(await evictPod(client, await createPod())).toBeUndefined();
     expect(harness.kube.store.find(podTarget)).toBeUndefined();
   });
 
-  test("that a disruption budget blocks returns the server's message without retrying", async () => {
+  test("an eviction that a disruption budget blocks returns the server's message without retrying", async () => {
     await createBudget(1);
     const pod = await createPod();
     expect(await evictPod(client, pod)).toContain("would violate the pod's disruption budget");
@@ -178,7 +178,7 @@ describe("an eviction", () => {
     expect(harness.kube.callsOf("create").filter(({ subresource }) => subresource === "eviction")).toHaveLength(1);
   });
 
-  test("succeeds if the pod is already deleted, and does not remove another pod with the same name", async () => {
+  test("an eviction succeeds if the pod is already deleted, and does not remove another pod with the same name", async () => {
     const pod = await createPod();
     harness.kube.store.delete(podTarget, {});
     expect(await evictPod(client, pod)).toBeUndefined();

@@ -17,7 +17,7 @@ test.each<[kind: ResourceKind, target: ResourceTarget, path: string]>([
   ],
   [nodeKind, { namespace: "", name: "n" }, "/api/v1/nodes/n"],
   [podKind, { namespace: "a/../b", name: "x?y" }, "/api/v1/namespaces/a%2F..%2Fb/pods/x%3Fy"],
-])("the path of %j at %j is %s", (kind, target, path) => {
+])("the path for kind %j and target %j is %s", (kind, target, path) => {
   expect(resourcePath(kind, target)).toBe(path);
 });
 

@@ -55,7 +55,7 @@ function startQueue(options: Partial<WorkQueueOptions> = {}): WorkQueue {
 const keys = () => tasks.map(({ key }) => key);
 
 describe("a key", () => {
-  test("is queued once however often it is added, and is not processed before the queue starts", async () => {
+  test("a key is queued once however often it is added, and is not processed before the queue starts", async () => {
     const queue = createQueue();
     queue.add("a");
     queue.add("a");
@@ -67,7 +67,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "b"]);
   });
 
-  test("that is added while it is being processed is processed once more afterward", async () => {
+  test("a key that is added while it is being processed is processed once more afterward", async () => {
     const queue = startQueue();
     queue.add("a");
     queue.add("a");
@@ -79,7 +79,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "a"]);
   });
 
-  test("waits for a free worker in FIFO order", async () => {
+  test("keys wait for a free worker in FIFO order", async () => {
     const queue = startQueue();
     for (const key of ["a", "b", "c", "d"]) queue.add(key);
     expect(keys()).toEqual(["a", "b"]);
@@ -89,7 +89,7 @@ describe("a key", () => {
     expect(keys()).toEqual(["a", "b", "c", "d"]);
   });
 
-  test("that is added with a delay is processed when the delay has passed", () => {
+  test("a key that is added with a delay is processed when the delay has passed", () => {
     const queue = startQueue();
     queue.addAfter("a", 1000);
     clock.advance(999);
@@ -101,18 +101,21 @@ describe("a key", () => {
   test.each([
     [5000, 1000],
     [1000, 5000],
-  ])("that is added with delays of %i and %i ms is processed once, after the shorter delay", async (first, second) => {
-    const queue = startQueue();
-    queue.addAfter("a", first);
-    queue.addAfter("a", second);
-    clock.advance(1000);
-    expect(keys()).toEqual(["a"]);
-    await tasks[0]!.end();
-    clock.advance(10_000);
-    expect(keys()).toEqual(["a"]);
-  });
+  ])(
+    "a key that is added with delays of %i and %i ms is processed once, after the shorter delay",
+    async (first, second) => {
+      const queue = startQueue();
+      queue.addAfter("a", first);
+      queue.addAfter("a", second);
+      clock.advance(1000);
+      expect(keys()).toEqual(["a"]);
+      await tasks[0]!.end();
+      clock.advance(10_000);
+      expect(keys()).toEqual(["a"]);
+    },
+  );
 
-  test("is processed again after the delay that its handler requests", async () => {
+  test("a key is processed again after the delay that its handler requests", async () => {
     const queue = startQueue();
     queue.add("a");
     await tasks[0]!.end({ requeueAfterMs: 3000 });
@@ -124,7 +127,7 @@ describe("a key", () => {
 });
 
 describe("failures", () => {
-  test("back off exponentially up to a minute, and a success resets the backoff", async () => {
+  test("retries back off exponentially up to a minute, and a success resets the backoff", async () => {
     const queue = startQueue();
     queue.add("a");
     for (let index = 0; index < 12; index++) {
@@ -140,7 +143,7 @@ describe("failures", () => {
     expect(errors.at(-1)).toBe("a no 1 100");
   });
 
-  test("of one key delay neither other keys nor a new add of the same key", async () => {
+  test("a key's backoff does not delay other keys, or the same key if it is added again", async () => {
     const queue = startQueue();
     queue.add("bad");
     await tasks[0]!.fail("no");
@@ -149,7 +152,7 @@ describe("failures", () => {
     expect(keys()).toEqual(["bad", "good", "bad"]);
   });
 
-  test("are retried after the delay that the error specifies", async () => {
+  test("a failed key is retried after the delay that the error specifies", async () => {
     const queue = startQueue({ retryAfterDelayMs: () => 7000 });
     queue.add("a");
     await tasks[0]!.fail("busy");
@@ -159,7 +162,7 @@ describe("failures", () => {
     expect(keys()).toEqual(["a", "a"]);
   });
 
-  test("of many keys have their retries rate-limited", async () => {
+  test("retries are rate-limited when many keys fail", async () => {
     const queue = startQueue({ concurrency: 1000 });
     for (let index = 0; index < 300; index++) queue.add(`k${String(index)}`);
     const failing = tasks.map((task) => task.fail("down"));
@@ -173,7 +176,7 @@ describe("failures", () => {
 });
 
 describe("stopping", () => {
-  test("starts no new work and waits for running work", async () => {
+  test("a stopping queue starts no new work and waits for running work", async () => {
     const queue = startQueue({ concurrency: 1 });
     for (const key of ["a", "b"]) queue.add(key);
     queue.addAfter("c", 100);
@@ -192,7 +195,7 @@ describe("stopping", () => {
     expect(keys()).toEqual(["a"]);
   });
 
-  test("aborts work that exceeds the grace period, and still waits for it", async () => {
+  test("a stopping queue aborts work that exceeds the grace period, and still waits for it", async () => {
     const queue = startQueue();
     queue.add("a");
     const stopping = queue.stop(5000);
@@ -203,7 +206,7 @@ describe("stopping", () => {
     expect(errors).toEqual([]);
   });
 
-  test("aborts at once without a grace period, and finishes at once if no work is running", async () => {
+  test("a queue aborts its work at once if there is no grace period, and stops at once if no work is running", async () => {
     const queue = startQueue();
     queue.add("a");
     const stopping = queue.stop(0);

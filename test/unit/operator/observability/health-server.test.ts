@@ -57,7 +57,7 @@ test("responds with 503 and the problem while a check fails, and with 200 once i
   expect(await get(`${health!}/readyz`)).toBe("200 [+]ping ok\n[+]informers ok\nok\n");
 });
 
-test("serves both on a shared address, and does not listen if no address is set", async () => {
+test("serves metrics and health checks on a shared address, and does not listen if no address is set", async () => {
   const [healthUrl] = await serve({ metricsAddress: undefined });
   expect(await get(`${healthUrl!}/healthz`)).toMatch(/^200/);
   const { port } = new URL(healthUrl!);

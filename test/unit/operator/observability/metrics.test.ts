@@ -119,7 +119,7 @@ test("a cluster exports gauges for its known values until it is removed", async 
   expect((await series(registry, "kvorum_cluster_wanted_members")).length).toBe(1);
 });
 
-test("each scrape computes the external samples once", async () => {
+test("each scrape computes the samples of external etcd clusters once", async () => {
   const registry = new Registry();
   let voters = 0;
   const external = vi.fn(() => [

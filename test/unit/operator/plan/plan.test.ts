@@ -58,12 +58,12 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "pause",
     [
       [
-        "takes no step even if the cluster differs from its spec",
+        "a paused cluster takes no step even if it differs from its spec",
         observed(3, { cluster: { paused: true, desired: 1 } }),
         "None Paused",
       ],
       [
-        "does not block a deletion",
+        "a pause does not block a deletion",
         observed(3, { cluster: { paused: true, deletion: { ...DELETION, policy: "Retain" } } }),
         "RemoveFinalizer",
       ],
@@ -232,24 +232,24 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "a lost quorum",
     [
       [
-        "is reported if two of three disks are lost",
+        "a lost quorum is reported if two of three disks are lost",
         observed(3, { pods: [pod(0), waiting(1, "Empty"), waiting(2, "Lost")] }),
         "Wait QuorumLost",
         "1 of 3 voters are healthy, 2 are needed",
       ],
       [
-        "is reported if no member responds",
+        "a lost quorum is reported if no member responds",
         observed(2, { members: undefined, pods: [unreachable(0), unreachable(1)] }),
         "Wait QuorumLost",
         "x-1 does not respond, not ready since 2026-01-02T03:04:00Z",
       ],
       [
-        "does not prevent creating the members' missing pods",
+        "the members' missing pods are created without a quorum",
         observed(3, { members: undefined, pods: [], statefulSet: { replicas: 1, templateObserved: true } }),
         "ScaleStatefulSet 3",
       ],
       [
-        "does not cause a scale-up for a terminating or foreign claim",
+        "without a quorum, the StatefulSet is not scaled up for a terminating or foreign claim",
         observed(3, {
           members: undefined,
           pods: [],
@@ -259,23 +259,23 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait QuorumLost",
       ],
       [
-        "blocks a scale-down",
+        "a lost quorum blocks a scale-down",
         observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 1 } }),
         "Wait QuorumLost",
       ],
       [
-        "blocks hibernation",
+        "a lost quorum blocks hibernation",
         observed(3, { pods: [pod(0), unreachable(1), unreachable(2)], cluster: { desired: 0 } }),
         "Wait QuorumLost",
       ],
       [
-        "leaves an outdated pod running, and suggests deleting it",
+        "without a quorum, an outdated pod is left running, and the message suggests deleting it",
         observed(2, { pods: [pod(0), unreachable(1, { upToDate: false })] }),
         "Wait QuorumLost",
         "kubectl delete pod x-1",
       ],
       [
-        "does not prevent restarting crashed pods with the current template, one at a time",
+        "without a quorum, crashed pods are still restarted with the current template, one at a time",
         observed(3, {
           members: undefined,
           pods: [0, 1, 2].map((index) =>
@@ -285,7 +285,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeletePod x-1",
       ],
       [
-        "leaves crashed pods alone if they have the current template",
+        "without a quorum, crashed pods are left alone if they have the current template",
         observed(2, {
           members: undefined,
           pods: [0, 1].map((index) => unreachable(index, { problem: "CrashLoopBackOff, exit code 137" })),
@@ -293,13 +293,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait QuorumLost",
       ],
       [
-        "is not reported if a majority is serving but requires a login",
+        "no lost quorum is reported if a majority is serving but requires a login",
         observed(3, { members: undefined, pods: [loginRequiredPod(0), loginRequiredPod(1), unreachable(2)] }),
         "Wait LoginRequired",
         /etcdctl --user root auth disable; x-2 does not respond/,
       ],
       [
-        "does not apply if all members serve but require a login, so one is restarted to use certificates",
+        "if all members serve but require a login, one of them is restarted to use certificates",
         observed(3, {
           cluster: { tls: { mode: "Disabled", newPodsUseTls: true } },
           members: undefined,
@@ -308,7 +308,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "DeletePod x-2",
       ],
       [
-        "is avoided by not restarting a member that requires a login while another is unreachable",
+        "a member that requires a login is not restarted while another member is unreachable",
         observed(3, {
           cluster: { tls: { mode: "Disabled", newPodsUseTls: true } },
           members: undefined,
@@ -317,7 +317,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LoginRequired",
       ],
       [
-        "is reported if the members that require a login are not serving",
+        "a lost quorum is reported if the members that require a login are not serving",
         observed(3, { members: undefined, pods: [loginRequiredPod(0, false), unreachable(1), unreachable(2)] }),
         "Wait QuorumLost",
         "x-0 requires a login",
@@ -327,21 +327,25 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
   [
     "a learner",
     [
-      ["is promoted if its pod is running", withLearner(), "Promote 1"],
-      ["gets a permit if its pod is waiting", withLearner({ pods: [pod(0), waiting(1, "Empty")] }), "GrantJoin x-1"],
+      ["a learner is promoted if its pod is running", withLearner(), "Promote 1"],
       [
-        "gets the permit again if its pod's volume is still empty",
+        "a learner gets a permit if its pod is waiting",
+        withLearner({ pods: [pod(0), waiting(1, "Empty")] }),
+        "GrantJoin x-1",
+      ],
+      [
+        "a learner gets the permit again if its pod's volume is still empty",
         withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: withOperation({ memberId: "m1", podUid: "p1" }) }),
         "GrantJoin x-1",
       ],
       [
-        "is removed if both the pod that got its permit and the volume are gone",
+        "a learner is removed if both the pod that got its permit and the volume are gone",
         withLearner({ pods: [pod(0), waiting(1, "Empty")], recorded: withOperation({ memberId: "m1", podUid: "p9" }) }),
         "RemoveMember 1",
         "lost its disk before it was promoted",
       ],
       [
-        "continues if the pod that got its permit is gone but the volume remains",
+        "a learner continues to join if the pod that got its permit is gone but the volume remains",
         withLearner({
           pods: [pod(0), waiting(1, "Granted")],
           recorded: withOperation({ memberId: "m1", podUid: "p9" }),
@@ -349,22 +353,22 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "GrantJoin x-1",
       ],
       [
-        "is given time if it does not respond",
+        "a learner that does not respond is given time to catch up",
         withLearner({ pods: [pod(0), unreachable(1)] }),
         "Wait LearnerCatchingUp",
       ],
       [
-        "is restarted if it does not respond and is out of date",
+        "a learner is restarted if it does not respond and is out of date",
         withLearner({ pods: [pod(0), unreachable(1, { upToDate: false })] }),
         "DeletePod x-1",
       ],
       [
-        "is removed if it is beyond the desired size",
+        "a learner is removed if it is beyond the desired size",
         withLearner({ cluster: { ...observed(1).cluster } }),
         "RemoveMember 1",
       ],
       [
-        "is kept after five hours if it is making progress",
+        "a learner is kept after five hours if it is making progress",
         withLearner({
           pods: [
             pod(0),
@@ -375,7 +379,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LearnerCatchingUp",
       ],
       [
-        "is removed if its progress stopped 10 minutes ago",
+        "a learner is removed if its progress stopped 10 minutes ago",
         withLearner({
           pods: [
             pod(0),
@@ -386,7 +390,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "RemoveMember 1",
       ],
       [
-        "is removed if it has not caught up after 10 minutes",
+        "a learner is removed if it has not caught up after 10 minutes",
         withLearner({
           pods: [pod(0), unreachable(1)],
           recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
@@ -395,19 +399,19 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "has not caught up since 2026-01-02T02:54:05Z",
       ],
       [
-        "gets one promotion attempt after 10 minutes if it has had none",
+        "a learner gets one promotion attempt after 10 minutes if it has had none",
         withLearner({ recorded: withOperation({ memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }) }),
         "Promote 1",
       ],
       [
-        "is removed after 10 minutes if its promotion was already attempted",
+        "a learner is removed after 10 minutes if its promotion was already attempted",
         withLearner({
           recorded: withOperation({ phase: "Promote", memberId: "m1", startedMs: NOW_MS - 10 * MINUTE_MS }),
         }),
         "RemoveMember 1",
       ],
       [
-        "gets its own 10 minutes after an earlier learner was abandoned",
+        "a new learner gets its own 10 minutes after an earlier learner was abandoned",
         withLearner({
           pods: [pod(0), unreachable(1)],
           recorded: withOperation({ memberId: "m0", startedMs: NOW_MS - 10 * MINUTE_MS }),
@@ -415,7 +419,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait LearnerCatchingUp",
       ],
       [
-        "is still matched to its permit after the voter that it was replacing is removed externally",
+        "a learner that lost its disk is removed even if the voter that it was replacing was removed externally",
         observed(2, {
           members: [voter(0), learnerAt(1)],
           pods: [pod(0), waiting(1, "Empty")],
@@ -423,14 +427,14 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         }),
         "RemoveMember 1",
       ],
-      ["gets a permit to join as a voter's replacement", withSuccessor(), "GrantJoin x-2"],
+      ["a learner gets a permit to join as a voter's replacement", withSuccessor(), "GrantJoin x-2"],
       [
-        "replaces the voter once it is healthy",
+        "a learner replaces the voter once the learner is healthy",
         withSuccessor({ pods: [pod(0), pod(1), pod(2, { process: running(2, { memberId: "m9", isLearner: true }) })] }),
         "FinishReplace 2",
       ],
       [
-        "is removed if the voter that it was replacing returns",
+        "a learner is removed if the voter that it was replacing returns",
         withSuccessor({ pods: [pod(0), pod(1), pod(2)] }),
         "RemoveMember 2",
         "the member that it was replacing still has its disk",
@@ -544,7 +548,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     [
       ["re-creates a missing StatefulSet", observed(3, { statefulSet: undefined }), "ScaleStatefulSet 3"],
       [
-        "scales a StatefulSet back up to its members if it was scaled down externally",
+        "scales a StatefulSet back up to the number of members if it was scaled down externally",
         observed(3, { statefulSet: { replicas: 1, templateObserved: true }, pods: [pod(0), pod(1), unreachable(2)] }),
         "ScaleStatefulSet 3",
       ],
@@ -673,7 +677,7 @@ describe.each(RULES)("%s", (_, rows) => {
 });
 
 describe("the recorded operation", () => {
-  test("counts a new attempt when the next learner is added, and restarts its timer when that learner is observed", () => {
+  test("the operation counts a new attempt when the next learner is added, and restarts its timer when that learner is observed", () => {
     const previous = { memberId: "m9", podUid: "p9", attempt: 2, startedMs: NOW_MS - 20 * MINUTE_MS };
     const retry = plan(
       observed(2, { members: [voter(0)], pods: [pod(0), waiting(1, "Empty")], recorded: withOperation(previous) }),
@@ -702,7 +706,7 @@ describe("the recorded operation", () => {
     });
   });
 
-  test("survives a lost quorum, a pause and a scale-up", () => {
+  test("the operation survives a lost quorum, a pause and a scale-up", () => {
     const recorded = withOperation({ memberId: "m1", podUid: "p1" });
     const situations = [
       withLearner({ recorded, members: undefined }),
@@ -712,11 +716,11 @@ describe("the recorded operation", () => {
     for (const situation of situations) expect(plan(situation).operation).toEqual(recorded.operation);
   });
 
-  test("is cleared when the cluster is in the desired state", () => {
+  test("the operation is cleared when the cluster is in the desired state", () => {
     expect(plan(observed(3, { recorded: withOperation({}) })).operation).toBeUndefined();
   });
 
-  test("does not change as time passes, and neither does the message, so waiting does not rewrite the status", () => {
+  test("the operation and the message do not change as time passes, so waiting does not rewrite the status", () => {
     const later = { nowMs: NOW_MS + 1000 };
     const unhealthy = observed(3, { pods: podsWithOneUnreachable(1, 3) });
     expect(plan({ ...unhealthy, ...later })).toEqual(plan(unhealthy));

@@ -41,7 +41,7 @@ function cluster(size: number, leader = 0): PlanRunner {
 }
 
 describe("scaling", () => {
-  test("a new cluster of three starts with one seed, and the other two members join one at a time", () => {
+  test("a new cluster of three starts with one member (the seed), and the other two join one at a time", () => {
     const runner = new PlanRunner(emptyWorld(3, 3));
     expect(runner.runUntilSettled()).toEqual([
       "ScaleStatefulSet 3",
@@ -53,7 +53,7 @@ describe("scaling", () => {
     ]);
   });
 
-  test("1→3→5→3→1 changes one member at a time, and keeps the first member", () => {
+  test("scaling 1→3→5→3→1 changes one member at a time, and keeps the first member", () => {
     const runner = cluster(1);
     expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
       "ScaleStatefulSet 3",
@@ -71,12 +71,12 @@ describe("scaling", () => {
     expect(runner.change(scaleTo(1)).runUntilSettled()).toEqual([...removalSteps(2), ...removalSteps(1), DONE]);
   });
 
-  test("1→7 in one edit adds six members in sequence", () => {
+  test("scaling 1→7 in one edit adds six members in sequence", () => {
     const joins = [1, 2, 3, 4, 5, 6].flatMap(joinSteps);
     expect(cluster(1).change(scaleTo(7)).runUntilSettled()).toEqual(["ScaleStatefulSet 7", ...joins, DONE]);
   });
 
-  test("3→5→3 while the first learner is joining removes that learner at once", () => {
+  test("scaling 3→5→3 while the first learner is joining removes that learner at once", () => {
     const runner = cluster(3).change(scaleTo(5));
     runner.runThrough("GrantJoin x-3");
     expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
@@ -88,7 +88,7 @@ describe("scaling", () => {
     ]);
   });
 
-  test("3→5→3 after the first learner's promotion removes the new voter", () => {
+  test("scaling 3→5→3 after the first learner's promotion removes the new voter", () => {
     const runner = cluster(3).change(scaleTo(5));
     runner.runThrough("Promote 3");
     expect(runner.change(scaleTo(3)).runUntilSettled()).toEqual([
@@ -99,7 +99,7 @@ describe("scaling", () => {
     ]);
   });
 
-  test("5→3→5 between a member's removal and its claim's deletion gives the pod a new disk before it rejoins", () => {
+  test("scaling 5→3→5 between a member's removal and its claim's deletion gives the pod a new disk before it rejoins", () => {
     for (const removedBehavior of ["Tell", "Crash"] as const) {
       const runner = new PlanRunner(healthyWorld(11, 5, 0), removedBehavior).change(scaleTo(3));
       runner.runThrough("RemoveMember 4");
@@ -112,7 +112,7 @@ describe("scaling", () => {
     }
   });
 
-  test("11→9 removes ordinal 10 before ordinal 9", () => {
+  test("scaling 11→9 removes ordinal 10 before ordinal 9", () => {
     expect(cluster(11).change(scaleTo(9)).runUntilSettled()).toEqual([...removalSteps(10), ...removalSteps(9), DONE]);
   });
 
@@ -258,7 +258,7 @@ describe("failures", () => {
     expect(runner.lastMessage).toContain("no member or PVC is removed until the quorum returns");
   });
 
-  test("a successor that also loses its disk is removed, and the replacement starts again", () => {
+  test("a replacement member that also loses its disk is removed, and the replacement starts again", () => {
     const runner = cluster(3).change(loseDisk(1));
     runner.runThrough("GrantJoin x-1");
     runner.change(loseDisk(1));

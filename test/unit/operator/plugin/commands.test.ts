@@ -98,7 +98,7 @@ function createVerifiedBackup(name, completedAt, spec = {}) {
 
 describe("kubectl's conventions", () => {
   test.each(["-n other status x", "status x -n=other", "status -nother x", "status x --namespace other"])(
-    "%s",
+    "the namespace flag is recognized in: %s",
     async (commandLine) => {
       expect(await run(commandLine)).toMatchObject({
         code: 1,
@@ -136,7 +136,7 @@ describe("status", () => {
     expect((await run("status x")).stdout).not.toContain("EvenSize");
   });
 
-  test("shows the lag, uses no color in a pipe, and reads no Secret", async () => {
+  test("shows each member's lag, uses no color in a pipe, and reads no Secret", async () => {
     const { stdout } = await run("status x");
     expect(stdout).toMatch(/^x-1 +Follower +Healthy +7 +- +2 KiB/m);
     expect(stdout).not.toContain("\u001B");
@@ -162,7 +162,7 @@ describe("status", () => {
       ["MemberUnhealthy"],
     ],
     [{ conditions: [{ type: "Available", status: "False", reason: "Hibernated", message: "" }] }, []],
-  ])("%j has the problems %j", async (status, reasons) => {
+  ])("the status %j is reported with the problems %j", async (status, reasons) => {
     objects.create("schedules", etcdBackupSchedule());
     objects.setStatus("clusters", "x", status);
     const { problems } = JSON.parse((await run("status x -o=json")).stdout);
@@ -255,7 +255,7 @@ describe("restore", () => {
     ["\n", 0],
     ["no\n", 0],
     ["Y\r\n", 1],
-  ])("in place, warns of the data loss, and the answer %j creates %i objects", async (answer, count) => {
+  ])("an in-place restore warns of the data loss, and the answer %j creates %i objects", async (answer, count) => {
     createVerifiedBackup("b", "2026-01-01T00:00:00Z");
     const { code, stderr } = await run("restore x --in-place --no-wait", answer);
     expect(stderr).toContain("Every write after revision 40 is lost (at least 10 revisions)");
@@ -292,7 +292,7 @@ describe("recover", () => {
   });
 });
 
-test("renew annotates the named claims, and --cancel removes the annotation", async () => {
+test("the renew command annotates the claims whose volumes are to be replaced, and --cancel removes the annotation", async () => {
   const labels = { "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
   for (const name of ["data-x-0", "data-x-1"])
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name, labels } });
@@ -304,7 +304,7 @@ test("renew annotates the named claims, and --cancel removes the annotation", as
   expect(requests()).toEqual([undefined, undefined]);
 });
 
-test("report includes events and logs for a user who may read events only through the core API", async () => {
+test("the report command includes events and logs for a user who may read events only through the core API", async () => {
   kube.fail(({ resource }) => (resource.startsWith("events.k8s.io") ? { kind: "status", code: 403 } : undefined));
   kube.fail(({ subresource, query }) => {
     const body = `{"msg":"the log of ${query.get("container")}"}\n`;
@@ -376,7 +376,7 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
     ["backup x --name b", "EtcdBackup b was deleted", recreateAction("backups", etcdBackup({}, "b"))],
     ["restore x", "was deleted", deleteAction("restores")],
     ["import y --endpoints a:1", "was deleted", deleteAction("restores")],
-  ])("%s: %s", async (commandLine, message, withdraw) => {
+  ])("%s fails with the message: %s", async (commandLine, message, withdraw) => {
     const labels = { ...memberSelector("x"), "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name: "data-x-0", labels } });
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels } });
@@ -404,7 +404,7 @@ function stallExpansion(message) {
 }
 
 describe("a command on a cluster whose expansion has stalled", () => {
-  test("succeeds when its own work is done", async () => {
+  test("restart succeeds once all members have restarted", async () => {
     stallExpansion("the volume expansion has stalled");
     const stdout = expect.stringContaining("all members of x have restarted");
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 0, stdout });

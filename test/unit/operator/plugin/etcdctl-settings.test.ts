@@ -8,7 +8,7 @@ import { tempFolder } from "../../../support/temp-folder.ts";
 
 const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
 
-test("a flag replaces its variable, unless it is a value after --", () => {
+test("an etcdctl flag overrides its environment variable, unless the flag comes after --", () => {
   const variables = { ETCDCTL_ENDPOINTS: "a", ETCDCTL_CERT: "b", ETCDCTL_KEY: "c" };
   expect(withoutOverriddenVariables(variables, ["--endpoints=x", "--cert", "y", "put", "--", "--key"])).toEqual({
     ETCDCTL_KEY: "c",

@@ -51,12 +51,12 @@ describe("the restricted profile of the Pod Security Standards", () => {
   test.each<[string, PodSpec]>([
     ["a member", member],
     ...jobs.map(({ metadata, spec }) => [`the Job ${metadata.name}`, spec.template.spec] as [string, PodSpec]),
-  ])("allows %s", (_, pod) => {
+  ])("the restricted profile allows %s", (_, pod) => {
     expect(profileViolations(pod)).toEqual([]);
     expect(pod.automountServiceAccountToken).toBe(false);
   });
 
-  test("rejects an insecure pod", () => {
+  test("the restricted profile rejects an insecure pod", () => {
     const security = { allowPrivilegeEscalation: true, capabilities: { add: ["SYS_ADMIN"] } };
     const insecurePod = {
       ...member,

@@ -27,19 +27,19 @@ test("crds/ has exactly one file for each kind", () => {
   expect(readdirSync("crds").toSorted()).toEqual(KINDS.map(({ plural }) => `kvorum.io_${plural}.yaml`).toSorted());
 });
 
-describe("every field", () => {
-  test("has a description that is a sentence", () => {
+describe("the fields of the CRDs", () => {
+  test("every field has a description that is a sentence", () => {
     const named = FIELDS.filter(({ path }) => !path.endsWith("[]") && !path.endsWith("{}"));
     expect(pathsOf(named.filter(({ schema }) => !/^[A-Z].*\.$/.test(schema.description ?? "")))).toEqual([]);
     expect(named.length).toBeGreaterThan(100);
   });
 
-  test("avoids enum values that YAML would not parse as strings", () => {
+  test("no spec field has an enum value that YAML would not parse as a string", () => {
     const values = FIELDS.flatMap(({ path, schema }) => (path.includes(".spec.") ? (schema.enum ?? []) : []));
     expect(values.filter((value) => /^(y|n|yes|no|on|off|true|false|null|~|[-+.0-9]+)$/i.test(value))).toEqual([]);
   });
 
-  test("has a size limit, because the API server rejects rules over unbounded fields as too expensive", () => {
+  test("every string, list and map has a size limit, because the API server rejects rules over unbounded fields as too expensive", () => {
     const strings = FIELDS.filter(
       ({ schema }) => schema.type === "string" && !schema.enum && schema.format !== "date-time",
     );
@@ -50,19 +50,19 @@ describe("every field", () => {
     expect(pathsOf(maps.filter(({ schema }) => schema.maxProperties === undefined))).toEqual([]);
   });
 
-  test("has a camelCase name, and enum values in CamelCase unless they are versions", () => {
+  test("every field has a camelCase name, and enum values are in CamelCase unless they are versions", () => {
     const names = FIELDS.map(({ path }) => path.split(".").at(-1) ?? "").map((name) => name.replace(/[[\]{}]/g, ""));
     expect(names.filter((name) => !/^[a-z][a-zA-Z0-9]*$/.test(name))).toEqual([]);
     const choices = FIELDS.flatMap(({ schema }) => schema.enum ?? []);
     expect(choices.filter((choice) => !/^([A-Z][A-Za-z]*|v\d+\.\d+)$/.test(choice))).toEqual([]);
   });
 
-  test("declares its list type if it is a list", () => {
+  test("every list declares its list type", () => {
     const lists = FIELDS.filter(({ schema }) => schema.type === "array");
     expect(pathsOf(lists.filter(({ schema }) => schema["x-kubernetes-list-type"] === undefined))).toEqual([]);
   });
 
-  test("has a one-line message for each validation rule", () => {
+  test("every validation rule has a one-line message", () => {
     const rules = FIELDS.flatMap(({ schema }) => schema["x-kubernetes-validations"] ?? []);
     expect(rules.length).toBeGreaterThan(40);
     expect(rules.filter(({ message }) => message.includes("\n") || message.length < 15)).toEqual([]);

@@ -29,7 +29,7 @@ const DNS_LABEL = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const clusterName = fc.stringMatching(/^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$/);
 const uid = fc.uuid();
 
-test("an ordinal is a number: 10 comes after 9", () => {
+test("ordinals sort numerically, so 10 comes after 9", () => {
   const pods = ["x-10", "x-9", "x-0"];
   expect(pods.map((pod) => ordinalOfPod("x", pod)).toSorted((a = 0, b = 0) => a - b)).toEqual([0, 9, 10]);
 });
@@ -67,7 +67,7 @@ describe("the ordinal of a peer URL", () => {
     ["http://x-1.x-peers.ns.svc.evil.example:2380", undefined],
     ["nonsense", undefined],
     ["", undefined],
-  ])("%s: %s", (url, ordinal) => {
+  ])("the peer URL %s has the ordinal %s", (url, ordinal) => {
     expect(ordinalOfPeerUrl(CLUSTER, url)).toBe(ordinal);
   });
 });

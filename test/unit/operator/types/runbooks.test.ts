@@ -24,7 +24,7 @@ test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(
   },
 );
 
-test("every page is about one reason and is in the index", () => {
+test("every runbook page covers one condition reason and is listed in the index", () => {
   expect(new Set(RUNBOOK_PAGES.keys())).toEqual(new Set(["README.md", ...Object.values(RUNBOOKS)]));
   for (const [reason, page] of Object.entries(RUNBOOKS)) {
     expect(RUNBOOK_PAGES.get(page)).toContain(`# ${reason}: `);

@@ -24,7 +24,7 @@ function partitionableLink() {
   return Object.assign(link, { isCut: () => link.cut });
 }
 
-test("the first read acquires a key under the proxy's lease, and later reads come from the cache", async () => {
+test("the first read takes ownership of a key by creating its leasing key, and later reads come from the proxy's cache", async () => {
   const { cluster, first } = await setUp();
   await put(cluster.direct, "k", "1");
   const responses = [
@@ -249,7 +249,7 @@ test.each([
   }
 });
 
-test("does not own a key that has a lease, because the key can expire without a revocation", async () => {
+test("does not own a key that has a lease, because the key can expire without its owner being notified", async () => {
   const { cluster, first } = await setUp();
   await read(first.kv, "k");
   const lease = cluster.grant(1000);
@@ -262,7 +262,7 @@ test("does not own a key that has a lease, because the key can expire without a 
   expect(await readValue(first.kv, "k")).toBe("");
 });
 
-test("treats a key under the prefix that has no lease as ordinary data", async () => {
+test("treats a key under the leasing prefix as ordinary data if it has no lease", async () => {
   const { cluster, first } = await setUp();
   await put(cluster.direct, "leasing/k", "mine");
   await put(first.kv, "k", "1");
@@ -298,7 +298,7 @@ describe("interoperation with etcd's leasing client", () => {
     expect(await readValue(first.kv, "k")).toBe("2");
   });
 
-  test("reads a key that etcd's client owns from the cluster", async () => {
+  test("forwards reads to the cluster if etcd's client owns the key", async () => {
     const { cluster, first } = await setUp();
     await put(cluster.direct, "leasing/k", "", { lease: cluster.grant(1000) });
     await put(cluster.direct, "k", "1");
@@ -401,7 +401,7 @@ test("reads from the cluster after the response to a write is lost", async () =>
   expect(first.calls).toHaveLength(callsBefore);
 });
 
-test("the next acquisition recovers an ownership whose response was lost", async () => {
+test("if the response to an acquisition is lost, the next acquisition recovers the ownership", async () => {
   const outcomes: ("back" | undefined)[] = [];
   const { cluster, first } = await setUp({ first: { pause: () => Promise.resolve(), fails: () => outcomes.shift() } });
   outcomes.push("back");

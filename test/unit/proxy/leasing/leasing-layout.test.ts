@@ -4,7 +4,7 @@ import { bytes, text } from "../../../support/test-machine.ts";
 
 const layout = new LeasingLayout(bytes("l/"));
 
-test("a leasing key is the prefix followed by the key", () => {
+test("a leasing key, which records the owner of a key, is the leasing prefix followed by that key", () => {
   expect(text(layout.leasingKey(bytes("a")))).toBe("l/a");
   expect(text(layout.keyOf(bytes("l/a")))).toBe("a");
   expect(layout.keyOf(bytes("m/a"))).toBe(undefined);
@@ -22,7 +22,7 @@ test.each([
   ["everything", "\0", "\0", ["l/\0-l0", "l/-l0"]],
   ["an open-ended range after the leasing prefix", "m", "\0", ["l/m-l0"]],
 ])(
-  "a change to %s affects the leasing keys of its keys, and any leasing keys that it contains",
+  "a change to %s affects the leasing key of each changed key, and any leasing keys that it changes directly",
   (_label, key, rangeEnd, expected) => {
     const found = layout.affectedLeasingKeys({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
     expect(found.map(({ key: from, rangeEnd: to }) => text(from) + (to.length > 0 ? `-${text(to)}` : ""))).toEqual(

@@ -57,7 +57,7 @@ test("keeps a lease that is renewed, and starts the watch after the revision of 
   expect(log).toEqual([]);
 });
 
-test("reports no lease once it may have expired, even if no timer has fired", async () => {
+test("reports no lease ID once the lease may have expired, even if no timer has fired", async () => {
   const { cluster, session } = setUp();
   await settled();
   cluster.lateMs = 59_499;

@@ -51,7 +51,10 @@ test.each<readonly [what: string, txn: TxnInit]>([
     "a read-only branch and writes in the untaken branch",
     { compare: [valueIs("a", "2")], success: [putOp("a", "3"), deleteOp("c")], failure: [readOp("a")] },
   ],
-  ["a false comparison before one that needs the cluster", { compare: [valueIs("b", "1"), valueIs("c", "1")] }],
+  [
+    "a false comparison followed by a comparison of a key that is not owned",
+    { compare: [valueIs("b", "1"), valueIs("c", "1")] },
+  ],
 ])("a transaction on owned keys with %s is served from the cache and matches the cluster", async (_label, txn) => {
   const { cluster, first, upstreamCallsFor } = await setUp();
   expect(await upstreamCallsFor(txn)).toEqual(NO_CALLS);

@@ -74,7 +74,7 @@ const put = (...revisions: bigint[]) => ({
   events: revisions.map((modRevision) => ({ kv: { modRevision }, prevKv: { modRevision: 1n } })),
 });
 
-test("a watcher continues on a new watch when the watcher that it joined is canceled by compaction", () => {
+test("a watcher moves to a new upstream watch when compaction cancels the watch that it shared with an older watcher", () => {
   const { ranges, watches } = fakeCluster();
   const [historicalWatcher, recentWatcher] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
   ranges.add(KEYS, historicalWatcher.receiver, "old");
@@ -92,7 +92,7 @@ test("a watcher continues on a new watch when the watcher that it joined is canc
   expect(recentWatcher.revisions()).toEqual([5n]);
 });
 
-test("a watcher continues with its own token when the token of the watcher that it joined is rejected", () => {
+test("a watcher continues with its own token when the token of the shared upstream watch is rejected", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   ranges.add(KEYS, first.receiver, "expired");
@@ -146,7 +146,7 @@ test("a watcher with a future start revision joins immediately and gets a creati
   expect(watches).toHaveLength(1);
 });
 
-test("a watcher that replays history is merged only after its events have caught up", () => {
+test("a watcher that replays history joins the shared upstream watch only after it has caught up", () => {
   const { ranges, watches } = fakeCluster();
   const [liveWatcher, historicalWatcher] = [watcher(), watcher({ startRevision: 2n })];
   ranges.add(KEYS, liveWatcher.receiver, undefined);

@@ -61,7 +61,7 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]
   else await confirmation;
 });
 
-test("a member that applied an entry that failed on the majority exits, and records the divergence for its next start", async () => {
+test("a member exits if it applied an entry that failed on the majority, and records the divergence for its next start", async () => {
   const { subject: failureCheck, machine, failures } = setUp(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
   expect(failureCheck.reportOutcome(3)).toBe("pending");

@@ -101,20 +101,20 @@ const corruptAlarm = (memberID: bigint): Command => ({
   alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT },
 });
 
-describe("in the initial check, a member", () => {
+describe("the initial check", () => {
   test.each<[string, readonly Peer[]]>([
-    ["whose peers have the same hash", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
-    ["whose peers return no hash", [unreachablePeer, compactedFurther]],
-    ["whose peer has hashed a different range", [(rev) => hash(rev, 6, 3)]],
-    ["whose peer has hashed up to a different revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
-    ["without peers", []],
-  ])("%s passes", async (_, peers) => {
+    ["the peers have the same hash", [(rev) => hash(rev, 5), (rev) => hash(rev, 5)]],
+    ["the peers return no hash", [unreachablePeer, compactedFurther]],
+    ["a peer has hashed a different range", [(rev) => hash(rev, 6, 3)]],
+    ["a peer has hashed up to a different revision", [(rev) => ({ ...hash(rev, 6), hashRevision: rev - 1 })]],
+    ["there are no peers", []],
+  ])("passes if %s", async (_, peers) => {
     const { check, requests, proposed } = setUp([[20, 5]], peers);
     await expect(check.runInitialCheck()).resolves.toBeUndefined();
     expect([requests.length, proposed]).toEqual([peers.length, []]);
   });
 
-  test("whose peer has a different hash fails, and names that peer", async () => {
+  test("fails if a peer has a different hash, and names that peer", async () => {
     const initialCheck = setUp([[20, 5]], [(rev) => hash(rev, 5), (rev) => hash(rev, 6)]).check.runInitialCheck();
     await expect(initialCheck).rejects.toThrow(CorruptionError);
     await expect(initialCheck).rejects.toThrow("differs from that of 3");

@@ -13,7 +13,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("HashKV at a compaction that has just begun waits for the hash that every member caches for it", async () => {
+test("HashKV at the revision of a running compaction waits for the hash that the compaction caches", async () => {
   const compactionHash: HashKvResult = { revision: 5, compactRevision: 0, hash: 42 };
   const jobs: readonly CompactionJob[] = [{ revision: 5, previousRevision: 0, isResumed: false }];
   let cached: HashKvResult | undefined;

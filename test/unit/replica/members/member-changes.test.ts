@@ -81,8 +81,8 @@ function proposeIf(canPropose: () => boolean): ChangesLog["proposeConfChange"] {
   return () => (canPropose() ? Promise.reject(new Error("proposed")) : Promise.resolve("dropped"));
 }
 
-describe("an abandoned change is never proposed", () => {
-  test("if no leader is reachable before it times out", async () => {
+describe("an abandoned membership change", () => {
+  test("a change is never proposed if it times out before a leader is reachable", async () => {
     const clock = new ManualClock();
     let canPropose = false;
     const withdrawProposals = vi.fn();
@@ -98,7 +98,7 @@ describe("an abandoned change is never proposed", () => {
     expect(withdrawProposals).toHaveBeenCalled();
   });
 
-  test("if its caller disconnects", async () => {
+  test("a change is never proposed if its caller disconnects first", async () => {
     const clock = new ManualClock();
     const context = { isCancelled: false };
     let canPropose = false;
@@ -148,27 +148,30 @@ describe("the strict reconfiguration check matches etcd's", () => {
   test.each<[string, boolean, string]>([
     ["a peer that responds again is healthy", true, "proposed"],
     ["a silent peer is unhealthy", false, "unhealthy"],
-  ])("after a process pause, a change waits for contact with each peer: %s", async (_, isPeerResponding, expected) => {
-    const clock = new ManualClock();
-    let isSeenSincePause = false;
-    const clusterProgress = async (): Promise<ClusterProgress> => {
-      const progress = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
-      return { isLeaderConfirmed: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, progress])) };
-    };
-    const changes = createMemberChanges(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
-    let outcome = "waiting";
-    const request = changes.add(["http://new:2380"], false, INTERNAL_CONTEXT).catch((error: unknown) => {
-      outcome = (error as Error).message;
-    });
-    for (let polls = 0; polls < 200; polls++) {
-      await settle();
-      if (polls < 5) expect(outcome).toBe("waiting");
-      else isSeenSincePause = isPeerResponding;
-      clock.advance(10);
-    }
-    await request;
-    expect(outcome).toBe(expected);
-  });
+  ])(
+    "after a process pause, a change waits for a message from each peer: %s",
+    async (_, isPeerResponding, expected) => {
+      const clock = new ManualClock();
+      let isSeenSincePause = false;
+      const clusterProgress = async (): Promise<ClusterProgress> => {
+        const progress = { match: 0, activeSinceMs: clock.nowMs - 60_000, isSeenSincePause };
+        return { isLeaderConfirmed: clock.nowMs > 20, members: new Map([1n, 2n].map((id) => [id, progress])) };
+      };
+      const changes = createMemberChanges(["healthy", "healthy"], [], { clock, log: { clusterProgress } });
+      let outcome = "waiting";
+      const request = changes.add(["http://new:2380"], false, INTERNAL_CONTEXT).catch((error: unknown) => {
+        outcome = (error as Error).message;
+      });
+      for (let polls = 0; polls < 200; polls++) {
+        await settle();
+        if (polls < 5) expect(outcome).toBe("waiting");
+        else isSeenSincePause = isPeerResponding;
+        clock.advance(10);
+      }
+      await request;
+      expect(outcome).toBe(expected);
+    },
+  );
 
   // etcd: isLearnerReady, with readyPercentThreshold 0.9.
   test.each<[string, readonly MemberKind[], readonly number[], bigint, string]>([

@@ -63,17 +63,17 @@ const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("the cluster version", () => {
   test.each([
-    ["this member's if no peer is older", [peerVersion("3.6.16"), peerVersion("3.6.1")], "3.6.0"],
-    ["that of the oldest member", [peerVersion("3.5.9"), peerVersion("3.6.1")], "3.5.0"],
+    ["this member's version if no peer is older", [peerVersion("3.6.16"), peerVersion("3.6.1")], "3.6.0"],
+    ["the version of the oldest member", [peerVersion("3.5.9"), peerVersion("3.6.1")], "3.5.0"],
     ["the minimum version while a peer does not respond", [peerVersion("3.6.1"), undefined], "3.0.0"],
-  ])("is %s", async (_, versions, expected) => {
+  ])("the cluster version is %s", async (_, versions, expected) => {
     const { leadership, proposed } = monitorWith(versions);
     leadership.update(1n, true, 0);
     await nextIteration();
     expect(proposed).toEqual([expected]);
   });
 
-  test("is decided as soon as a new leader is confirmed, even while it is polling its peers", async () => {
+  test("a new leader sets the cluster version as soon as it is confirmed, even while it is polling its peers", async () => {
     const pauseDetector = { isLeaderConfirmed: false, check: () => undefined };
     const { monitor, leadership, proposed } = monitorWith(
       [peerVersion("3.6.1"), peerVersion("3.6.1")],
@@ -88,7 +88,7 @@ describe("the cluster version", () => {
     expect(proposed).toEqual(["3.6.0"]);
   });
 
-  test("is decided by the leader only", async () => {
+  test("only the leader sets the cluster version", async () => {
     const { leadership, clock, proposed } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")]);
     leadership.update(2n, false, 0);
     clock.advance(10_000);
@@ -99,9 +99,9 @@ describe("the cluster version", () => {
 
 describe("a downgrade to 3.6", () => {
   test.each<[string, readonly [string, string], readonly string[], readonly boolean[]]>([
-    ["sets the cluster version to 3.6", ["3.7.0", "3.7.4"], ["3.6.0"], []],
-    ["then waits until every member runs 3.6", ["3.6.0", "3.7.4"], [], []],
-    ["finishes when all members run 3.6", ["3.6.0", "3.6.9"], [], [false]],
+    ["a downgrade first sets the cluster version to 3.6", ["3.7.0", "3.7.4"], ["3.6.0"], []],
+    ["a downgrade then waits until every member runs 3.6", ["3.6.0", "3.7.4"], [], []],
+    ["a downgrade finishes when all members run 3.6", ["3.6.0", "3.6.9"], [], [false]],
   ])("%s", async (_, [clusterVersion, serverVersion], expected, expectedDowngradeUpdates) => {
     const { machine, leadership, proposed, downgradeUpdates } = monitorWith([
       peerVersion(serverVersion),
@@ -114,7 +114,7 @@ describe("a downgrade to 3.6", () => {
     expect([proposed, downgradeUpdates]).toEqual([expected, expectedDowngradeUpdates]);
   });
 
-  test("changes nothing while a peer does not respond", async () => {
+  test("a downgrade makes no progress while a peer does not respond", async () => {
     const { machine, leadership, proposed, downgradeUpdates } = monitorWith([peerVersion("3.6.1"), undefined]);
     machine.membership.setClusterVersion("3.6.0");
     machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
@@ -125,7 +125,7 @@ describe("a downgrade to 3.6", () => {
 });
 
 describe("the storage version", () => {
-  test("catches up with the cluster version after four seconds, even on a follower", async () => {
+  test("the storage version catches up with the cluster version after four seconds, even on a follower", async () => {
     const { machine, leadership, clock } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")]);
     leadership.update(2n, false, 0);
     machine.membership.setClusterVersion("3.6.0");
@@ -135,7 +135,7 @@ describe("the storage version", () => {
     expect(machine.storageVersion.storedVersion).toBe("3.6.0");
   });
 
-  test("follows the cluster to 3.5", async () => {
+  test("the storage version is lowered when the cluster version drops to 3.5", async () => {
     const { monitor, machine } = monitorWith([peerVersion("3.5.9"), peerVersion("3.5.9")]);
     machine.storageVersion.load("3.6.0");
     machine.membership.setClusterVersion("3.5.0");
@@ -143,7 +143,7 @@ describe("the storage version", () => {
     expect([machine.storageVersion.storedVersion, machine.storageVersion.detected]).toEqual([undefined, "3.5.0"]);
   });
 
-  test("is not lowered while the log holds an entry that 3.5 does not support, until a snapshot covers it", async () => {
+  test("a log entry that 3.5 does not support keeps the storage version at 3.6 until a snapshot covers the entry", async () => {
     const { monitor, machine, log } = monitorWith([peerVersion("3.5.9"), peerVersion("3.5.9")]);
     const request = create(InternalRaftRequestSchema, { downgradeVersionTest: { ver: "3.6.0" } });
     const data = toBinary(InternalRaftRequestSchema, request);
@@ -163,16 +163,16 @@ describe("the storage version", () => {
   });
 });
 
-describe("joint changes", () => {
+describe("joint consensus", () => {
   test.each([
-    ["are used if every member runs Kvorum", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")], true],
-    ["are not used if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
-    ["are not used if a member has never responded", [peerVersion("3.6.1", "0.1.0"), undefined], false],
-  ])("%s", async (_, versions, expected) => {
+    ["is used if every member runs Kvorum", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")], true],
+    ["is not used if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
+    ["is not used if a member has never responded", [peerVersion("3.6.1", "0.1.0"), undefined], false],
+  ])("joint consensus %s", async (_, versions, expected) => {
     expect(await monitorWith(versions).monitor.allAreKvorum()).toBe(expected);
   });
 
-  test("are used if a member that is known to run Kvorum has since gone down", async () => {
+  test("joint consensus is used if a member that is known to run Kvorum has since gone down", async () => {
     const { monitor, peerVersions } = monitorWith([peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")]);
     await monitor.allAreKvorum();
     peerVersions[1] = undefined;
@@ -180,7 +180,7 @@ describe("joint changes", () => {
     expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
-  test("are used even if a member has not started yet", async () => {
+  test("joint consensus is used even if a member has not started yet", async () => {
     const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
     expect(await monitor.allAreKvorum()).toBe(true);
   });

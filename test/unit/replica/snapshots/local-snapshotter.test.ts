@@ -110,7 +110,7 @@ describe("the local snapshotter", () => {
     expect(events).toContain("marker 11 synced");
   });
 
-  test("counts entries from an installed snapshot", async () => {
+  test("counts the entries until the next snapshot from the index of an installed snapshot", async () => {
     await apply(8);
     snapshotter.onInstalled(8);
     await apply(9);

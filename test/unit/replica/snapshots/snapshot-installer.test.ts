@@ -115,7 +115,7 @@ describe("a received snapshot", () => {
 
   const install = () => installer.install({ data: undefined, metadata: metadata() }, replica);
 
-  test("replaces the state, and the old store is deleted", async () => {
+  test("installing a snapshot replaces the state and deletes the old store", async () => {
     installer.accept(index, await installer.receive(metadata(), body()));
     await install();
     expect(replica.machine.mvcc.keyCount).toBe(5);
@@ -129,7 +129,7 @@ describe("a received snapshot", () => {
   });
 
   test.each([true, false])(
-    "keeps memory as the recorded cause of an alarm only if it contains the alarm (%s)",
+    "the member remembers that index memory caused an alarm only if the snapshot contains the alarm (%s)",
     async (hasAlarm) => {
       if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
       await takeSnapshot();
@@ -140,7 +140,7 @@ describe("a received snapshot", () => {
     },
   );
 
-  test("is intact even if it arrives twice concurrently and one copy is discarded", async () => {
+  test("a snapshot is installed intact even if it arrives twice concurrently and one copy is discarded", async () => {
     const [first, second] = await Promise.all([
       installer.receive(metadata(), body()),
       installer.receive(metadata(), body()),
@@ -152,7 +152,7 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test("that is interrupted leaves no files behind", async () => {
+  test("an interrupted transfer leaves no files behind", async () => {
     const [chunk] = [snapshotBytes.subarray(0, 4096)];
     async function* interruptedBody(): AsyncGenerator<Uint8Array> {
       if (chunk) yield chunk;
@@ -162,19 +162,22 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test.each(["snap.db", "store-"])("that fills the disk while writing %s leaves only the old state", async (part) => {
-    disk.hook = (operation, path) => {
-      const isWrite = operation === "write" || operation === "open";
-      if (isWrite && path.includes("/snap") && path.includes(part)) throw diskFullError(operation, path);
-    };
-    const received = installer.receive(metadata(), body());
-    await expect(received).rejects.toThrow("the disk is full: free up disk space");
-    await expect(received).rejects.toBeInstanceOf(DiskError);
-    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
-    expect(replica.storeFolder).toBe("/data/member/store-0");
-  });
+  test.each(["snap.db", "store-"])(
+    "only the old state remains if the disk fills up while %s is being written",
+    async (part) => {
+      disk.hook = (operation, path) => {
+        const isWrite = operation === "write" || operation === "open";
+        if (isWrite && path.includes("/snap") && path.includes(part)) throw diskFullError(operation, path);
+      };
+      const received = installer.receive(metadata(), body());
+      await expect(received).rejects.toThrow("the disk is full: free up disk space");
+      await expect(received).rejects.toBeInstanceOf(DiskError);
+      expect(await disk.list(folder.snapshots)).toEqual(["db"]);
+      expect(replica.storeFolder).toBe("/data/member/store-0");
+    },
+  );
 
-  test("that is never installed is discarded once its index is applied", async () => {
+  test("a snapshot that is never installed is discarded once its index is applied", async () => {
     installer.accept(index, await installer.receive(metadata(), body()));
     await installer.discardObsolete(index - 1);
     expect(await disk.list(folder.snapshots)).toHaveLength(2);
@@ -182,7 +185,7 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
-  test("leaves the old store open for reads that are in progress", async () => {
+  test("the old store stays open for reads that are in progress", async () => {
     const oldStore = replica.store;
     const unpin = pins.pin();
     installer.accept(index, await installer.receive(metadata(), body()));

@@ -70,7 +70,7 @@ describe("an outgoing snapshot", () => {
     }
   }
 
-  test("shows one point in time despite later writes, and is identical on every read", async () => {
+  test("a snapshot shows one point in time despite later writes, and is identical on every read", async () => {
     const snapshot = await source.take();
     member.put("later", "value");
     await flusher.flush();
@@ -81,7 +81,7 @@ describe("an outgoing snapshot", () => {
     expect(scanPins.count).toBe(0);
   });
 
-  test("is canceled and released if its client disconnects before it starts, during layout, or during sending", async () => {
+  test("a snapshot is canceled and released if its client disconnects before it starts, during layout, or during sending", async () => {
     let totalChecks = 0;
     await sendTo(() => ++totalChecks > 0);
     expect(totalChecks).toBeGreaterThan(6);
@@ -96,7 +96,7 @@ describe("an outgoing snapshot", () => {
     }
   });
 
-  test("waits while clients hold all slots, unless it is for a follower", async () => {
+  test("a client waits while the maximum number of client snapshots is open, but a follower does not", async () => {
     const running = await Promise.all(
       Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), alwaysNeeded)),
     );
@@ -114,7 +114,7 @@ describe("an outgoing snapshot", () => {
     expect(scanPins.count).toBe(0);
   });
 
-  test("has no deadline while it is being read", async () => {
+  test("a snapshot has no deadline while it is being read", async () => {
     const snapshot = await source.take();
     let bytes = 0;
     for await (const chunk of snapshot.read()) {
@@ -124,7 +124,7 @@ describe("an outgoing snapshot", () => {
     expect(bytes).toBe(snapshot.sizeBytes);
   });
 
-  test("reads the records once, apart from the first two slices", async () => {
+  test("a snapshot reads each record once, apart from those in the first two slices", async () => {
     for (let i = 0; i < 900; i++) member.put(`k${String(i)}`, "v".repeat(10_000));
     const open = store.scan.bind(store);
     let rows = 0;
@@ -141,7 +141,7 @@ describe("an outgoing snapshot", () => {
     expect(rows).toBeLessThan(1100);
   });
 
-  test("fails once if the store has records that the index does not know, and then includes them", async () => {
+  test("a snapshot fails if the store has records that are not in the index, and the next snapshot includes them", async () => {
     const key = rowKey({ main: 1, sub: 0, isTombstone: false });
     await store.write([{ key, value: new Uint8Array(500_000) }], { sync: true });
     await expect(sendTo(alwaysNeeded)).rejects.toThrow("canceled");

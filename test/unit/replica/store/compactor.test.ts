@@ -52,7 +52,7 @@ function setUp() {
   return { replica, pins, views: scanPins, hashing, compactor, failures, runIterations };
 }
 
-test("a compaction waits for the response to the preceding entry, which takes its pin a moment later", async () => {
+test("a compaction waits for a read from the preceding entry, even if that read pins the store one microtask later", async () => {
   const { replica, pins, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   mvcc.scheduleCompaction(50);
@@ -66,7 +66,7 @@ test("a compaction waits for the response to the preceding entry, which takes it
   expect(mvcc.compactionJobs).toHaveLength(0);
 });
 
-test("a compaction that waits for a read is dropped when a snapshot installs a state that is compacted further", async () => {
+test("a compaction that is waiting for a read is dropped if a snapshot installs a state that is compacted further", async () => {
   const { replica, pins, compactor, failures, runIterations } = setUp();
   const unpin = pins.pin();
   replica.machine.mvcc.scheduleCompaction(50);
@@ -93,7 +93,7 @@ test("a caller that waits for one compaction does not wait for later ones", asyn
   expect(await remainingJobs).toEqual([60]);
 });
 
-test("HashKV stops waiting for a queued compaction when a snapshot supersedes the preceding one", async () => {
+test("HashKV stops waiting for a queued compaction when a snapshot supersedes the compaction before it", async () => {
   const { replica, hashing, compactor, runIterations } = setUp();
   const { mvcc } = replica.machine;
   for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
@@ -112,9 +112,9 @@ test("HashKV stops waiting for a queued compaction when a snapshot supersedes th
 });
 
 test.each([
-  ["a few rows, it does not wait", 10, 0],
-  ["more than 16 MiB, it waits", 1_000_000, 1],
-])("when a compaction deletes %s for a snapshot that is being read", async (_, valueBytes, waitingJobs) => {
+  ["a few rows does not wait", 10, 0],
+  ["more than 16 MiB waits", 1_000_000, 1],
+])("a compaction that deletes %s for a snapshot that is being read", async (_, valueBytes, waitingJobs) => {
   const { replica, views, compactor, runIterations } = setUp();
   const testMachine = new TestMachine();
   for (let at = 0; at < 20; at++) testMachine.put("a", "v".repeat(valueBytes));

@@ -20,21 +20,21 @@ function runFailingDefragmentation(
   return new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger } as never).run();
 }
 
-test("succeeds if a snapshot replaces the store meanwhile", async () => {
+test("a defragmentation succeeds if a snapshot replaces the store while it runs", async () => {
   await expect(runFailingDefragmentation(({ replica }) => (replica.store = {}))).resolves.toBeUndefined();
 });
 
-test("fails with the stopped fault if the member is stopping", async () => {
+test("a defragmentation fails with the fault `stopped` if the member is stopping", async () => {
   await expect(runFailingDefragmentation(({ flusher }) => (flusher.isStopped = true))).rejects.toMatchObject({
     fault: "stopped",
   });
 });
 
-test("propagates any other store failure", async () => {
+test("a defragmentation propagates any other store failure", async () => {
   await expect(runFailingDefragmentation(() => undefined)).rejects.toBe(STORE_CLOSED_ERROR);
 });
 
-test("reports a failure for ten minutes, or until a defragmentation succeeds", async () => {
+test("a failure is reported for ten minutes, or until a defragmentation succeeds", async () => {
   const clock = new ManualClock();
   const store = { compact: (): Promise<void> => Promise.reject(STORE_CLOSED_ERROR) };
   const replica = { machine: new TestMachine().machine, store };

@@ -138,7 +138,7 @@ test("a key that a later page detaches from its lease has no lease after a resta
   expect(contents(await loadFromStore(fixture.store))).toEqual(contents(fixture.member.machine));
 });
 
-test("a restart during a large revocation finds all keys still attached, and the index is saved after the revocation", async () => {
+test("a restart during a large lease revocation finds all keys still attached, and the index is saved afterwards", async () => {
   const fixture = setUp(100);
   const { member, store, flusher } = fixture;
   member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });

@@ -11,7 +11,7 @@ function echoStore() {
 
 const revision = (main, rowBytes = 100) => ({ main, sub: 0, isTombstone: false, rowBytes });
 
-test("the reads of one iteration share a lookup, and each gets its own records", async () => {
+test("reads in the same event-loop iteration share one store lookup, and each read gets its own records", async () => {
   const [fetcher, store] = [new RecordFetcher(new ManualClock()), echoStore()];
   const reads = [[revision(2)], [revision(9), revision(3)], [revision(2)]];
   const found = await Promise.all(reads.map((revisions) => fetcher.fetch(revisions, store)));
@@ -23,13 +23,13 @@ test("the reads of one iteration share a lookup, and each gets its own records",
 test.each([
   ["records", 150, 100, [64, 64, 22]],
   ["bytes", 5, 128 * 1024, [2, 2, 1]],
-])("a lookup is limited in %s", async (_name, count, rowBytes, lookups) => {
+])("the number of %s in one lookup is limited", async (_name, count, rowBytes, lookups) => {
   const [fetcher, store] = [new RecordFetcher(new ManualClock()), echoStore()];
   await Promise.all(Array.from({ length: count }, (_, at) => fetcher.fetch([revision(at + 2, rowBytes)], store)));
   expect(store.lookups).toEqual(lookups);
 });
 
-test("reads of a replaced store and of its successor share no lookup", async () => {
+test("reads of a replaced store and of the new store use separate lookups", async () => {
   const [fetcher, oldStore, newStore] = [new RecordFetcher(new ManualClock()), echoStore(), echoStore()];
   await Promise.all([oldStore, newStore, newStore].map((store) => fetcher.fetch([revision(2)], store)));
   expect([oldStore.lookups, newStore.lookups]).toEqual([[1], [2]]);

@@ -90,15 +90,18 @@ describe("the store flusher", () => {
     { mib: 512, hasLimit: true, limitMib: 8 },
     { mib: 65_536, hasLimit: false, limitMib: 8 },
     { mib: 1024, hasLimit: true, limitMib: 16 },
-  ])("with $mib MiB of memory (limit: $hasLimit), applying waits at $limitMib MiB", ({ mib, hasLimit, limitMib }) => {
-    const { maxBufferedBytes } = storeLimits(mib * 2 ** 20, hasLimit);
-    const limits = { ...flushLimits(0, 0), maxBufferedBytes };
-    const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
-    flusher = new StoreFlusher(replica, clock, () => undefined, undefined, limits);
-    let puts = 0;
-    for (; !flusher.isOverfull; puts++) testMachine.put("a", "x".repeat(2 ** 20));
-    expect(puts).toBe(limitMib);
-  });
+  ])(
+    "with $mib MiB of memory (limit: $hasLimit), the apply loop must wait once $limitMib MiB are buffered",
+    ({ mib, hasLimit, limitMib }) => {
+      const { maxBufferedBytes } = storeLimits(mib * 2 ** 20, hasLimit);
+      const limits = { ...flushLimits(0, 0), maxBufferedBytes };
+      const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
+      flusher = new StoreFlusher(replica, clock, () => undefined, undefined, limits);
+      let puts = 0;
+      for (; !flusher.isOverfull; puts++) testMachine.put("a", "x".repeat(2 ** 20));
+      expect(puts).toBe(limitMib);
+    },
+  );
 
   test("keeps configured limits within the safe bounds", () => {
     expect(flushLimits(0, 0)).toMatchObject({ intervalMs: 100, rows: 2000, bytes: 512 * 1024 });
@@ -112,7 +115,7 @@ describe("the store flusher", () => {
     expect(await flusher.flush()).toEqual({ index: 1, term: 2, confState });
   });
 
-  test("writes one batch at a time, each with what was applied before it began", async () => {
+  test("writes one batch at a time, each with the changes that were applied before it began", async () => {
     testMachine.put("a", "1");
     const first = flusher.flush();
     testMachine.put("a", "2");

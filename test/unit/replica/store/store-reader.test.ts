@@ -30,7 +30,7 @@ function* slices(count: number, onSlice: (at: number) => void): Fetching<string>
   return "done";
 }
 
-test("a read stops and releases its pin when its request is canceled", async () => {
+test("a canceled read stops and releases its pin, which holds off compaction", async () => {
   const { reader, unpin } = setUp();
   const context = { isCancelled: false };
   const sliceNumbers: number[] = [];
@@ -53,7 +53,7 @@ function createConsumer(hasSendBacklog: boolean) {
   return { host: "a", connection: {}, copies: 1, hasSendBacklog, onFinished, abort: finished.resolve };
 }
 
-test("a read for a slow client waits for memory and survives a compaction, but a request that has taken effect does not wait", async () => {
+test("a read for a slow client waits for memory, even across a compaction, unless its request has already taken effect", async () => {
   const replica = { machine: { mvcc: { compactRevision: 0 } } };
   const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
   const reader = new StoreReader(

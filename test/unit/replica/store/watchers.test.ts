@@ -72,7 +72,7 @@ describe("watchers", () => {
   const watch = (startRevision: Revision, sink: WatchSink) =>
     watchers.add({ key: bytes("a"), rangeEnd: bytes("z"), noPut: false, noDelete: false }, startRevision, sink);
 
-  test("get the current revision in the header of past events, and the event's own revision for live events", async () => {
+  test("past events carry the current revision in their header, and live events carry their own revision", async () => {
     for (const value of ["1", "2", "3"]) testMachine.put("a", value);
     const sink = new TestSink();
     watch(2, sink);
@@ -82,7 +82,7 @@ describe("watchers", () => {
     expect(sink.headers).toEqual([4, 4, 4, 5]);
   });
 
-  test("that read slowly get history in chunks, without repeated scans to its end", async () => {
+  test("a slow watcher gets history in chunks, without repeated scans to the end of the history", async () => {
     const [rows, value] = [3000, "v".repeat(1000)];
     for (let at = 0; at < rows; at++) testMachine.put("a", value);
     await flusher.flush();
@@ -109,7 +109,7 @@ describe("watchers", () => {
     expect(rowsRead).toBeLessThan(5 * rows);
   });
 
-  test("get stored, buffered and then live events, each once and in order", async () => {
+  test("a watcher gets stored, buffered and then live events, each once and in order", async () => {
     testMachine.put("a", "1");
     testMachine.put("b", "2");
     await flusher.flush();
@@ -122,7 +122,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
-  test("reread history if the store is reopened during their scan", async () => {
+  test("history is read again if the store is reopened during the scan", async () => {
     for (const value of ["1", "2", "3"]) testMachine.put("a", value);
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
@@ -137,7 +137,7 @@ describe("watchers", () => {
     expect(scanCount).toBe(2);
   });
 
-  test("continue in a later pass if the scan is aborted too often", async () => {
+  test("a watcher catches up in a later pass if its scan is aborted too often", async () => {
     testMachine.put("a", "1");
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
@@ -155,7 +155,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1"]);
   });
 
-  test("miss nothing if the sink fills up and is ready again before the pass ends", async () => {
+  test("a watcher misses no event if its sink fills up and is ready again before the scan ends", async () => {
     for (let i = 0; i < 6; i++) testMachine.put("a", String(i));
     const sink = new TestSink();
     sink.accepts = 2;
@@ -171,7 +171,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
   });
 
-  test("that have little to read do not wait for those that read the whole history", async () => {
+  test("a watcher with little history to read does not wait for one that reads the whole history", async () => {
     for (let i = 0; i < 1500; i++) testMachine.put("a", String(i));
     await flusher.flush();
     const { store } = replica;
@@ -194,7 +194,7 @@ describe("watchers", () => {
     while (fullHistorySink.received.length < 1500) await runIterations();
   });
 
-  test("fall back to history when the sink is slow, and catch up when it is ready", async () => {
+  test("a watcher becomes unsynced when its sink is slow, and catches up from history when the sink is ready", async () => {
     const sink = new TestSink();
     const handle = watch(0, sink);
     sink.accepts = 1;
@@ -212,7 +212,7 @@ describe("watchers", () => {
     expect(handle.isSynced).toBe(true);
   });
 
-  test("keep the events of one transaction together", async () => {
+  test("the events of one transaction are delivered together", async () => {
     testMachine.apply({
       txn: {
         success: ["a", "b", "c"].map((key) => ({
@@ -226,7 +226,7 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1 b=1 c=1"]);
   });
 
-  test("get a revision with thousands of events once and in order, and share its events", async () => {
+  test("a revision with thousands of events is delivered once and in order, and watchers share its events", async () => {
     const sinks = [new TestSink(), new TestSink()];
     const shared = new Set<readonly Event[]>();
     const handles = sinks.map((sink) => {
@@ -249,7 +249,7 @@ describe("watchers", () => {
     expect(handles.map(({ isSynced }) => isSynced)).toEqual([true, true]);
   });
 
-  test("that are synced get a revision with thousands of events even if it is compacted before they read it", async () => {
+  test("a synced watcher that is ready gets a revision with thousands of events even if it is compacted first", async () => {
     for (let i = 0; i < 1500; i++) testMachine.put(`k${String(i)}`, "1");
     const [quick, slow] = [new TestSink(), new TestSink()];
     watch(0, quick);
@@ -268,7 +268,7 @@ describe("watchers", () => {
     expect([slow.received, slow.compactedAt]).toEqual([[], 1503]);
   });
 
-  test("are notified and removed when their history is compacted", async () => {
+  test("a watcher is notified and removed when its history is compacted", async () => {
     for (let i = 0; i < 5; i++) testMachine.put("a", String(i));
     testMachine.apply({ compaction: { revision: 4n } });
     const sink = new TestSink();
@@ -278,7 +278,7 @@ describe("watchers", () => {
     expect(watchers.watcherCount).toBe(0);
   });
 
-  test("that start at a future revision get no earlier events", async () => {
+  test("a watcher that starts at a future revision gets no earlier events", async () => {
     const sink = new TestSink();
     const handle = watch(4, sink);
     for (let i = 0; i < 4; i++) testMachine.put("a", String(i));
@@ -287,7 +287,7 @@ describe("watchers", () => {
     expect(handle.isSynced).toBe(true);
   });
 
-  test("that are removed while they receive history stay removed", async () => {
+  test("a watcher that is removed while it receives history stays removed", async () => {
     testMachine.put("a", "1");
     testMachine.put("a", "2");
     const sink = new TestSink();
@@ -303,7 +303,7 @@ describe("watchers", () => {
     expect(sink.received).not.toContain("4");
   });
 
-  test("that are synced are not canceled by a compaction in a snapshot that replaces the state", async () => {
+  test("a synced watcher is not canceled when a compacted snapshot replaces the state", async () => {
     testMachine.put("a", "1");
     const sink = new TestSink();
     watch(0, sink);

@@ -96,7 +96,7 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
   ],
   ["member 2 has lost its disk and rejoined", { ...WITH_OLD_DISK, isLed: true }, JOINED, undefined, "rejoin-pending"],
   [
-    "member 2 is back on its first disk after a start without it",
+    "member 2 runs on its first disk again after a start without that disk",
     {
       knownLogs: [
         [MEMBER_2, "a2"],
@@ -115,7 +115,7 @@ test.each<[string, MemberSpec, MemberSpec, DataMismatch | undefined, DataMismatc
     undefined,
     undefined,
   ],
-])("%s", (_, spec1, spec2, foundByMember1, foundByMember2) => {
+])("checks the headers for mismatches: %s", (_, spec1, spec2, foundByMember1, foundByMember2) => {
   const [first, second] = [createMember(MEMBER_1, spec1).check, createMember(MEMBER_2, spec2).check];
   expect(first.findMismatch(asReceived(second.headersFor(MEMBER_1)))).toBe(foundByMember1);
   expect(second.findMismatch(asReceived(first.headersFor(MEMBER_2)))).toBe(foundByMember2);
@@ -159,7 +159,7 @@ test.each([
   expect(recordedIndexes).toEqual(expected);
 });
 
-test("a second process is a duplicate only while the first is connected", () => {
+test("a second process with the same member ID is a duplicate only while the first is connected", () => {
   const { check } = createMember(MEMBER_1);
   const [first = {}, second = {}] = ["x", "y"].map((incarnation) =>
     asReceived(createMember(MEMBER_2, { incarnation }).check.headersFor(MEMBER_1)),
@@ -186,7 +186,7 @@ test("both members stay disconnected when one detects a diverged history, until 
   expect(exchangeHeaders(createMember(MEMBER_2, { incarnation: "next" }).check)).toEqual([undefined, undefined]);
 });
 
-test("checks the log of each peer process against its acknowledgments once", () => {
+test("checks once for each peer process whether the peer has lost entries that it acknowledged", () => {
   const peersWithLostEntries: NodeId[] = [];
   const { check } = createMember(MEMBER_1, {
     comparison: { ...emptyLog, onFirstContact: () => true },

@@ -119,7 +119,7 @@ function parseSuggestedTargets({ message }) {
   ];
 }
 
-test("every point that the status offers or an error suggests resolves, and no time resolves to the wrong revision", async () => {
+test("every restore target that the status lists or an error suggests resolves, and no time resolves to the wrong revision", async () => {
   const counts = { offered: 0, refused: 0, untimed: 0 };
   const property = fc.asyncProperty(scenarios, async ({ period, steps, lost }) => {
     const simulation = new ArchiveSimulation(period);

@@ -98,7 +98,7 @@ const catalog = (overrides) => ({
   ...overrides,
 });
 
-test("a window runs from a backup to the next gap", () => {
+test("a recoverable window extends from a backup to the next gap in the archive", () => {
   const windows = restorableWindows(
     catalog({ bases: [baseBackup(5, 0), baseBackup(30, 4), baseBackup(35, 6), baseBackup(40, 6)] }),
   );
@@ -143,7 +143,7 @@ test.each([
   ],
   ["age, if a skipped backup may be the oldest one", [baseBackup(30, 4)], ["archived"], 6.5, [10]],
   ["age, if there is no backup", [], [], 5.5, [10, 20]],
-  ["age, once the timeline has ended", [baseBackup(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
+  ["age, once the cluster's archive has ended", [baseBackup(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
 ])("segments expire by %s", (_label, bases, skipped, keepHours, expectedLastRevisions) => {
   const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
   expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(expectedLastRevisions);
@@ -155,7 +155,7 @@ test("an untimed span expires with the segments around it", () => {
   expect(untimed.map(({ key }) => keys.has(key))).toEqual([true, false]);
 });
 
-test("a time between distant marks is restored only if nothing was written between them", async () => {
+test("a time between two distant time marks can be restored only if nothing was written between them", async () => {
   const marks = [
     [HOUR, 5],
     [2 * HOUR, 5],
@@ -195,14 +195,14 @@ test("a gap in one cluster's archive does not select the same revision of anothe
 const windowTimesForBackupAt = (hour) =>
   restorableWindows(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [baseBackup(5, hour)] }))[0].times;
 
-test("a window includes only times at which the archiver was running", () => {
+test("a recoverable window includes only times at which the archiver was running", () => {
   expect([windowTimesForBackupAt(1), windowTimesForBackupAt(4)]).toEqual([
     { fromMs: 3 * HOUR, toMs: 3 * HOUR },
     undefined,
   ]);
 });
 
-test("the status starts the recoverable window after the untimed spans that exceed its list limit", () => {
+test("if the status cannot list all untimed spans, the recoverable window starts after the omitted ones", () => {
   const untimed = Array.from({ length: 40 }, (_, at) => ({
     fromMs: HOUR + at * 10_000,
     toMs: HOUR + at * 10_000 + 5000,
@@ -216,16 +216,21 @@ test("the status starts the recoverable window after the untimed spans that exce
 });
 
 test.each([
-  ["not if the newest backup has the current users", 3, 3, undefined],
-  ["yes if the users changed after the newest backup", 3, 4, expect.stringContaining("users or roles have changed")],
-  ["not if the manifest has no auth revision and no user was ever added", undefined, 1, undefined],
-  ["yes if the manifest has no auth revision and users exist", undefined, 2, expect.stringContaining("users or roles")],
+  ["no, if the newest backup has the current users", 3, 3, undefined],
+  ["yes, if the users changed after the newest backup", 3, 4, expect.stringContaining("users or roles have changed")],
+  ["no, if the manifest has no auth revision and no user was ever added", undefined, 1, undefined],
+  [
+    "yes, if the manifest has no auth revision and users exist",
+    undefined,
+    2,
+    expect.stringContaining("users or roles"),
+  ],
 ])("decides from the auth revisions whether a new backup is needed: %s", (_label, stored, current, cause) => {
   const bases = [{ ...baseBackup(5, 0), authRevision: stored }];
   expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
 });
 
-test("a target time selects the backup before it, for its users, even if a later backup has the same revision", () => {
+test("a target time selects the preceding backup, which has the users of that time, even if a later backup has the same revision", () => {
   const idle = catalog({ bases: [baseBackup(5, 1), baseBackup(5, 3)] });
   expect([0, 2, 4].map((hour) => idle.bases.indexOf(findBaseBackup(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
 });

@@ -49,7 +49,7 @@ test.each([
   ["the newest backup of all clusters that had this name", "u/a@05 v/b@03", undefined, "a", ["v"]],
   ["the newest backup of the cluster with the given UID", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
   ["an older backup if the newest has no manifest", "u/a@01 u/b@02!", undefined, "a", []],
-  ["an older backup if the newest was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
+  ["an older backup if the newest was taken from a member's volume", "u/a@01 u/b@02*", undefined, "a", []],
   ["the final backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
   ["the newest backup although an older one is unreadable", "u/a@02 u/b@01?", undefined, "a", []],
   ["a cluster's newest backup although another cluster's backup is unreadable", "u/a@01 v/b@02?", "u", "a", []],

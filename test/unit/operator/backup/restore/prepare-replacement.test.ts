@@ -125,10 +125,20 @@ test("also prepares an empty volume, because the member's disk may have been los
   expect(validatePermit(permitFor(INCARNATION), podIdentity(INCARNATION), contents, NOW_MS)).toBeUndefined();
 });
 
-describe("a failure leaves the volume usable by its current member", () => {
+describe("a failed preparation", () => {
   test.each([
-    ["when the backup does not exist", "BackupNotFound", testJobDependencies(), "other.db"],
-    ["when there is too little free space", "NoSpace", { ...testJobDependencies(), freeBytes: async () => 1000 }, KEY],
+    [
+      "leaves the volume usable by its current member if the backup does not exist",
+      "BackupNotFound",
+      testJobDependencies(),
+      "other.db",
+    ],
+    [
+      "leaves the volume usable by its current member if there is too little free space",
+      "NoSpace",
+      { ...testJobDependencies(), freeBytes: async () => 1000 },
+      KEY,
+    ],
   ])("%s", async (_, code, dependencies, key) => {
     const data = await createUsedVolume();
     await expect(prepare(data, dependencies, INCARNATION, key)).rejects.toMatchObject({ code });

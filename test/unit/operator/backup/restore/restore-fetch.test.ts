@@ -60,7 +60,7 @@ const expectedMarker = {
   hashKV: 1_487_948_429,
 };
 
-test("a member that finds a restored volume waits for a Restore permit", async () => {
+test("a member that finds a restored volume waits for the operator's permission to start (a Restore permit)", async () => {
   const { root, data, restore } = fixture();
   expect(await restore()).toMatchObject({ kind: "Restored", marker: expectedMarker });
   const contents = await readVolume(nodeDisk, dataFolder(data, undefined));

@@ -19,7 +19,7 @@ interface GoldenMetadata {
 }
 
 test.each(["empty", "keys100", "compacted", "auth", "tree3"])(
-  "the facts read from etcd's snapshot %s match what etcd and etcdutl reported",
+  "the revisions, hashes, size and version read from etcd's snapshot %s match what etcd and etcdutl reported",
   async (name) => {
     const golden = JSON.parse(new TextDecoder().decode(goldenFile(`snapshots/${name}.json`))) as GoldenMetadata;
     const file = await nodeDisk.open(goldenPath(`snapshots/${name}.db`), "read");

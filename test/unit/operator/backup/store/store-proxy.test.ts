@@ -110,14 +110,14 @@ test.each(["the store", "EKS"])(
   },
 );
 
-test("the error for a rejected proxy login names the store's field and does not reveal the password", async () => {
+test("the error for rejected proxy credentials names the store's field and does not reveal the password", async () => {
   const { flags } = await fixture({ password: "hunter2" });
   const message = await put(flags).catch(String);
   expect(message).toMatch(/407.*check the store's spec.s3.proxy/);
   expect(message).not.toContain("hunter2");
 });
 
-test("uploads to Google Cloud Storage carry no If-None-Match, which it defines only for reads", async () => {
+test("uploads to Google Cloud Storage omit If-None-Match, which that service supports only for reads", async () => {
   // The proxy routes this host name to the mock.
   const { s3, flags } = await fixture({ hasTls: false });
   const s3Endpoint = s3.endpoint.replace("127.0.0.1", "storage.googleapis.com");

@@ -64,22 +64,22 @@ describe("a Job whose pods have an injected sidecar", () => {
   const result = { ok: true, command: "backup-delete", key: "k" };
   const unreachable = failedWith("StoreUnreachable", "no answer");
 
-  test("succeeds when its own container does, while the sidecar still runs", () => {
+  test("the Job succeeds when its own container succeeds, while the sidecar is still running", () => {
     const outcome = jobOutcome(job(), [pod("p", withSidecar(deleteSucceeded))], NOW);
     expect(outcome).toEqual({ kind: "Succeeded", result, isHeldBySidecar: true });
   });
 
-  test("succeeds although the sidecar fails the Job", () => {
+  test("the Job counts as succeeded even if Kubernetes marks it as failed because of the sidecar", () => {
     const crashed = pod("p", withSidecar(deleteSucceeded, { terminated: { exitCode: 1 } }));
     expect(jobOutcome(job([failedCondition]), [crashed], NOW)).toEqual({ kind: "Succeeded", result });
   });
 
-  test("runs while its own container does, whatever the sidecar reports", () => {
+  test("the Job is running while its own container is running, regardless of the sidecar's state", () => {
     const runningPod = pod("p", withSidecar(podStatus({ running: {} }), { terminated: { exitCode: 2 } }));
     expect(jobOutcome(job(), [runningPod], NOW)).toEqual({ kind: "Running" });
   });
 
-  test("fails when its own container does, because Kubernetes would never retry it", () => {
+  test("the Job fails when its own container fails, because Kubernetes would never retry it", () => {
     expect(jobOutcome(job(), [pod("p", withSidecar(unreachable))], NOW)).toMatchObject({
       kind: "Failed",
       isTerminal: true,
@@ -88,7 +88,7 @@ describe("a Job whose pods have an injected sidecar", () => {
     });
   });
 
-  test("does not fail when its pod is evicted and the sidecar stops last", () => {
+  test("the Job does not fail when its pod is evicted and the sidecar stops last", () => {
     const evicted = { ...withSidecar(unreachable), conditions: [{ type: "DisruptionTarget", status: "True" }] };
     expect(jobOutcome(job(), [pod("p", evicted)], NOW).kind).toBe("Running");
   });
@@ -110,18 +110,18 @@ test.each([
   },
 );
 
-describe("the outcome of a Job", () => {
+describe("jobOutcome", () => {
   test.each<readonly [what: string, job: StoredJob | undefined, pods: readonly StoredPod[], expected: object]>([
-    ["is Missing if the Job does not exist", undefined, [], { kind: "Missing" }],
+    ["returns Missing if the Job does not exist", undefined, [], { kind: "Missing" }],
     [
-      "is Terminating while the Job is being deleted",
+      "returns Terminating while the Job is being deleted",
       job([], { deletionTimestamp: ago(1) }),
       [],
       { kind: "Terminating" },
     ],
-    ["is Running while the Job has no pod yet", job(), [], { kind: "Running" }],
+    ["returns Running while the Job has no pod yet", job(), [], { kind: "Running" }],
     [
-      "is Running while its pod is starting",
+      "returns Running while the Job's pod is starting",
       job(),
       [pod("p", podStatus({ waiting: { reason: "ContainerCreating" } }))],
       { kind: "Running" },
@@ -143,7 +143,7 @@ describe("the outcome of a Job", () => {
       { kind: "Running", problem: { reason: "Unschedulable", message: "the pod p cannot be scheduled: 0/3 nodes" } },
     ],
     [
-      "is Failed if no pod starts within 30 minutes",
+      "returns Failed if no pod starts within 30 minutes",
       job([], { creationTimestamp: ago(1800) }),
       [
         pod(
@@ -162,25 +162,25 @@ describe("the outcome of a Job", () => {
       },
     ],
     [
-      "is Running if its pod is running, even after two hours",
+      "returns Running if the Job's pod is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
       [pod("p", podStatus({ running: {} }))],
       { kind: "Running" },
     ],
     [
-      "is Running during the retry after a transient failure",
+      "returns Running during the retry after a transient failure",
       job(),
       [pod("q", podStatus({ running: {} }), 10), pod("p", failedWith("StoreUnreachable", "no answer"))],
       { kind: "Running", isRetrying: true, problem: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
-      "is Failed after a permanent failure",
+      "returns Failed after a permanent failure",
       job(),
       [pod("p", failedWith("StoreRefused", "wrong key"))],
       { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
-      "is Failed without a retry if the image does not support the command",
+      "returns Failed without a retry if the image does not support the command",
       job(),
       [
         pod(
@@ -203,7 +203,7 @@ describe("the outcome of a Job", () => {
       },
     ],
     [
-      "is Failed if the init container fails permanently, so that the main container cannot start",
+      "returns Failed if the init container fails permanently, so that the main container cannot start",
       job(),
       [
         pod("p", {
@@ -214,7 +214,7 @@ describe("the outcome of a Job", () => {
       { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "wrong key" },
     ],
     [
-      "is Running if the init container is running, even after two hours",
+      "returns Running if the init container is running, even after two hours",
       job([], { creationTimestamp: ago(7200) }),
       [
         pod("p", {
@@ -225,7 +225,7 @@ describe("the outcome of a Job", () => {
       { kind: "Running" },
     ],
     [
-      "is Failed if the init container succeeds and the main container fails",
+      "returns Failed if the init container succeeds and the main container fails",
       job(),
       [pod("p", { ...asFetchContainer(deleteSucceeded), ...failedWith("StoreRefused", "no room") })],
       { kind: "Failed", endedMs: NOW, isTerminal: false, reason: "StoreRefused", message: "no room" },
@@ -255,13 +255,13 @@ describe("the outcome of a Job", () => {
       },
     ],
     [
-      "is Running if the Job has just failed and its pod's termination message has not arrived yet",
+      "returns Running if the Job has just failed and its pod's termination message has not arrived yet",
       job([failedCondition]),
       [],
       { kind: "Running" },
     ],
     [
-      "is Failed if the Job failed and no termination message arrives",
+      "returns Failed if the Job failed and no termination message arrives",
       job([{ ...failedCondition, lastTransitionTime: ago(10) }]),
       [],
       {
@@ -273,7 +273,7 @@ describe("the outcome of a Job", () => {
       },
     ],
     [
-      "is Failed if the Job exceeded its deadline",
+      "returns Failed if the Job exceeded its deadline",
       job([{ type: "Failed", reason: "DeadlineExceeded" }]),
       [pod("p", failedWith("StoreUnreachable", "no answer"))],
       {
@@ -285,19 +285,19 @@ describe("the outcome of a Job", () => {
       },
     ],
     [
-      "is Succeeded with the result of the successful pod",
+      "returns Succeeded with the result of the successful pod",
       job([{ type: "Complete" }]),
       [pod("q", deleteSucceeded, 10), pod("p", failedWith("StoreUnreachable", "first"))],
       { kind: "Succeeded", result: { ok: true, command: "backup-delete", key: "k" } },
     ],
     [
-      "is Running if the Job has just succeeded and its pod's termination message has not arrived yet",
+      "returns Running if the Job has just succeeded and its pod's termination message has not arrived yet",
       job([{ type: "Complete" }]),
       [],
       { kind: "Running" },
     ],
     [
-      "is Succeeded without a result if the termination message is lost",
+      "returns Succeeded without a result if the termination message is lost",
       job([{ type: "Complete", lastTransitionTime: ago(10) }]),
       [],
       { kind: "Succeeded", result: undefined },
@@ -317,24 +317,24 @@ describe("a Job that is hours old", () => {
   const oldJob = job([], { creationTimestamp: ago(36_000) });
   const failedPod = pod("first", failedWith("StoreUnreachable", "no answer"), 36_000);
 
-  test("continues when its download has just finished and its next container starts", () => {
+  test("the Job counts as running when its download has just finished and its next container is starting", () => {
     const fetched = asFetchContainer(podStatus({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
     const initializingPod = pod("p", podStatus({ waiting: { reason: "PodInitializing" } }, fetched), 36_000);
     expect(jobOutcome(oldJob, [initializingPod], NOW)).toEqual({ kind: "Running" });
   });
 
-  test("continues between the eviction of its pod and the replacement", () => {
+  test("the Job counts as running until its evicted pod is replaced, unless the new pod is rejected", () => {
     expect(jobOutcome(oldJob, [], NOW).kind).toBe("Running");
     expect(jobOutcome(oldJob, [failedPod], NOW).kind).toBe("Running");
     expect(jobOutcome(oldJob, [failedPod], NOW, "exceeded quota").kind).toBe("Failed");
   });
 
-  test("continues while a retry runs", () => {
+  test("the Job counts as running while a retry is running", () => {
     const outcome = jobOutcome(oldJob, [failedPod, pod("second", podStatus({ running: {} }), 30_000)], NOW);
     expect(outcome).toMatchObject({ kind: "Running", isRetrying: true });
   });
 
-  test("fails when a retry has not started for 30 minutes", () => {
+  test("the Job fails if the pod of a retry has not started within 30 minutes", () => {
     expect(jobOutcome(oldJob, [failedPod, pod("second", {}, 1799)], NOW).kind).toBe("Running");
     expect(jobOutcome(oldJob, [failedPod, pod("second", {}, 1800)], NOW)).toMatchObject({
       kind: "Failed",

@@ -87,12 +87,12 @@ describe("a change enqueues the objects that it may affect", () => {
       () => fixture.patch("restores", "r", { metadata: { labels: { a: "b" } } }),
       ["cluster ns/y", "restore ns/r", "schedule ns/h"],
     ],
-  ])("%s", async (_label, change, expected) => {
+  ])("a change to %s", async (_label, change, expected) => {
     await change();
     expect([...enqueued].toSorted()).toEqual(expected);
   });
 
-  test("a store also enqueues a backup that is being deleted", async () => {
+  test("deleting a store enqueues a backup that is being deleted", async () => {
     await fixture.patch("backups", "done", { metadata: { finalizers: ["kvorum.io/backup"] } });
     await fixture.delete("backups", "done");
     enqueued.clear();

@@ -37,7 +37,7 @@ async function completeUpload(): Promise<void> {
 }
 
 describe("a backup", () => {
-  test("is taken by a Job from the most up-to-date healthy follower, and its status describes the snapshot", async () => {
+  test("a Job takes the backup from the most up-to-date healthy follower, and the status describes the snapshot", async () => {
     await createClusterAndStore();
     await createBackup();
     await reconcileUntilSettled();
@@ -73,7 +73,7 @@ describe("a backup", () => {
     expect(await fixture.reasons()).toEqual(["BackupStarted", "BackupCompleted", "BackupVerified"]);
   });
 
-  test("causes no API writes once it is complete", async () => {
+  test("a completed backup causes no API writes", async () => {
     await createClusterAndStore();
     await createBackup();
     await reconcileUntilSettled();
@@ -112,7 +112,7 @@ describe("a backup", () => {
       },
     ],
   ])(
-    "waits for %s, reports why and since when, and starts as soon as it is available",
+    "a backup waits for %s, reports why and since when, and starts as soon as it is available",
     async (_label, reason, arrange) => {
       await arrange();
       await createBackup();
@@ -135,7 +135,7 @@ describe("a backup", () => {
     },
   );
 
-  test("falls back to the leader if no follower is healthy", async () => {
+  test("a backup falls back to the leader if no follower is healthy", async () => {
     await createClusterAndStore();
     const onlyLeaderHealthy = healthyStatus();
     onlyLeaderHealthy["members"] = (onlyLeaderHealthy["members"] as JsonObject[]).map((member) => ({
@@ -149,7 +149,7 @@ describe("a backup", () => {
     expect(status()["member"]).toBe("x-1");
   });
 
-  test("uses the cluster that exists when its Job is created, not an earlier one with the same name", async () => {
+  test("a backup uses the cluster that exists when its Job is created, not an earlier one with the same name", async () => {
     await createClusterAndStore();
     await createBackup();
     const controller = createController(fixture.dependencies);
@@ -170,7 +170,7 @@ describe("a backup whose Job has a problem", () => {
     await reconcileUntilSettled();
   });
 
-  test("fails at once on a permanent error, and its Job is deleted", async () => {
+  test("the backup fails at once on a permanent error, and its Job is deleted", async () => {
     await fixture.addFinishedJobPod(
       "b-upload",
       jobFailure("StoreRefused", "s3://backups refuses the access key: correct the Secret"),
@@ -186,7 +186,7 @@ describe("a backup whose Job has a problem", () => {
     expect(await fixture.events()).toContain("BackupFailed: s3://backups refuses the access key: correct the Secret");
   });
 
-  test("keeps running and reports a transient error, and fails once the retries are exhausted", async () => {
+  test("the backup keeps running and reports a transient error, and fails once the retries are exhausted", async () => {
     await fixture.addFinishedJobPod("b-upload", jobFailure("StoreUnreachable", "s3://backups does not respond"));
     await reconcileUntilSettled();
     expect(status()).toMatchObject({
@@ -201,7 +201,7 @@ describe("a backup whose Job has a problem", () => {
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
   });
 
-  test("fails with the eviction message if its pod was evicted", async () => {
+  test("the backup fails with the eviction message if its pod was evicted", async () => {
     await fixture.addJobPod(
       "b-upload",
       {},
@@ -213,7 +213,7 @@ describe("a backup whose Job has a problem", () => {
     expect(condition("Failed")).toBe("True Evicted");
   });
 
-  test("truncates a very long message to fit the status", async () => {
+  test("a very long message is truncated to fit the status", async () => {
     await fixture.addFinishedJobPod("b-upload", "x".repeat(4096));
     await reconcileUntilSettled();
     expect(String(status()["message"]).length).toBeLessThan(2100);
@@ -223,7 +223,7 @@ describe("a backup whose Job has a problem", () => {
     expect(JSON.stringify(status()["conditions"])).not.toContain("x".repeat(2100));
   });
 
-  test("fails if the Job exceeds its deadline", async () => {
+  test("the backup fails if the Job exceeds its deadline", async () => {
     await fixture.finishJob("b-upload", "Failed", "DeadlineExceeded");
     fixture.harness.clock.advance(20_000);
     await reconcileUntilSettled();
@@ -231,7 +231,7 @@ describe("a backup whose Job has a problem", () => {
     expect(condition("Failed")).toBe("True DeadlineExceeded");
   });
 
-  test("re-creates a deleted Job once, and fails if it is deleted again", async () => {
+  test("a deleted Job is re-created once, and the backup fails if the Job is deleted again", async () => {
     await fixture.delete("jobs", "b-upload");
     await reconcileUntilSettled();
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
@@ -244,7 +244,7 @@ describe("a backup whose Job has a problem", () => {
     expect(fixture.names("jobs")).toEqual([]);
   });
 
-  test("does not fail if only the result is lost, because another Job finds the stored backup", async () => {
+  test("the backup does not fail if only the Job's result is lost, because another Job finds the stored backup", async () => {
     await fixture.finishJob("b-upload", "Complete");
     await reconcileUntilSettled();
     expect(status()["phase"]).toBe("Running");
@@ -258,7 +258,7 @@ describe("a backup whose Job has a problem", () => {
 });
 
 describe("old Jobs", () => {
-  test("are deleted an hour after the backup succeeded", async () => {
+  test("the upload Job is deleted an hour after the backup succeeded", async () => {
     await createClusterAndStore();
     await createBackup();
     await reconcileUntilSettled();
@@ -276,7 +276,7 @@ describe("old Jobs", () => {
 });
 
 describe("the deletion of a backup", () => {
-  test("leaves the snapshot if the policy is Retain", async () => {
+  test("deletion leaves the snapshot in the store if the policy is Retain", async () => {
     await createClusterAndStore();
     await createBackup();
     await reconcileUntilSettled();
@@ -285,7 +285,7 @@ describe("the deletion of a backup", () => {
     expect(fixture.names("jobs")).toEqual([]);
   });
 
-  test("stops the upload, then deletes the stored files, then removes the finalizer", async () => {
+  test("deletion stops the upload, then deletes the stored files, then removes the finalizer", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await reconcileUntilSettled();
@@ -302,7 +302,7 @@ describe("the deletion of a backup", () => {
     expect(await fixture.reasons()).toEqual(["BackupStarted"]);
   });
 
-  test("waits for a pod that may still be writing", async () => {
+  test("deletion waits for a pod that may still be writing", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await reconcileUntilSettled();
@@ -318,7 +318,7 @@ describe("the deletion of a backup", () => {
     expect(fixture.names("jobs")).toEqual(["b-delete"]);
   });
 
-  test("completes at once if the backup never started", async () => {
+  test("deletion completes at once if the backup never started", async () => {
     await createBackup("Delete");
     await reconcileUntilSettled();
     await fixture.delete("backups", "b");
@@ -326,7 +326,7 @@ describe("the deletion of a backup", () => {
     expect(isBackupDeleted()).toBe(true);
   });
 
-  test("retries after the delete Job fails", async () => {
+  test("deletion is retried after the delete Job fails", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await reconcileUntilSettled();
@@ -345,27 +345,30 @@ describe("the deletion of a backup", () => {
   test.each([
     ["that was stored", true],
     ["whose upload has not completed", false],
-  ])("waits a minute for a deleted store before it proceeds, for a backup %s", async (_label, isStored) => {
-    await createClusterAndStore();
-    await createBackup("Delete");
-    await reconcileUntilSettled();
-    if (isStored) await completeUpload();
-    await reconcileUntilSettled();
-    await fixture.delete("stores", "s");
-    await fixture.delete("backups", "b");
-    await reconcileUntilSettled();
-    expect(status()["message"]).toContain("EtcdBackupStore s no longer exists");
-    fixture.harness.clock.advance(50_000);
-    await reconcileUntilSettled();
-    expect(isBackupDeleted()).toBe(false);
-    fixture.harness.clock.advance(11_000);
-    await reconcileUntilSettled();
-    expect(isBackupDeleted()).toBe(true);
-    const blocked = (await fixture.events()).find((event) => event.startsWith("DeletionBlocked"));
-    expect(blocked).toContain("may remain in EtcdBackupStore s and must be deleted manually");
-  });
+  ])(
+    "if the store no longer exists, the deletion of a backup %s waits a minute and then proceeds",
+    async (_label, isStored) => {
+      await createClusterAndStore();
+      await createBackup("Delete");
+      await reconcileUntilSettled();
+      if (isStored) await completeUpload();
+      await reconcileUntilSettled();
+      await fixture.delete("stores", "s");
+      await fixture.delete("backups", "b");
+      await reconcileUntilSettled();
+      expect(status()["message"]).toContain("EtcdBackupStore s no longer exists");
+      fixture.harness.clock.advance(50_000);
+      await reconcileUntilSettled();
+      expect(isBackupDeleted()).toBe(false);
+      fixture.harness.clock.advance(11_000);
+      await reconcileUntilSettled();
+      expect(isBackupDeleted()).toBe(true);
+      const blocked = (await fixture.events()).find((event) => event.startsWith("DeletionBlocked"));
+      expect(blocked).toContain("may remain in EtcdBackupStore s and must be deleted manually");
+    },
+  );
 
-  test("does not block the deletion of its namespace", async () => {
+  test("a backup does not block the deletion of its namespace", async () => {
     await createClusterAndStore();
     await createBackup("Delete");
     await reconcileUntilSettled();
@@ -420,7 +423,7 @@ describe("crashes, API errors and name collisions", () => {
     expect(fixture.names("jobs")).toEqual(["b-upload"]);
   });
 
-  test("a foreign Job with the same name is left unchanged", async () => {
+  test("an unrelated Job with the same name is left unchanged", async () => {
     await createClusterAndStore();
     await fixture.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata: { name: "b-upload" } } as never);
     await createBackup();

@@ -85,7 +85,7 @@ async function createOldBackup(
 }
 
 describe("a schedule", () => {
-  test("starts a backup at each scheduled time and reports the next time", async () => {
+  test("a schedule starts a backup at each scheduled time and reports the next time", async () => {
     await createSchedule();
     const { result } = await reconcileUntilSettled();
     expect(backupNames()).toEqual([]);
@@ -119,7 +119,7 @@ describe("a schedule", () => {
     expect(backupNames()).toEqual([name, backupNameAt(first + HOUR)]);
   });
 
-  test("causes no API writes while no backup is due", async () => {
+  test("a schedule causes no API writes while no backup is due", async () => {
     await createSchedule();
     await reconcileUntilSettled();
     const before = fixture.writes;
@@ -128,7 +128,7 @@ describe("a schedule", () => {
     expect(fixture.writes).toBe(before);
   });
 
-  test("lists its backups and their store's restores once, even in a reconcile that starts a backup", async () => {
+  test("a reconcile lists the schedule's backups and the store's restores only once, even if it starts a backup", async () => {
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ immediate: true, retention: { keepLast: 5 } });
     const backups = vi.spyOn(fixture.dependencies.informers.backups, "byIndex");
@@ -139,7 +139,7 @@ describe("a schedule", () => {
     expect(status()["active"]).toHaveLength(1);
   });
 
-  test("skips runs while a backup is running, and counts and reports them", async () => {
+  test("a schedule skips runs while a backup is running, and counts and reports them", async () => {
     await createSchedule();
     await reconcileUntilSettled();
     advanceToHour(1);
@@ -163,7 +163,7 @@ describe("a schedule", () => {
     expect(status()).toMatchObject({ skippedRuns: 2 });
   });
 
-  test("starts only the newest of several missed runs, unless its starting deadline has passed", async () => {
+  test("a schedule starts only the newest of several missed runs, unless the starting deadline has passed", async () => {
     await createSchedule({ startingDeadlineSeconds: 600 });
     await reconcileUntilSettled();
     advanceToHour(3, 9);
@@ -178,7 +178,7 @@ describe("a schedule", () => {
     expect((await fixture.events()).at(-1)).toContain("startingDeadlineSeconds allows 600 seconds");
   });
 
-  test("starts exactly one backup at once if immediate is set", async () => {
+  test("a schedule starts exactly one backup at once if immediate is set", async () => {
     await createSchedule({ immediate: true });
     await reconcileUntilSettled();
     const created = Date.parse(String(fixture.get("schedules", "h").metadata["creationTimestamp"]));
@@ -189,7 +189,7 @@ describe("a schedule", () => {
     expect(backupNames()).toEqual([]);
   });
 
-  test("starts the immediate backup even if the cluster does not exist yet", async () => {
+  test("a schedule starts the immediate backup even if the cluster does not exist yet", async () => {
     await fixture.delete("clusters", "x");
     await createSchedule({ immediate: true });
     await reconcileUntilSettled();
@@ -197,7 +197,7 @@ describe("a schedule", () => {
     expect(readyCondition()).toBe("False ClusterNotFound");
   });
 
-  test("skips a scheduled run if the cluster does not exist", async () => {
+  test("a schedule skips a run if the cluster does not exist", async () => {
     await createSchedule();
     await reconcileUntilSettled();
     await fixture.delete("clusters", "x");
@@ -211,7 +211,7 @@ describe("a schedule", () => {
     expect(readyCondition()).toBe("True Scheduled");
   });
 
-  test("starts no backups while suspended, and neither runs nor counts the missed ones after it resumes", async () => {
+  test("a suspended schedule starts no backups, and neither runs nor counts the missed ones after it resumes", async () => {
     await createSchedule();
     await reconcileUntilSettled();
     await fixture.patch("schedules", "h", { spec: { suspend: true } });
@@ -226,7 +226,7 @@ describe("a schedule", () => {
     expect(status()).toMatchObject({ skippedRuns: 0, nextScheduleTime: timestamp(fixture.nowMs + HOUR) });
   });
 
-  test("follows a change of its cron expression", async () => {
+  test("a change of the cron expression takes effect", async () => {
     await createSchedule({ schedule: "0 0 1 1 *" });
     await reconcileUntilSettled();
     await fixture.patch("schedules", "h", { spec: { schedule: "30 * * * *" } });
@@ -242,7 +242,7 @@ describe("a schedule", () => {
     ["0 0 31 2 *", "UTC", "never matches"],
     ["0 * * * *", "Mars/Base", "unknown time zone"],
   ])(
-    "that is invalid (%s in %s) reports the problem without failing the reconcile",
+    "an invalid schedule (%s in %s) reports the problem without failing the reconcile",
     async (text, timeZone, problem) => {
       await createSchedule({ schedule: text, timeZone });
       await reconcileUntilSettled();
@@ -254,7 +254,7 @@ describe("a schedule", () => {
     },
   );
 
-  test("is not ready after a failed backup, until a backup succeeds", async () => {
+  test("a schedule is not ready after a failed backup, until a backup succeeds", async () => {
     await createSchedule();
     await reconcileUntilSettled();
     advanceToHour(1);
@@ -271,7 +271,7 @@ describe("a schedule", () => {
 });
 
 describe("the retention of a schedule", () => {
-  test("deletes excess backups, but not manual ones or those of another schedule or cluster", async () => {
+  test("retention deletes excess backups, but not manual ones or those of another schedule or cluster", async () => {
     for (const hours of [1, 2, 3, 4]) await createOldBackup(`b${String(hours)}`, hours);
     await fixture.put("backups", etcdBackup({}, "by-hand"));
     await createOldBackup("other", 900);
@@ -284,7 +284,7 @@ describe("the retention of a schedule", () => {
     expect((await fixture.events()).filter((event) => event.startsWith("BackupDeleted"))).toHaveLength(2);
   });
 
-  test("keeps the backups of a cluster that was deleted and re-created empty with the same name", async () => {
+  test("retention keeps the backups of a cluster that was deleted and re-created empty with the same name", async () => {
     for (const hours of [30, 40]) await createOldBackup(`before-${String(hours)}`, hours);
     for (const name of ["before-30", "before-40"]) fixture.setStatus("backups", name, { clusterUID: "former" });
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
@@ -297,7 +297,7 @@ describe("the retention of a schedule", () => {
     ]);
   });
 
-  test("always keeps the newest verified backup, and keeps another until its restore completes", async () => {
+  test("retention always keeps the newest verified backup, and keeps a backup that is being restored until the restore completes", async () => {
     for (const hours of [30, 40, 50]) await createOldBackup(`b${String(hours)}`, hours);
     await createOldBackup("f20", 20, "Failed");
     await fixture.put("restores", {
@@ -317,7 +317,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b30"]);
   });
 
-  test("keeps a backup whose restore starts during the reconcile", async () => {
+  test("retention keeps a backup whose restore starts during the reconcile", async () => {
     for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ retention: { keepLast: 1 } });
     const reconciling = createController(fixture.dependencies).reconcile("ns/h");
@@ -326,7 +326,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b1", "b2"]);
   });
 
-  test("keeps a backup whose snapshot a restore reads by key, until the restore finishes", async () => {
+  test("retention keeps a backup whose snapshot a restore reads by key, until the restore finishes", async () => {
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     for (const name of backupNames()) fixture.setStatus("backups", name, { key: `${name}/snapshot.db` });
     const snapshot = { storeRef: { name: "s" }, key: "b3/snapshot.db" };
@@ -343,7 +343,7 @@ describe("the retention of a schedule", () => {
     expect(backupNames()).toEqual(["b1"]);
   });
 
-  test("does not count a backup that is already being deleted", async () => {
+  test("retention does not count a backup that is already being deleted", async () => {
     for (const hours of [1, 2, 3]) await createOldBackup(`b${String(hours)}`, hours);
     await fixture.patch("backups", "b1", { metadata: { finalizers: ["kvorum.io/backup"] } });
     await fixture.delete("backups", "b1");
@@ -353,7 +353,7 @@ describe("the retention of a schedule", () => {
     expect(status()["retained"]).toEqual([{ name: "b1", reason: "Deleting" }]);
   });
 
-  test("requeues the schedule for the time when the next backup reaches maxAge", async () => {
+  test("the schedule is requeued for the time when the next backup reaches maxAge", async () => {
     for (const hours of [1, 2]) await createOldBackup(`b${String(hours)}`, hours);
     await createSchedule({ schedule: "0 0 1 1 *", retention: { maxAge: "150m" } });
     const { result } = await reconcileUntilSettled();

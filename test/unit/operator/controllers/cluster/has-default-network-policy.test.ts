@@ -17,7 +17,11 @@ test.each<[string, EtcdClusterStatus, boolean]>([
   ["a new cluster is restricted even if an earlier release has reconciled it", { observedGeneration: 1 }, true],
   ["a cluster that has data is not restricted", { clusterID: "c1" }, false],
   ["a cluster is not restricted while an in-place restore replaces its data", { life: "uid-of-x.r" }, false],
-  ["a cluster that has data stays restricted if it was before", { clusterID: "c1", restricted: true }, true],
+  [
+    "a cluster that has data stays restricted if it was already restricted",
+    { clusterID: "c1", restricted: true },
+    true,
+  ],
 ])("without a StatefulSet or a NetworkPolicy, %s", (_, status, expected) => {
   expect(hasDefaultNetworkPolicy(WITHOUT_POLICY, { ...etcdCluster(), status }, undefined)).toBe(expected);
 });

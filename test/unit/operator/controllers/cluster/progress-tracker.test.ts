@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ProgressTracker } from "../../../../../operator/controllers/cluster/progress-tracker.ts";
 
-test("only a new maximum counts as a pod's progress", () => {
+test("a pod counts as making progress only when it reports a higher value than ever before", () => {
   const tracker = new ProgressTracker();
   const reports = [0, 5, 5, 9, undefined, 3, 9, 10];
   const times = reports.map((progress, nowMs) => tracker.update("c", new Map([["p", progress]]), nowMs).get("p")?.atMs);

@@ -22,7 +22,7 @@ test("a step counts as new only if it differs from the cluster's previous step",
   expect(tracker.recordStart("u", promote.step)).toBe(true);
 });
 
-test("a wait reason is appended only to its own step's message, until the cluster is forgotten", () => {
+test("the reason why a step is waiting is appended only to that step's message, until the cluster is removed from the tracker", () => {
   const tracker = new StepTracker();
   tracker.recordStart("u", promote.step);
   expect(tracker.withWaitReason("u", promote)).toBe(promote);

@@ -99,7 +99,7 @@ async function setClusterStatus(
 }
 
 describe("a restore", () => {
-  test("creates the cluster from the backup and tracks it until all members are ready", async () => {
+  test("a restore creates the cluster from the backup and tracks it until all members are ready", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 3, storage: { size: "2Gi" } } });
     await reconcileUntilSettled();
@@ -149,7 +149,7 @@ describe("a restore", () => {
     expect(fixture.writes).toBe(before);
   });
 
-  test("accepts any snapshot in a store, and reads its revision from the restored claim", async () => {
+  test("a restore accepts any snapshot in a store, and reads its revision from the restored PVC", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { snapshot: { storeRef: { name: "s" }, key: "from-etcd.db" } } });
     await reconcileUntilSettled();
@@ -165,7 +165,7 @@ describe("a restore", () => {
     expect(status()).toMatchObject({ phase: "Completed", restoredRevision: 4711 });
   });
 
-  test("finds the newest backup of a cluster from another Kubernetes cluster, and reports which backup it chose", async () => {
+  test("a restore finds the newest backup of a cluster from another Kubernetes cluster, and reports which backup it chose", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     const latest = { storeRef: { name: "s" }, clusterName: "old", namespace: "prod" };
     await createRestore({ source: { latest } });
@@ -198,7 +198,7 @@ describe("a restore", () => {
     expect(foundEvent).toContain("set source.latest.clusterUID to v");
   });
 
-  test("repeats the search if its Job's result is lost, and fails with the Job's message if there is no backup", async () => {
+  test("a restore repeats the search if the Job's result is lost, and fails with the Job's message if there is no backup", async () => {
     await fixture.put("stores", etcdBackupStore(BUCKET));
     await createRestore({ source: { latest: { storeRef: { name: "s" } } } });
     await reconcileUntilSettled();
@@ -217,7 +217,7 @@ describe("a restore", () => {
     expect(message()).toContain("there is no backup of EtcdCluster y");
   });
 
-  test("waits for a backup that is still running, and reports that it is waiting", async () => {
+  test("a restore waits for a backup that is still running, and reports that it is waiting", async () => {
     await createStoredBackup({ phase: "Running", message: "the Job runs" });
     await createRestore();
     await reconcileUntilSettled();
@@ -229,7 +229,7 @@ describe("a restore", () => {
     expect(fixture.names("clusters")).toEqual(["y"]);
   });
 
-  test("waits briefly for a backup and a store that are applied together with it", async () => {
+  test("a restore waits briefly for a backup and a store that are applied together with it", async () => {
     await createRestore();
     await reconcileUntilSettled();
     expect(condition("Complete")).toBe("False BackupNotFound");
@@ -239,7 +239,7 @@ describe("a restore", () => {
     expect(status()["phase"]).toBe("Fetching");
   });
 
-  test("continues if the backup is deleted after its snapshot was resolved", async () => {
+  test("a restore continues if the backup is deleted after its snapshot was resolved", async () => {
     await createStoredBackup();
     await createRestore();
     const controller = createController(fixture.dependencies);
@@ -253,25 +253,25 @@ describe("a restore", () => {
 describe("a restore that cannot create its cluster", () => {
   test.each<readonly [what: string, reason: string, expectedMessage: string, arrange: () => Promise<unknown>]>([
     [
-      "fails without side effects if the backup does not exist",
+      "the restore fails without side effects if the backup does not exist",
       "BackupNotFound",
       "EtcdBackup b does not exist in namespace ns: create it, then create another EtcdRestore",
       () => fixture.put("stores", etcdBackupStore(BUCKET)),
     ],
     [
-      "fails without side effects if the store does not exist",
+      "the restore fails without side effects if the store does not exist",
       "StoreNotFound",
       "EtcdBackupStore s does not exist in namespace ns",
       () => fixture.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: KEY } } as never),
     ],
     [
-      "fails without side effects if the backup failed",
+      "the restore fails without side effects if the backup failed",
       "BackupFailed",
       "EtcdBackup b failed, so there is nothing to restore: no store",
       () => createStoredBackup({ phase: "Failed", message: "no store" }),
     ],
     [
-      "fails without side effects if a cluster with that name exists",
+      "the restore fails without side effects if a cluster with that name exists",
       "ClusterExists",
       "EtcdCluster y already exists and was not created by this restore",
       async () => {
@@ -280,7 +280,7 @@ describe("a restore that cannot create its cluster", () => {
       },
     ],
     [
-      "fails without side effects if an earlier cluster has left its claims",
+      "the restore fails without side effects if PVCs of an earlier cluster remain",
       "ClaimsExist",
       "data-y-0, data-y-1: retained from an earlier EtcdCluster y, and left unchanged",
       async () => {
@@ -314,7 +314,7 @@ describe("a restore that cannot create its cluster", () => {
     expect(await fixture.reasons()).toEqual(["RestoreStarted", "RestoreFailed"]);
   });
 
-  test("fails without side effects if the template has no members", async () => {
+  test("the restore fails without side effects if the template has no members", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 0 } });
     await reconcileUntilSettled();
@@ -322,7 +322,7 @@ describe("a restore that cannot create its cluster", () => {
     expect(otherWrites()).toEqual([]);
   });
 
-  test("fails with the API server's message if the template is invalid", async () => {
+  test("the restore fails with the API server's message if the template is invalid", async () => {
     await createStoredBackup();
     await createRestore();
     const body = JSON.stringify({ kind: "Status", reason: "Invalid", message: "spec.storage.size: no" });
@@ -334,7 +334,7 @@ describe("a restore that cannot create its cluster", () => {
     expect(message()).toContain("spec.storage.size: no");
   });
 
-  test("retries if the creation is forbidden, because a quota may change", async () => {
+  test("the restore retries if creating the cluster is forbidden, because a quota may change", async () => {
     await createStoredBackup();
     await createRestore();
     fixture.harness.kube.fail(({ verb, resource }) =>
@@ -362,7 +362,7 @@ describe("a restore whose cluster has been created", () => {
     ["BackupNotFound", "snapshot.db does not exist in s3://backups; correct the key, or use another backup"],
     ["Foreign", "snapshot.db in s3://backups is another backup"],
     ["StoreRefused", "s3://backups refuses the access key"],
-  ])("fails with the message of the download Job: %s", async (code, jobMessage) => {
+  ])("the restore fails with the message of the download Job: %s", async (code, jobMessage) => {
     await addRestorePod(failedContainer(code, jobMessage));
     await reconcileUntilSettled();
     expect(condition("Failed")).toBe(`True ${code}`);
@@ -373,7 +373,7 @@ describe("a restore whose cluster has been created", () => {
     expect((await fixture.events()).at(-1)).toContain(jobMessage);
   });
 
-  test("keeps retrying for an hour while the store does not respond", async () => {
+  test("the restore keeps retrying for an hour while the store does not respond", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "s3://backups does not respond"));
     await reconcileUntilSettled();
     expect(status()).toMatchObject({ phase: "Fetching" });
@@ -392,14 +392,14 @@ describe("a restore whose cluster has been created", () => {
       'cannot start: secret "keys" not found',
     ],
     ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "terminated with OOMKilled (exit code 137)"],
-  ])("reports what the Job lacks: %s", async (_label, container, expectedMessage) => {
+  ])("the status reports what the Job lacks: %s", async (_label, container, expectedMessage) => {
     await addRestorePod(container);
     await reconcileUntilSettled();
     expect(message()).toContain(expectedMessage);
     expect(status()["phase"]).toBe("Fetching");
   });
 
-  test("truncates a very long message and does not write it again", async () => {
+  test("a very long message is truncated and written only once", async () => {
     await addRestorePod(failedContainer("StoreUnreachable", "x".repeat(4000)));
     await reconcileUntilSettled();
     const before = fixture.writes;
@@ -409,14 +409,14 @@ describe("a restore whose cluster has been created", () => {
     expect(message().length).toBeLessThan(2100);
   });
 
-  test("fails if the seed has a foreign volume", async () => {
+  test("the restore fails if the first member's volume belongs to another cluster", async () => {
     await setClusterStatus({}, { Degraded: "True ForeignVolume y-0 has a volume of cluster u" });
     await reconcileUntilSettled();
     expect(condition("Failed")).toBe("True VolumeOccupied");
     expect(message()).toContain("y-0 has a volume of cluster u");
   });
 
-  test("fails if its cluster is deleted, and does not modify a new cluster with the same name", async () => {
+  test("the restore fails if its cluster is deleted, and does not modify a new cluster with the same name", async () => {
     await fixture.delete("clusters", "y");
     await fixture.put("clusters", etcdCluster({}, "y"));
     await reconcileUntilSettled();
@@ -424,7 +424,7 @@ describe("a restore whose cluster has been created", () => {
     expect(fixture.get("clusters", "y").metadata.generation).toBe(1);
   });
 
-  test("is not complete until the cluster's status is current and shows it available with all voters", async () => {
+  test("the restore is not complete until the cluster's status is current and shows it available with all voters", async () => {
     const allReady = { clusterID: "aa", readyReplicas: 3, voters: 3 };
     await setClusterStatus({ ...allReady, observedGeneration: 0 }, { Available: "True ClusterAvailable" });
     await reconcileUntilSettled();
@@ -458,7 +458,7 @@ describe("crashes, conflicts and name collisions", () => {
     expect(message()).not.toContain("of long ago");
   });
 
-  test("a foreign cluster that was created first is left unchanged", async () => {
+  test("a cluster with the same name that another client created first is left unchanged", async () => {
     await createStoredBackup();
     await createRestore();
     const controller = createController(fixture.dependencies);

@@ -58,7 +58,7 @@ async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void
   controller = new EtcdUserController(fixture.dependencies);
 }
 
-test("on a real member, the certificate in a user's Secret has the permissions of its EtcdUser until that is deleted", async () => {
+test("on a real member, the certificate in a user's Secret has the EtcdUser's permissions until the EtcdUser is deleted", async () => {
   // The member validates certificates against the real clock.
   fixture.harness.clock.nowMs = vi.getRealSystemTime();
   vi.setSystemTime(fixture.nowMs);
@@ -170,7 +170,7 @@ async function createExistingUser(secrets: object): Promise<void> {
   await fixture.put("users", etcdUser());
 }
 
-test("a foreign Secret is left unchanged", async () => {
+test("an existing Secret that the EtcdUser does not own is left unchanged", async () => {
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "shop" }, data: { password: "c2VjcmV0" } };
   await fixture.put("secrets", secret);
   const { Authority, Members } = await clusterSecrets();

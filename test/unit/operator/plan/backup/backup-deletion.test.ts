@@ -36,7 +36,7 @@ describe("a backup that is being deleted", () => {
     ["a minute for a missing store", true, storeGone, 60_000],
     ["a minute for a missing store if no stored snapshot is recorded", false, storeGone, 60_000],
     ["an hour for a Job that started before its store was deleted", true, { ...running, ...storeGone }, 3_600_000],
-  ])("waits %s, and then releases its finalizer", (_, isStored, overrides, limitMs) => {
+  ])("a deleted backup waits %s, and then releases its finalizer", (_, isStored, overrides, limitMs) => {
     expect(deletionStep(deletedBackup(isStored, limitMs - 1, overrides)).kind).toBe("Wait");
     const step = deletionStep(deletedBackup(isStored, limitMs, overrides));
     expect(step).toEqual({ kind: "Release", leftBehind: expect.any(String) as string });

@@ -164,7 +164,7 @@ describe("a cluster's backup readiness", () => {
       "a holds",
       "a",
     ],
-  ])("%s", (_name, overrides, expectedCondition, message, lastBackupName) => {
+  ])("the BackupReady condition %s", (_name, overrides, expectedCondition, message, lastBackupName) => {
     const { condition, lastBackup } = backupReadiness({
       clusterUid: "u",
       backups: [],

@@ -8,7 +8,7 @@ import {
 
 const at = (text: string): number => Date.parse(`2026-11-01T${text}Z`);
 
-describe("a schedule's cursor", () => {
+describe("a schedule's cursor, which is the time after which it looks for due backups", () => {
   const state: ScheduleCursorState = {
     nowMs: at("10:30:00"),
     createdMs: at("09:00:00"),
@@ -26,7 +26,7 @@ describe("a schedule's cursor", () => {
       { statusWritten: "Before", nextMs: at("10:00:00") },
       at("10:00:00") - 1,
     ],
-  ])("%s", (_name, change, expectedMs) => {
+  ])("the cursor %s", (_name, change, expectedMs) => {
     expect(scheduleCursorMs({ ...state, ...change })).toBe(expectedMs);
   });
 });
@@ -89,7 +89,7 @@ describe("a schedule", () => {
       undefined,
       ["1: skipped the backup due at 2026-11-01T12:00:00Z: EtcdCluster x does not exist"],
     ],
-  ])("%s", (_name, change, expectedStart, skips) => {
+  ])("a schedule %s", (_name, change, expectedStart, skips) => {
     const decision = scheduleDecision({ ...observation, ...change });
     expect(decision.backupTimeMs).toBe(expectedStart === undefined ? undefined : at(expectedStart));
     expect(decision.skips.map(({ count, note }) => `${String(count)}: ${note}`)).toEqual(skips);

@@ -70,7 +70,7 @@ describe("a schedule's retention", () => {
     ],
     ["counts failed backups per incarnation", "v1 f2 f3 old:f4 old:v5", { keepLast: 1 }, "f3"],
     ["expires nothing if there are no backups", "", { keepLast: 1, maxAgeMs: HOUR_MS }, ""],
-  ])("%s", (_name, existing, retention, expired) => {
+  ])("retention %s", (_name, existing, retention, expired) => {
     const names = expiredBackups(parseBackups(existing), retention, NOW_MS).map(({ name }) => name);
     expect(names.join(" ")).toBe(expired);
   });
@@ -142,7 +142,7 @@ describe("the next expiry time", () => {
     ["ignores backups that are already too old", "v1 v11", 10, 9],
     ["is undefined without an age limit", "v1", undefined, undefined],
     ["is undefined if all backups are too old", "v11", 10, undefined],
-  ])("%s", (_name, existing, maxAgeHours, atHours) => {
+  ])("the next expiry time %s", (_name, existing, maxAgeHours, atHours) => {
     const maxAgeMs = maxAgeHours === undefined ? undefined : maxAgeHours * HOUR_MS;
     const expiryMs = nextExpiryMs(parseBackups(existing), { maxAgeMs }, NOW_MS);
     expect(expiryMs).toBe(atHours === undefined ? undefined : NOW_MS + atHours * HOUR_MS);

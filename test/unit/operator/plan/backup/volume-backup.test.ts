@@ -29,7 +29,7 @@ test.each([
   expect(actual).toMatchObject({ kind: "Fail", reason });
 });
 
-test("the Job of a volume backup is deleted as soon as it finishes, because its pod holds the claim", () => {
+test("the Job of a volume backup is deleted as soon as it finishes, because its pod keeps the claim in use", () => {
   const verified = { ...backup, status: { phase: "Verified", completedAt: new Date(0).toISOString() } } as const;
   expect(step({ kind: "Succeeded", result: undefined }, {}, { backup: verified })).toEqual({ kind: "DeleteJob" });
 });

@@ -24,7 +24,7 @@ function progressing(observation: Observation) {
 }
 
 describe("the objects of a cluster", () => {
-  test("are created after its finalizer is added, and before its pods", () => {
+  test("the objects are created after the cluster's finalizer is added, and before its pods", () => {
     const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const objects = [service("Missing")];
     expect(plan(observed(3, { ...fresh, objects, cluster: { hasFinalizer: false } })).step).toEqual({
@@ -34,26 +34,26 @@ describe("the objects of a cluster", () => {
     expect(plan(observed(3, { ...fresh, objects: [service("AsWanted")] })).step.kind).toBe("ScaleStatefulSet");
   });
 
-  test("keep the cluster Progressing while one of them differs from the desired state", () => {
+  test("the cluster stays Progressing while an object differs from its desired state", () => {
     expect(progressing(observed(3, { objects: [service("Different")] }))).toMatchObject({
       status: "True",
       reason: "ApplyingObjects",
     });
   });
 
-  test("are applied once by a new operator, without changing the Progressing condition", () => {
+  test("a newly started operator applies each object once, without changing the Progressing condition", () => {
     const observation = observed(3, { objects: [service("Unconfirmed")] });
     expect(plan(observation)).toMatchObject({ step: APPLY, reason: "AsWanted" });
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
   });
 
-  test("are left alone in a cluster that is paused", () => {
+  test("the objects of a paused cluster are left unchanged", () => {
     expect(plan(observed(3, { objects: [service("Missing")], cluster: { paused: true } })).step.kind).toBe("None");
   });
 });
 
 describe("a step that the API server rejects", () => {
-  test("is reported, and other steps continue", () => {
+  test("a rejected step is reported, and other steps continue", () => {
     const observation = observed(3, {
       objects: [service("Different")],
       refusals: [refusal(APPLY)],
@@ -67,7 +67,7 @@ describe("a step that the API server rejects", () => {
     });
   });
 
-  test("is retried after its backoff, and is still reported", () => {
+  test("a rejected step is retried after its backoff, and is still reported", () => {
     const observation = observed(3, {
       objects: [service("Different")],
       refusals: [refusal(APPLY, { retryAtMs: NOW_MS })],
@@ -76,14 +76,14 @@ describe("a step that the API server rejects", () => {
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "ObjectRefused" });
   });
 
-  test("does not affect the condition if a foreign ConfigMap has the name of the connection ConfigMap", () => {
+  test("another application's ConfigMap with the name of the connection ConfigMap does not affect the Progressing condition", () => {
     const step = { kind: "ApplyObject", object: "ConfigMap", name: "x-connection" } as const;
     const observation = observed(3, { refusals: [refusal(step, { reason: "ForeignObject" })] });
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
     expect(progressing({ ...observation, refusals: [refusal(step)] })).toMatchObject({ reason: "ObjectRefused" });
   });
 
-  test("blocks the bootstrap if the pods need the object", () => {
+  test("a rejected object blocks the bootstrap if the pods need it", () => {
     const fresh = { recorded: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
     const foreign = refusal(APPLY, { reason: "ForeignObject", message: "Service x-client is somebody else's" });
     const observation = observed(3, { ...fresh, objects: [service("Missing")], refusals: [foreign] });
@@ -91,7 +91,7 @@ describe("a step that the API server rejects", () => {
     expect(progressing(observation)).toMatchObject({ status: "False", reason: "ForeignObject" });
   });
 
-  test("does not block the replacement of a lost member if the step is a scale-up", () => {
+  test("a rejected scale-up does not block the replacement of a lost member", () => {
     const scale = { kind: "ScaleStatefulSet", replicas: 5 } as const;
     const lost = observed(3, { cluster: { desired: 5 }, refusals: [refusal(scale)] });
     const pods = lost.pods.map((pod) =>
@@ -100,7 +100,7 @@ describe("a step that the API server rejects", () => {
     expect(plan({ ...lost, pods }).step.kind).toBe("StartReplace");
   });
 
-  test("does not block a deletion forever, and the claims are kept", () => {
+  test("a rejected final backup does not block a deletion forever, and the claims are kept", () => {
     const deletion = { policy: "SnapshotThenDelete", volumeBackups: [], startedMs: NOW_MS - 700_000 } as const;
     const refusals = [refusal({ kind: "FinalBackup", ordinal: 0, purpose: "Compare" })];
     expect(plan(observed(3, { cluster: { deletion }, refusals, statefulSet: undefined, pods: [] }))).toMatchObject({

@@ -7,7 +7,7 @@ import { observed, pod, running, unreachable } from "../observed.ts";
 
 test.each([
   ["are summed over the members", "Optional", [1, 0, 2], 0, 3],
-  ["are not rewritten on every change of the count", "Optional", [1, 0, 2], 5, 5],
+  ["are not updated in the status on every change of the count", "Optional", [1, 0, 2], 5, 5],
   ["are unknown while a member is unreachable", "Optional", [0, undefined, 0], 0, undefined],
   ["are not counted without TLS", "Disabled", [0, 0, 0], 0, undefined],
 ] as const)("plaintext connections %s", (_, mode, counts, previousCount, expected) => {

@@ -30,7 +30,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
   };
 }
 
-test("a survivor's snapshot is not restored if the quorum has returned", () => {
+test("a surviving member's snapshot is not restored if the quorum has returned", () => {
   expect(restoreInPlace(observation(false))).toMatchObject({ kind: "Wait", reason: "Stopping" });
   expect(restoreInPlace(observation(true))).toMatchObject({
     kind: "Fail",
@@ -57,17 +57,20 @@ test.each([
   [400, { kind: "Wait", reason: "Stopping" }],
   [undefined, { kind: "Wait", reason: "Stopping" }],
   [300, { kind: "Fail", reason: "NoSpace", message: expect.stringMatching(/needs 360Mi .* data-x-0 has 300Mi free/) }],
-])("a snapshot of 100 MiB stops the members only if it may fit into the %s MiB that are free", (freeMib, step) => {
-  const { restore, cluster, ...rest } = observation(false);
-  const members = [{ name: "x-0", volumeFreeBytes: freeMib && freeMib * 2 ** 20 }];
-  const actual = restoreInPlace({
-    ...rest,
-    restore: { ...restore, status: { snapshot: restore.status.snapshot } },
-    cluster: { ...cluster, status: { ...cluster.status, members } },
-    verifyJob: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
-  });
-  expect(actual).toMatchObject(step);
-});
+])(
+  "restoring a snapshot of 100 MiB stops the members unless the free space is known to be too small: %s MiB free",
+  (freeMib, step) => {
+    const { restore, cluster, ...rest } = observation(false);
+    const members = [{ name: "x-0", volumeFreeBytes: freeMib && freeMib * 2 ** 20 }];
+    const actual = restoreInPlace({
+      ...rest,
+      restore: { ...restore, status: { snapshot: restore.status.snapshot } },
+      cluster: { ...cluster, status: { ...cluster.status, members } },
+      verifyJob: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
+    });
+    expect(actual).toMatchObject(step);
+  },
+);
 
 test("a restore that waits because the new pod would be rejected includes the cluster's message", () => {
   const base = observation(false);

@@ -51,7 +51,7 @@ const changeKinds = (changes: readonly AccountChange[]): string => changes.map((
 describe("an EtcdUser", () => {
   test.each<readonly [situation: string, observation: UserObservation, step: string]>([
     [
-      "records its target before anything is created",
+      "records its user name and cluster before anything is created",
       observe({ user: etcdUser(), account: NO_ACCOUNT }),
       "RecordTarget",
     ],
@@ -142,7 +142,7 @@ describe("an EtcdUser", () => {
       "Wait NoAuthority",
     ],
     ["waits for TLS", observe({ cluster: tlsCluster({}, {}, "Disabled") }), "Wait TlsRequired"],
-  ])("%s", (_situation, observation, step) => {
+  ])("an EtcdUser %s", (_situation, observation, step) => {
     expect(describeStep(observation)).toBe(step);
   });
 });
@@ -153,7 +153,7 @@ describe("the changes to an account", () => {
   test.each<readonly [situation: string, desired: typeof DESIRED, account: UserAccount, changes: string]>([
     ["nothing", DESIRED, { permissions: [MOTD_PERMISSION, SHOP_PERMISSION], roles: [ROLE] }, ""],
     [
-      "a different access to the same keys takes one grant",
+      "changing the access to the same keys needs only one grant",
       { ...DESIRED, permissions: [readOnlyShop] },
       { ...COMPLETE_ACCOUNT, permissions: [SHOP_PERMISSION] },
       "Grant",
@@ -207,7 +207,7 @@ describe("the deletion of an EtcdUser", () => {
     ],
     ["does not touch another cluster with the same name", [managedUser(), tlsCluster({ uid: "another" })], "Release"],
     ["deletes nothing if the user was never created", [etcdUser(), tlsCluster()], "Release"],
-  ])("%s", (_situation, args, step) => {
+  ])("the deletion %s", (_situation, args, step) => {
     const actual = userDeletionStep(...args);
     expect(actual.kind === "Change" ? changeKinds(actual.changes) : actual.kind).toBe(step);
   });
@@ -226,7 +226,7 @@ test("if several EtcdUsers name the same user, the one that created it wins, or 
   expect(chooseUserOwner([newer, older, owner])).toBe(owner);
 });
 
-test("with drift set to Report, drift stays until the spec changes, and certificates are still renewed", () => {
+test("with spec.drift set to Report, manual changes to the account stay until the spec changes, and certificates are still renewed", () => {
   const ready: EtcdUser = { ...managedUser(true), spec: { ...managedUser().spec, drift: "Report" } };
   const account = { ...COMPLETE_ACCOUNT, permissions: [SHOP_PERMISSION] };
   const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };

@@ -9,7 +9,7 @@ test.each([
   ["greeting", "", 2, "(no prefix)"],
   ["café/\u001B[2J/k", "", 2, "café/\\x1b[2J/"],
   [Buffer.from([0xff, 0x2f, 0x61]), "", 1, "\\xff/"],
-])("%j below %j at depth %i counts as %j", (key, base, depth, prefix) => {
+])("the key %j under the base prefix %j at depth %i is counted under %j", (key, base, depth, prefix) => {
   const counter = new PrefixCounter(base.length, depth);
   counter.addKey(Buffer.from(key), 10);
   counter.addWrite(Buffer.from(key));

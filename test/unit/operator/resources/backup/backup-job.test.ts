@@ -80,7 +80,7 @@ test("mounts only the bucket's access keys from their Secret, as group-readable 
 test.each([
   [undefined, { configMap: { name: "authority", defaultMode: 0o440 } }],
   ["Secret" as const, { secret: { secretName: "authority", defaultMode: 0o440 } }],
-])("mounts only ca.crt from a private CA in a %s", (kind, volume) => {
+])("mounts only ca.crt from the reference to a private CA (kind: %s)", (kind, volume) => {
   const caCertificateRef = { name: "authority", ...(kind && { kind }) };
   const s3 = { bucket: "backups", endpoint: "https://s3", credentialsSecretRef: { name: "keys" }, caCertificateRef };
   const { containers, volumes } = jobOf(UPLOAD, { s3 }).spec.template.spec;
@@ -111,7 +111,7 @@ test.each([
   [UPLOAD, undefined],
   [VERIFY, true],
   [DELETE, undefined],
-])("a volume is mounted for $purpose, read-only: %s", (task, readOnly) => {
+])("a volume store is mounted for $purpose (read-only: %s)", (task, readOnly) => {
   const { containers, volumes } = jobOf(task, VOLUME).spec.template.spec;
   const readOnlyField = readOnly ? { readOnly } : {};
   expect(volumes).toContainEqual({

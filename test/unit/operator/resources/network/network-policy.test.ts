@@ -70,7 +70,7 @@ describe("a cluster's NetworkPolicy", () => {
       ["member of the same name elsewhere", ...OPERATOR_AND_BACKUP, "otherNamespaceApplication"],
     ],
     ["external addresses", { clients: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, [...OPERATOR_AND_BACKUP, "outside"]],
-  ])("admits to the client port %s", (_, access, expected) => {
+  ])("the client port admits %s", (_, access, expected) => {
     expect(admittedCallers(policyOf(access), 2379)).toEqual(
       Object.keys(CALLERS).filter((name) => expected.includes(name as CallerName)),
     );
@@ -110,7 +110,7 @@ describe("a cluster's NetworkPolicy", () => {
   });
 });
 
-test("a policy is created only if the cluster is restricted or lists clients, and never with None", () => {
+test("a policy is created only if the cluster is restricted by default or lists clients, and never if networkPolicy is None", () => {
   expect(policyOf(undefined, false)).toBeUndefined();
   expect(policyOf({ clients: [] }, false)).toBeDefined();
   expect(policyOf({ networkPolicy: "None", clients: [] })).toBeUndefined();

@@ -22,13 +22,13 @@ test("by default, members prefer different nodes and zones", () => {
   });
 });
 
-test("Required makes the anti-affinity a hard constraint", () => {
+test("podAntiAffinity Required makes the anti-affinity a hard constraint", () => {
   expect(placementOf({ podAntiAffinity: "Required" }).affinity).toEqual({
     podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNodeTerm] },
   });
 });
 
-test("None and an empty topologySpread add no constraints", () => {
+test("podAntiAffinity None and an empty topologySpread add no constraints", () => {
   expect(placementOf({ podAntiAffinity: "None", topologySpread: [] })).toEqual({});
 });
 

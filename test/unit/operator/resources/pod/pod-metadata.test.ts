@@ -32,7 +32,7 @@ test("members and Jobs get the labels, the annotations and the node affinity", (
     expect(pod).toMatchObject({ metadata: podMetadata, spec: { affinity: { nodeAffinity } } });
 });
 
-test("members keep their anti-affinity beside a node affinity", () => {
+test("members keep their anti-affinity when a node affinity is set", () => {
   const { affinity } = podTemplate(etcdCluster({ scheduling: { nodeAffinity } }), PLATFORM).spec;
   expect(affinity).toEqual({ ...podTemplate(etcdCluster(), PLATFORM).spec.affinity, nodeAffinity });
 });

@@ -10,7 +10,7 @@ const templateOf = (spec: EtcdClusterSpecInput = {}) => podTemplate(etcdCluster(
 const hashOf = (spec: EtcdClusterSpecInput = {}): string | undefined =>
   templateOf(spec).metadata.annotations?.[ANNOTATIONS.templateHash];
 
-test("the member's command has its identity, the permit key and its addresses, followed by etcd's flags", () => {
+test("the member's command has its identity, the operator's public key and its addresses, followed by etcd's flags", () => {
   const [member] = templateOf().spec.containers;
   expect(member?.command).toEqual([
     "/kvorum/dist/bin/kvorum",
@@ -43,7 +43,7 @@ const digest = `sha256:${"0".repeat(64)}`;
 
 test.each<[string, EtcdClusterSpecInput, number]>([
   ["the operator's own image", {}, 2382],
-  ["a mirror of it", { image: { repository: "mirror/kvorum" } }, 2382],
+  ["a mirror of the operator's image", { image: { repository: "mirror/kvorum" } }, 2382],
   ["a later release", { version: "0.1.1" }, 2382],
   ["a digest of a later release", { version: "0.10.0", image: { digest } }, 2382],
   ["an image that may be older", { version: "0.1.0" }, 2381],
@@ -116,7 +116,7 @@ test("a member's pod has no store settings, even if its cluster was bootstrapped
   expect(templateOf({ bootstrap: { restore } })).toEqual(templateOf());
 });
 
-test("a pod belongs to its EtcdCluster in every incarnation, and not to another one with the same name", () => {
+test("a pod belongs to its EtcdCluster before and after an in-place restore, and not to another one with the same name", () => {
   const pod = podTemplate({ ...etcdCluster(), status: { life: "uid-of-x.r" } }, PLATFORM);
   for (const template of [templateOf(), pod]) {
     expect(belongsToCluster(template, "uid-of-x")).toBe(true);

@@ -11,7 +11,7 @@ const SNAPSHOT = { store: etcdBackupStore(BUCKET), key: "team/a.db", sha256: "0"
 const jobOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => restoreJob(etcdCluster(spec), source, PLATFORM);
 const podOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => jobOf(spec, source).spec.template.spec;
 
-test("a restore Job fetches the snapshot from the store, and then builds the seed's data", () => {
+test("a restore Job fetches the snapshot from the store, and then builds the first member's data", () => {
   const { initContainers, containers } = podOf();
   expect(initContainers?.map(({ command }) => command)).toEqual([
     [
@@ -67,10 +67,10 @@ test("the Job is scheduled like a member, because the volume may become bound to
   expect(pod.containers[0]?.resources).toEqual({ requests: { cpu: "2", memory: "4Gi" } });
 });
 
-describe("the members' image, which any user who may restore can choose,", () => {
+describe("the members' image, which is untrusted because any user who may restore can choose it", () => {
   const SPEC = { version: "0.0.1", image: { repository: "somebody/else" } };
 
-  test("builds the data, and has no access to the store", () => {
+  test("the members' image builds the data, and has no access to the store", () => {
     const { initContainers, containers } = podOf(SPEC);
     expect(initContainers?.map(({ image }) => image)).toEqual([PLATFORM.image]);
     expect(containers.map(({ image }) => image)).toEqual(["somebody/else:0.0.1"]);
@@ -81,7 +81,7 @@ describe("the members' image, which any user who may restore can choose,", () =>
     ]);
   });
 
-  test("never runs as the store's ServiceAccount", () => {
+  test("the members' image never runs as the store's ServiceAccount", () => {
     const store = etcdBackupStore({ s3: { bucket: "b", serviceAccountName: "backups" } });
     const { initContainers = [], containers } = podOf(SPEC, { ...SNAPSHOT, store });
     expect([...initContainers, ...containers].map(({ image }) => image)).toEqual([PLATFORM.image, PLATFORM.image]);

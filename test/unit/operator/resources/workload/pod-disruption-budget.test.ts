@@ -8,7 +8,7 @@ test("unhealthy pods can always be evicted if no pod has to stay ready", () => {
   expect(podDisruptionBudget(strictCluster, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
 });
 
-test("a pod that is not ready may be evicted, unless the spec says otherwise", () => {
+test("a pod that is not ready may be evicted, unless the spec sets IfHealthyBudget", () => {
   const strictCluster = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
   expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
   expect(podDisruptionBudget(strictCluster, "x-kvorum", 3)?.spec.unhealthyPodEvictionPolicy).toBe("IfHealthyBudget");
@@ -18,7 +18,7 @@ test("the budget selects only the cluster's members", () => {
   expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 3)?.spec.selector.matchLabels).toEqual(memberSelector("x"));
 });
 
-test("None creates no budget", () => {
+test("podDisruptionBudget None creates no budget", () => {
   expect(
     podDisruptionBudget(etcdCluster({ disruption: { podDisruptionBudget: "None" } }), "x-kvorum", 3),
   ).toBeUndefined();

@@ -19,6 +19,6 @@ test.each<[name: string, cluster: ReturnType<typeof etcdCluster>, isSame: boolea
     etcdCluster({ server: { snapshotCount: 1 } }),
     true,
   ],
-])("compares the template source when %s", (_name, cluster, isSame) => {
+])("detects whether the spec fields behind the pod template have changed when %s", (_name, cluster, isSame) => {
   expect(matchesTemplateSource(cluster, templateSource(original))).toBe(isSame);
 });

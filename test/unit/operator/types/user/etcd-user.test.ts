@@ -17,7 +17,7 @@ test("no EtcdUser can take the name of a Secret that a cluster may have", () => 
 });
 
 test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])(
-  "%s is not reserved",
+  "the EtcdUser name %s is not reserved",
   (name) => {
     expect(isReserved(name)).toBe(false);
   },

@@ -82,7 +82,7 @@ test.each([
   expect(outcome).toMatchObject(isOwn ? { parts: 1 } : { fault: "AlreadyExists" });
 });
 
-test("a listing follows the marker through an empty page", async () => {
+test("a listing follows the continuation marker past an empty page", async () => {
   const pages: Record<string, [string[], string]> = { "": [["a"], "m1"], m1: [[], "m2"], m2: [["b"], ""] };
   const extraProperties = {
     a: "",
@@ -120,7 +120,7 @@ test.each([
   [undefined, "ReferenceNotFound", /spec.azure.credentialsSecretRef, with the key accountKey$/],
   ["", "StoreRefused", /is not an account key/],
   ["DefaultEndpointsProtocol=https;AccountName=a;AccountKey=c2VjcmV0", "StoreRefused", /not a connection string/],
-])("the account key %o is refused, and not shown", async (key, code, message) => {
+])("rejects the account key %o without revealing it", async (key, code, message) => {
   const folder = tempFolder();
   if (key !== undefined) writeFileSync(join(folder, "accountKey"), key);
   const flags = { store: "az://c", azureAccount: "account", azureCredentialsFolder: folder };

@@ -58,7 +58,7 @@ const cases: readonly (readonly [what: string, Error, StoreFault])[] = [
   ],
 ];
 
-test.each(cases)("%s: %3$s", (_label, error, fault) => {
+test.each(cases)("classifies %s as %3$s", (_label, error, fault) => {
   const storeError = s3StoreError(error, context);
   expect(storeError).toBeInstanceOf(StoreError);
   expect(storeError).toMatchObject({ fault, cause: error });

@@ -52,11 +52,11 @@ const COMPLETE_BACKUPS = [backup(0, "Whole"), backup(1, "Whole")];
 const TERMINATING_PODS = { pods: [pod(0, { terminating: true }), pod(1, { terminating: true })] };
 
 test.each<[string, readonly DeletionBackup[], Case, string]>([
-  ["a lone volume needs no comparison", [], { voters: 1 }, "Final 0"],
-  ["one volume of three is not enough", [backup(0, "Whole")], {}, "Compare 1"],
-  ["the longer log wins", [backup(0, "Whole", 2, 10), backup(1, "Whole", 2, 11)], {}, "Final 1"],
-  ["a later term beats a longer log", [backup(0, "Whole", 2, 99), backup(1, "Whole", 3, 11)], {}, "Final 1"],
-  ["two volumes of five are not enough", COMPLETE_BACKUPS, { voters: 5 }, "Compare 2"],
+  ["a single volume needs no comparison", [], { voters: 1 }, "Final 0"],
+  ["comparing one volume of three is not enough", [backup(0, "Whole")], {}, "Compare 1"],
+  ["selects the volume with the longer log", [backup(0, "Whole", 2, 10), backup(1, "Whole", 2, 11)], {}, "Final 1"],
+  ["prefers a later term to a longer log", [backup(0, "Whole", 2, 99), backup(1, "Whole", 3, 11)], {}, "Final 1"],
+  ["comparing two volumes of five is not enough", COMPLETE_BACKUPS, { voters: 5 }, "Compare 2"],
   ["an unreadable volume is skipped", [backup(0, "Unreadable"), backup(1, "Whole")], {}, "Compare 2"],
   [
     "keeps the claims if only a minority of the volumes is readable",

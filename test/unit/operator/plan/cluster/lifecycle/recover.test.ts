@@ -53,11 +53,11 @@ test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | u
   ["does not respond", unreachable(1), [1]],
   ["has lost its log", waiting(1, "Lost"), [1]],
   ["has an empty volume", waiting(1, "Empty"), undefined],
-])("a recovery records which volumes to read, given a member that %s", (_, secondPod, volumes) => {
+])("a recovery records which volumes to back up, given a member that %s", (_, secondPod, volumes) => {
   expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
 });
 
-test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {
+test("a survivor's backup is not restored if the cluster has a quorum and only the operator cannot reach the other members", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
   expect(plan({ ...recovering(), pods }).step.kind).toBe("Wait");
   expect(plan(observed(3, { pods, inPlaceRestore: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe(

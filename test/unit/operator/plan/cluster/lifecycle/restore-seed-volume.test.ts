@@ -50,12 +50,12 @@ describe("a cluster that bootstraps from a backup", () => {
     ["waits for the Job", restoring({ kind: "Running" }, { claims: emptyClaims }), "Wait RestoringVolume"],
     ["records that the volume is filled", restoring(finishedJob, { claims: emptyClaims }), "MarkFilled"],
     [
-      "deletes the finished Job, which would hold the claim",
+      "deletes the finished Job, which would keep the claim in use",
       restoring(finishedJob, { claims: restoredClaims }),
       "DeleteRestoreJob",
     ],
     [
-      "deletes a Job that holds a deleted claim",
+      "deletes a Job that keeps a deleted claim in use",
       restoring({ kind: "Running" }, { claims: [claim(0, { terminating: true })] }),
       "DeleteRestoreJob",
     ],
@@ -120,7 +120,7 @@ describe("a cluster that bootstraps from a backup", () => {
       "Wait RestoringVolume",
     ],
     [
-      "does not stop a seed that already has a permit",
+      "does not stop a seed that already has permission to start",
       restoring(missingJob, {
         ...withStatefulSet,
         claims: emptyClaims,
@@ -129,7 +129,7 @@ describe("a cluster that bootstraps from a backup", () => {
       "GrantSeed",
     ],
     [
-      "stops the pods to fill a volume that replaced a filled one",
+      "stops the pods to restore the backup again if the restored volume was replaced by an empty one",
       restoring(missingJob, {
         ...withStatefulSet,
         claims: emptyClaims,
@@ -148,7 +148,7 @@ describe("a cluster that bootstraps from a backup", () => {
       }),
       "Wait BootstrapInterrupted",
     ],
-  ])("%s", (_name, observation, expected) => {
+  ])("the operator %s", (_name, observation, expected) => {
     expect(describeStep(observation)).toBe(expected);
   });
 

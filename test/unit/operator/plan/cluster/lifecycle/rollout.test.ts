@@ -17,17 +17,17 @@ function decide(overrides: Partial<Pod>, members: readonly MemberStatus[] = []) 
 
 test.each<[string, Partial<Pod>, string]>([
   [
-    "has pulled its image for five minutes does not stall the rollout",
+    "has been pulling its image for five minutes does not stall the rollout",
     { ready: false, sinceMs: minutesAgo(5), process: UNREACHABLE },
     "RolloutInProgress",
   ],
   [
-    "has loaded its data for five minutes does not stall the rollout",
+    "has been loading its data for five minutes does not stall the rollout",
     { ready: false, sinceMs: minutesAgo(5), process: { kind: "Starting" } },
     "RolloutInProgress",
   ],
   [
-    "has loaded its data for ten minutes stalls the rollout",
+    "has been loading its data for ten minutes stalls the rollout",
     { ready: false, sinceMs: minutesAgo(10), process: { kind: "Starting" } },
     "RolloutStalled",
   ],

@@ -94,7 +94,7 @@ function conditionSummary(status: EtcdClusterStatus): Readonly<Record<string, st
 }
 
 describe("the status of a cluster", () => {
-  test("is healthy in the desired state, and names the leader and the client endpoint", () => {
+  test("a cluster in its desired state is reported as healthy, with its leader and its client endpoint", () => {
     const status = statusOf(observed());
     expect(conditionSummary(status)).toEqual({
       Ready: "True ClusterAvailable",
@@ -126,7 +126,7 @@ describe("the status of a cluster", () => {
     expect(status.operation).toBeUndefined();
   });
 
-  test("lists the external endpoints in etcdctl's format", () => {
+  test("the status lists the external endpoints in etcdctl's format", () => {
     const { cluster } = observed();
     const outside = [
       { host: "192.0.2.7", port: 2379 },
@@ -221,11 +221,11 @@ describe("the status of a cluster", () => {
       IDLE,
       { Ready: "False NoSpace", Available: "False NoSpace" },
     ],
-  ])("%s", (_name, observation, decision, expected) => {
+  ])("the cluster %s", (_name, observation, decision, expected) => {
     expect(conditionSummary(statusOf(observation, decision))).toMatchObject(expected);
   });
 
-  test("records the operation that is about to start, and clears it when none is in progress", () => {
+  test("the status records the operation that is about to start, and clears it when none is in progress", () => {
     const operation = {
       type: "ScaleUp",
       phase: "AddLearner",
@@ -251,7 +251,7 @@ describe("the status of a cluster", () => {
     expect(statusOf(observed(), IDLE, inProgress).operation).toBeUndefined();
   });
 
-  test("keeps the recorded cluster ID, the seed and the last known membership without a quorum", () => {
+  test("without a quorum, the status keeps the cluster ID, status.seed and the last known membership", () => {
     const previousStatus = {
       ...statusOf(observed()),
       clusterID: CLUSTER_ID,
@@ -262,7 +262,7 @@ describe("the status of a cluster", () => {
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
 
-  test("does not change if only sizes and indexes change, unless a refresh is requested", () => {
+  test("the status does not change if only sizes and indexes change, unless a refresh is requested", () => {
     const previousStatus = statusOf(observed());
     const later = observed({
       nowMs: NOW_MS + 10_000,
@@ -277,7 +277,7 @@ describe("the status of a cluster", () => {
     ).toBe(99);
   });
 
-  test("updates a condition's transition time when its status changes, but not when its reason does", () => {
+  test("a condition's transition time is updated when its status changes, but not when its reason does", () => {
     const previousStatus = statusOf(observed());
     const later = observed({ nowMs: NOW_MS + 60_000, pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] });
     const status = statusOf(later, { ...IDLE, reason: "MemberUnhealthy" }, previousStatus);
@@ -298,7 +298,7 @@ describe("events of a cluster", () => {
   });
 
   test.each<[name: string, from: Observation, to: Observation, expected: readonly string[]]>([
-    ["none are emitted if nothing has changed", observed(), observed(), []],
+    ["no event is emitted if nothing has changed", observed(), observed(), []],
     ["a learner's promotion emits MemberAdded", withLearner, fourVoters, ["MemberAdded"]],
     ["a new learner emits no event", observed(), withLearner, []],
     [
@@ -332,7 +332,7 @@ describe("events of a cluster", () => {
     expect(eventsOf(from, to)).toEqual(expected);
   });
 
-  test("a successor that was observed as a learner emits MemberReplaced instead of MemberAdded", () => {
+  test("a replacement member that was observed as a learner emits MemberReplaced instead of MemberAdded", () => {
     const replacing: Decision = {
       step: { kind: "FinishReplace", memberId: "a2", successorId: "b2", ordinal: 2 },
       reason: "ReplacingMember",

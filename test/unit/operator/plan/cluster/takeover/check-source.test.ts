@@ -19,6 +19,6 @@ test.each([
   ["3.5.21", "TakeOverBlocked", 'a takeover needs 3.5.26 or newer: use "kubectl kvorum import" instead'],
   ["3.5.26", "TakingOver", "from etcd-0"],
   ["3.6.4", "TakingOver", "from etcd-0"],
-])("the takeover of etcd %s is %s: %s", (version, reason, message) => {
+])("a takeover of etcd %s has the reason %s: %s", (version, reason, message) => {
   expect(decisionFor(version)).toMatchObject({ reason, message: expect.stringContaining(message) });
 });
