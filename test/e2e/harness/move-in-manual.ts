@@ -10,7 +10,7 @@ const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"
 
 /**
  * Returns the first code block in docs/operator/move-in.md that contains `text`. The example namespaces `shop` and
- * `webNamespace` are replaced by the scenario's namespaces.
+ * `web` are replaced by the scenario's namespaces.
  */
 export function manualBlock(test, text) {
   const blocks = Array.from(MANUAL_PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
