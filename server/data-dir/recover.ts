@@ -79,7 +79,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     const member = resumed ?? (await firstStart(options));
     // The removal marker records that peers reported this member as removed. Such reports do not apply to a new member,
     // and --force-new-cluster overrides them.
-    if (member.isFresh || options.forcesNewCluster) await removalMarker.clear();
+    if (member.isFirstStart || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
     return { ...member, removalMarker, lock: { release } };
   } catch (error) {
@@ -129,7 +129,7 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
     await updateMarkerFiles(disk, folder, logIdentity, { log: verdict.log, store: storeInfo });
     const confState = state.confState ?? EMPTY_CONF_STATE;
     const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };
-    return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFresh: false };
+    return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFirstStart: false };
   } catch (error) {
     await store.close();
     throw error;

@@ -53,7 +53,7 @@ export interface RecoveredMember {
   /** The peers to contact until the log provides the membership. */
   readonly peers: readonly RemoteMember[];
   /** Whether this start bootstrapped the member, rather than resuming it from existing data. */
-  readonly isFresh: boolean;
+  readonly isFirstStart: boolean;
 }
 
 /**

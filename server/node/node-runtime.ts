@@ -4,7 +4,7 @@ import type { ConfOutcome } from "../apply/outcome.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Timer } from "../ports/clock.ts";
-import type { Log, LogClient, LogStart } from "../ports/log.ts";
+import type { Log, LogClient } from "../ports/log.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
@@ -21,6 +21,7 @@ import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
 import { Node } from "./node.ts";
+import { logStart } from "./log-start.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { DivergedHistoryError } from "../replica/integrity/diverged-history-error.ts";
 import { createPeerRequestHandlers } from "../replica/peer-request-handlers.ts";
@@ -117,14 +118,7 @@ export class NodeRuntime {
       },
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
-    this.#leaderTransfer = new LeaderTransfer({
-      selfId,
-      members,
-      leadership,
-      clock,
-      log: this.#log,
-      electionTimeoutMs,
-    });
+    this.#leaderTransfer = new LeaderTransfer({ ...shared, members, log: this.#log, electionTimeoutMs });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
     this.#ticker = clock.every(config.tickMs, this.#tick);
     this.#state.compactor.start();
@@ -246,39 +240,8 @@ export class NodeRuntime {
   }
 
   #openLog(): Log {
-    const {
-      selfId,
-      clusterId,
-      replica,
-      peers,
-      isFresh: isFirstStart,
-      log,
-      wal,
-      logIdentity,
-      removalMarker,
-    } = this.#recovered;
-    const { tickMs, electionTicks, preVote, peerDialWindowMs, snapshotCatchUpEntries } = this.#config;
-    const { members, removedIds } = replica.machine.membership;
-    const start: LogStart = {
-      selfId,
-      clusterId,
-      tickMs,
-      electionTicks,
-      preVote,
-      peerDialWindowMs,
-      members,
-      removedIds,
-      isFirstStart,
-      catchUpBytes: this.#config.logBytes,
-      catchUpEntries: snapshotCatchUpEntries,
-      requestTimeoutMs: this.#requests.requestTimeoutMs,
-      initialPeers: peers,
-      recovered: log,
-      dataOrigin: logIdentity.origin,
-      logId: logIdentity.logId,
-      pastRemoval: removalMarker.pastRemoval,
-      refutedReporters: removalMarker.refuted,
-    };
+    const start = logStart(this.#config, this.#recovered, this.#requests.requestTimeoutMs);
+    const { wal } = this.#recovered;
     const { stats, backlogSpace } = this.#state;
     return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#makeLogClient() });
   }

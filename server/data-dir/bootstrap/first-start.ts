@@ -60,7 +60,7 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
       appliedIndex: 0,
       confState: undefined,
     },
-    isFresh: true,
+    isFirstStart: true,
   };
 }
 

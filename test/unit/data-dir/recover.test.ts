@@ -141,7 +141,7 @@ describe("recover", () => {
         expect([crashAt, recovered.log.entries.length, recovered.log.hardState.commit]).toEqual([crashAt, 1, 1]);
         expect([crashAt, hasMembership], "a member that starts fresh has no stored membership").toEqual([
           crashAt,
-          !recovered.isFresh,
+          !recovered.isFirstStart,
         ]);
       }
     }
@@ -157,7 +157,7 @@ describe("recover", () => {
       await crashed.recover();
       crashed.cutPower();
       const recovered = must(await crashed.recover(), "the third start succeeds");
-      expect([crashAt, recovered.isFresh, recovered.log.entries.length]).toEqual([crashAt, false, 1]);
+      expect([crashAt, recovered.isFirstStart, recovered.log.entries.length]).toEqual([crashAt, false, 1]);
     }
   });
 
@@ -191,7 +191,7 @@ describe("recover", () => {
       );
     }
     await store.write([{ ...row, value: Buffer.from("3.6.0") }], { sync: true });
-    expect((await host.recover())?.isFresh).toBe(false);
+    expect((await host.recover())?.isFirstStart).toBe(false);
   });
 
   test("reuses the WAL of a learner that stopped before it held any entries, and never loses it in a crash", async () => {
@@ -207,7 +207,7 @@ describe("recover", () => {
         if (isPowerCut) host.cutPower();
         expect([crashAt, isPowerCut, await host.hasLog()]).toEqual([crashAt, isPowerCut, true]);
         const recovered = must(await host.recover(), "the third start succeeds");
-        expect([recovered.selfId, recovered.clusterId, recovered.isFresh, recovered.log.entries.length]).toEqual([
+        expect([recovered.selfId, recovered.clusterId, recovered.isFirstStart, recovered.log.entries.length]).toEqual([
           5n,
           9n,
           true,

@@ -101,18 +101,12 @@ export async function observeCluster(
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
   const minAvailable =
     members && readyPodsToKeep(pods, members, cluster.spec.replicas, recorded.operation?.type === "Renew");
-  const restricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
+  const isRestricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
   const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
-  const inputs = {
-    minAvailable,
-    isRestricted: restricted,
-    externalAddresses,
-    tlsMode: tls.mode,
-    templateChange: safeChange,
-  };
+  const inputs = { minAvailable, isRestricted, externalAddresses, tlsMode: tls.mode, templateChange: safeChange };
   const desiredResources = desiredObjects(dependencies, safeCluster, objects, inputs);
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
@@ -120,7 +114,7 @@ export async function observeCluster(
     nowMs,
     cluster: {
       ...clusterSettings(cluster, objects),
-      isRestricted: restricted,
+      isRestricted,
       outside: externalAddresses,
       tls,
       ...(auth && { auth }),
@@ -145,14 +139,9 @@ export async function observeCluster(
     refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
-  const observationWithDryRuns = await withDryRuns(dependencies.client, cluster, objects, observation);
+  const checked = await withDryRuns(dependencies.client, cluster, objects, observation);
   const preferredClient = observedTakeover && (() => sourceClient(observedTakeover, pods));
-  return {
-    observation: observationWithDryRuns,
-    objects,
-    desiredResources,
-    ...(preferredClient && { preferredClient }),
-  };
+  return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };
 }
 
 function probePods(

@@ -50,10 +50,6 @@ export function clusterStatus(
   const memberStatuses = shouldRefreshStats
     ? currentMemberStatuses
     : withPreviousStats(currentMemberStatuses, previousStatus.members);
-  const runningMembers = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
-  const [version] = sortVersions(runningMembers.map((item) => item.version).filter((item) => item !== ""));
-  const [etcdVersion] = sortVersions(runningMembers.map((member) => member.etcdVersion));
-  const storageVersion = sortVersions(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);
   const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation, decision);
@@ -77,9 +73,7 @@ export function clusterStatus(
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
     ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
-    ...(version !== undefined && { version }),
-    ...(etcdVersion !== undefined && { etcdVersion }),
-    ...(storageVersion !== undefined && { storageVersion }),
+    ...runningVersions(observation),
     ...(desired.isRestricted && { restricted: true }),
     endpoints: endpointsStatus(cluster, desired),
     tls: {
@@ -101,6 +95,19 @@ export function clusterStatus(
         (conditions, update) => setCondition(conditions, update, desired.generation, observation.nowMs),
         previousStatus.conditions ?? [],
       ),
+  };
+}
+
+/** Returns the oldest Kvorum and etcd versions of the running members, and their newest storage version. */
+function runningVersions({ pods }: Observation): Pick<EtcdClusterStatus, "version" | "etcdVersion" | "storageVersion"> {
+  const runningMembers = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
+  const [version] = sortVersions(runningMembers.map((item) => item.version).filter((item) => item !== ""));
+  const [etcdVersion] = sortVersions(runningMembers.map((member) => member.etcdVersion));
+  const storageVersion = sortVersions(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);
+  return {
+    ...(version !== undefined && { version }),
+    ...(etcdVersion !== undefined && { etcdVersion }),
+    ...(storageVersion !== undefined && { storageVersion }),
   };
 }
 
