@@ -42,7 +42,6 @@ test("the reserved pages fit records of any length, with few pages left over", (
         otherLengths,
       );
     }),
-    { seed: 1 },
   );
 });
 

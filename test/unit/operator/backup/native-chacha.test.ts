@@ -15,6 +15,5 @@ test("the cipher decrypts its own output, and rejects a modified or truncated me
       ciphertext[offset % ciphertext.length] ^= 1;
       expect(() => cipher.decrypt(ciphertext)).toThrow(/authenticate/);
     }),
-    { seed: 1 },
   );
 });
