@@ -11,7 +11,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "prometheus",
     require: [`${PROMETHEUS}@v0.312.0`],
-    // Omit cloud service discovery. It is most of Prometheus's code, and the tests use a static list of three targets.
+    // Omit cloud service discovery. It is most of Prometheus's code, and the tests use only static targets.
     tags: "remove_all_sd",
     builds: [
       { name: "promtool", path: `${PROMETHEUS}/cmd/promtool`, seconds: 120 },

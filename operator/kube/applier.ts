@@ -12,7 +12,7 @@ import type { ResourceKind } from "./resource-kind.ts";
  */
 const MAX_TRACKED_OBJECTS = 20_000;
 
-/** The cache that receives the API server's response to a write. This is the informer of the object's kind. */
+/** The cache that receives the API server's response to a write. This is usually the informer of the object's kind. */
 export interface WriteThroughCache<T extends KubeObject> {
   remember(object: T): void;
 }

@@ -120,8 +120,8 @@ member's state, and POST /kvorum/v1/permit accepts a permit.
 }
 
 /**
- * Binds the ports, serves requests on them and starts the member. Resolves once the member is serving or is waiting for
- * a permit.
+ * Binds the ports, serves requests on them and starts the member. Resolves once the member is serving and has published
+ * its client URLs, or is waiting for the operator.
  */
 async function superviseMember(
   { recipient, config, key, peerSecurity, healthUrl }: SupervisedMember,

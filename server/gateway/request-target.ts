@@ -23,7 +23,7 @@ export function withNormalizedTarget(next: HttpHandler): HttpHandler {
   };
 }
 
-/** Redirects a path that contains `//`, `.` or `..` to its canonical form, as Go's ServeMux does. */
+/** Redirects a path with an empty, `.` or `..` segment to its canonical form, and `/v3` to `/v3/`, as Go's ServeMux does. */
 export function withCleanPathRedirect(next: HttpHandler): HttpHandler {
   return async (request, response) => {
     const { url = "/" } = request;

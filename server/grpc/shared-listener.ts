@@ -116,10 +116,10 @@ export class SharedListener {
    * Performs the TLS handshake and then serves the connection. With `acceptsPlaintext`, a plaintext connection is
    * served directly.
    */
-  async #serveTls(rawSocket: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
+  async #serveTls(rawSocket: Socket, protocols: Protocols, tls: ListenerTls, acceptsPlaintext: boolean): Promise<void> {
     const first = await peekFirstBytes(rawSocket).catch(() => undefined);
     if (first === undefined) return void rawSocket.destroy();
-    if (alsoPlain && first[0] !== TLS_HANDSHAKE_RECORD) return this.#serve(rawSocket, protocols, tls);
+    if (acceptsPlaintext && first[0] !== TLS_HANDSHAKE_RECORD) return this.#serve(rawSocket, protocols, tls);
     const remote = formatRemoteAddress(rawSocket);
     const account = protocols.accounts?.forSocket(rawSocket);
     const connection = {

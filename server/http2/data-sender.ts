@@ -24,7 +24,7 @@ const EMPTY = new Uint8Array(0);
 export class DataSender<Owner> {
   /** The connection's send window, in bytes. */
   window = DEFAULT_WINDOW_BYTES;
-  /** The number of response frames written so far. */
+  /** The number of response header blocks and body pieces written so far, without trailers. It measures activity. */
   frameCount = 0;
   /** The unsent bytes queued on all streams. */
   queuedBytes = 0;

@@ -44,7 +44,7 @@ export class NodeStats {
    */
   readonly catchUp = { snapshots: 0, bytes: 0 };
   readonly hash = {
-    wholeSeconds: new Distribution(doublingBounds(0.01, 15)),
+    fullHashSeconds: new Distribution(doublingBounds(0.01, 15)),
     revisionSeconds: new Distribution(doublingBounds(0.01, 15)),
   };
   readonly compaction = {

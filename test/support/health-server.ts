@@ -15,7 +15,7 @@ const NO_PINGS_MS = 100_000;
 export interface HealthServerOptions {
   readonly tls?: ServerTls | undefined;
   /** Whether the server also accepts connections without TLS. */
-  readonly alsoPlain?: boolean;
+  readonly acceptsPlaintext?: boolean;
   /** Called with the context of each health check. */
   readonly onCheck?: (call: CallContext) => void;
   /** Handles requests that are not gRPC calls, over HTTP/1 and HTTP/2. */
@@ -24,7 +24,7 @@ export interface HealthServerOptions {
 
 /** Serves gRPC health checks on a free port until the test finishes. Returns the port. */
 export async function serveHealth(options: HealthServerOptions): Promise<number> {
-  const { tls, alsoPlain: acceptsPlaintext = false, onCheck, onPlainRequest } = options;
+  const { tls, acceptsPlaintext = false, onCheck, onPlainRequest } = options;
   const methods = bindService(Health, {
     check: (_request, call) => {
       onCheck?.(call);

@@ -26,7 +26,7 @@ COPY node /usr/local/bin/node
 RUN mv /usr/local/lib/node_modules/package /usr/local/lib/node_modules/npm && ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm
 `;
 
-/** Builds the base image, unless it already exists for this Node version. Returns its name. */
+/** Builds the base image, unless it already exists for this Node version and these settings. Returns its name. */
 export async function baseImage(log: (line: string) => void): Promise<string> {
   const stamp = `${DEBIAN} ${PACKAGES} ${NPM} ${process.version}\n${DOCKERFILE}`;
   const stampFile = join(imageFolder, "base.stamp");

@@ -1,3 +1,7 @@
+/**
+ * The provisioner of the storage classes `standard` and `expandable`. It creates a folder for each claim, and removes
+ * it when the claim is deleted.
+ */
 import {
   ApiException,
   CoreV1Api,
@@ -14,10 +18,6 @@ import { kubeconfigPath, volumesFolder } from "./layout.ts";
 import { PROVISIONER_READY } from "./provisioner-program.ts";
 import { shouldReclaim, volumeFor, pendingExpansionSize, pendingVolumeName } from "./provisioning.ts";
 
-/**
- * The provisioner of the storage classes `standard` and `expandable`. It creates a folder for each claim, and removes
- * it when the claim is deleted.
- */
 const RETRY_DELAY_MS = 500;
 
 const config = new KubeConfig();

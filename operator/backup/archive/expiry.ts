@@ -6,7 +6,7 @@ import type { StoredSegment } from "./segment-name.ts";
  * cluster's changes, come first, from oldest to newest.
  *
  * The other files each record an untimed span, in which the times of writes are unknown. Such a file expires once its
- * span ends before the time of the oldest retained segment.
+ * span ends before the earliest recorded time of a retained segment, or if no retained segment has a time.
  */
 export function expiredKeys(catalog: Catalog, retentionMs: number, nowMs: number): ReadonlySet<string> {
   const keys = new Set(expiredSegments(catalog, retentionMs, nowMs).map(({ key }) => key));

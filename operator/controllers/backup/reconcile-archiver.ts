@@ -60,8 +60,8 @@ export async function reconcileArchiver(
 }
 
 /**
- * Reports the archiver as waiting for a restore. The members are stopped on purpose, so the archiver is not expected to
- * reach them.
+ * Reports the archiver as waiting for a restore, unless it reports a problem other than `ClusterUnreachable`. The
+ * members are stopped on purpose, so the archiver is not expected to reach them.
  */
 function withRestoringReason(archiver: ObservedArchiver, { cluster }: ArchiverInputs): ObservedArchiver {
   const message = `the data of EtcdCluster ${cluster.metadata.name} are being replaced, and a new archive starts afterwards`;

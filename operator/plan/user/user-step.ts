@@ -57,7 +57,7 @@ function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
   return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
 }
 
-/** Checks whether the status records that the etcd user was created for this EtcdUser in this cluster. */
+/** Checks whether the status records that this EtcdUser manages the etcd user in this cluster. It may not exist yet. */
 export function isUserRecorded({ status }: EtcdUser, cluster: EtcdCluster): boolean {
   return status?.user !== undefined && status.clusterUID === cluster.metadata.uid;
 }

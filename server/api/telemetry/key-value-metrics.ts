@@ -44,7 +44,7 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
       ],
     ],
     histograms: [
-      ["etcd_mvcc_hash_duration_seconds", "Time to hash the whole store.", hash.wholeSeconds],
+      ["etcd_mvcc_hash_duration_seconds", "Time to hash the whole store.", hash.fullHashSeconds],
       ["etcd_mvcc_hash_rev_duration_seconds", "Time to hash the key history up to a revision.", hash.revisionSeconds],
       [
         "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",

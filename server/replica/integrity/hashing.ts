@@ -21,7 +21,7 @@ export interface HashingOptions {
   readonly flusher: StoreFlusher;
   /** Tracks reads in progress. While a read holds a pin, a later compaction does not delete rows. */
   readonly pins: Pins;
-  /** Tracks open scans of the store. A hash holds one of these pins while it scans. */
+  /** Tracks open scans of the store. The scan that computes a hash is registered here while it runs. */
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly stats?: NodeStats | undefined;
@@ -107,7 +107,7 @@ export class Hashing {
 
   /** Computes the hash of all buckets. */
   hash(context: RequestContext = INTERNAL_CONTEXT): Promise<number> {
-    return this.#stats.timed(this.#stats.hash.wholeSeconds, () => retryAbortedScan(() => this.#hash(context)));
+    return this.#stats.timed(this.#stats.hash.fullHashSeconds, () => retryAbortedScan(() => this.#hash(context)));
   }
 
   async #hash(context: RequestContext): Promise<number> {

@@ -31,7 +31,7 @@ export interface TakenSnapshot extends SnapshotBody {
 export interface SnapshotSourceOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
-  /** Tracks open scans of the store. A snapshot holds one of these pins until it is released. */
+  /** Tracks open scans of the store. A snapshot's scan is registered here until the snapshot is released. */
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;

@@ -283,7 +283,8 @@ export class Watchers {
     try {
       await this.#flusher.flush();
       if (generation !== this.#generation) return;
-      // The scan's view holds exactly the revisions up to this one. Later ones are in the buffer or in a later flush.
+      // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest
+      // are in the buffer or in a later flush.
       const scannedRevision = this.#flusher.flushedRevision;
       const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;

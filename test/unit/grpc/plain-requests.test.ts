@@ -54,7 +54,7 @@ test("serves plain HTTP/2 and HTTP/1.1 requests on the same port as gRPC calls",
 test("one port serves both TLS and plaintext connections", async () => {
   const testCA = await TestCA.make(tempFolder(), "ca");
   const tls = new ServerTls(await testCA.issue("server", ["localhost"]), silentLogger);
-  const port = await serveHealth({ tls, alsoPlain: true, onPlainRequest });
+  const port = await serveHealth({ tls, acceptsPlaintext: true, onPlainRequest });
   const host = `localhost:${String(port)}`;
   const ca = readFileSync(testCA.caFile);
   await checkHealth(port, credentials.createInsecure());

@@ -22,7 +22,7 @@ function queueWith(limits: QueueLimits) {
       loop.nowMs += costMs;
       return resumed.push(name);
     });
-  return { queue, resumed, enter: enqueue, drain: () => loop.drain(resumed) };
+  return { queue, resumed, enqueue, drain: () => loop.drain(resumed) };
 }
 
 test("time-sliced work runs one slice per event-loop iteration, in order of arrival, and returns its result", async () => {
@@ -40,7 +40,7 @@ test("time-sliced work runs one slice per event-loop iteration, in order of arri
 });
 
 test("cheap steps share an iteration up to the count limit, and keep their order", async () => {
-  const { enter: enqueue, drain } = queueWith(SHORT_WORK);
+  const { enqueue, drain } = queueWith(SHORT_WORK);
   const names = Array.from({ length: 40 }, (_, index) => String(index));
   for (const name of names) enqueue(name);
   const iterations = await drain();
@@ -53,13 +53,13 @@ test.each([
   [2, [1, 1, 1, 1, 1]],
   [0.5, [1, 2, 2]],
 ])("an iteration stops running steps of %d ms when it reaches its time limit", async (costMs, counts) => {
-  const { enter: enqueue, drain } = queueWith(SHORT_WORK);
+  const { enqueue, drain } = queueWith(SHORT_WORK);
   for (let index = 0; index < 5; index++) enqueue("step", { costMs });
   expect((await drain()).map(({ length }) => length)).toEqual(counts);
 });
 
 test("a fair queue serves its keys round-robin", async () => {
-  const { enter: enqueue, drain } = queueWith(HANDSHAKES);
+  const { enqueue, drain } = queueWith(HANDSHAKES);
   for (const name of ["a1", "a2", "a3", "a4", "b1", "b2"]) enqueue(name, { key: name.slice(0, 1) });
   expect(await drain()).toEqual([["a1"], ["b1"], ["a2"], ["b2"], ["a3"], ["a4"]]);
 });
@@ -68,7 +68,7 @@ test.each([
   ["resumes", SLICED_WORK, [["cancelled", "a"], ["b"]]],
   ["is dropped", HANDSHAKES, [["a"], ["b"]]],
 ])("a waiter that is canceled in the queue %s, and does not count toward the limit", async (_, limits, iterations) => {
-  const { enter: enqueue, drain } = queueWith(limits);
+  const { enqueue, drain } = queueWith(limits);
   const owner = { isCancelled: false };
   enqueue("cancelled", { owner });
   enqueue("a", { owner: { isCancelled: false } });
@@ -78,7 +78,7 @@ test.each([
 });
 
 test("one iteration removes a limited number of canceled waiters", async () => {
-  const { enter: enqueue, drain } = queueWith(SLICED_WORK);
+  const { enqueue, drain } = queueWith(SLICED_WORK);
   for (let index = 0; index < MAX_CANCELLED_WAITERS + 5; index++)
     enqueue("cancelled", { owner: { isCancelled: true } });
   expect((await drain()).map(({ length }) => length)).toEqual([MAX_CANCELLED_WAITERS, 5]);

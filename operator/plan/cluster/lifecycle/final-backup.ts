@@ -60,7 +60,7 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
     .filter(({ state }) => state === "Whole")
     .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
   if (best && coversEveryWrite(observation, claims, volumeBackups)) {
-    if (best.ordinal === undefined) return failed(describeBackup(best));
+    if (best.ordinal === undefined) return failed(`EtcdBackup ${best.name} names no pod of this cluster`);
     return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
   }
   const unread = claims.filter(({ ordinal }) => !volumeBackups.some((backup) => backup.ordinal === ordinal));
