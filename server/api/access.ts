@@ -47,7 +47,7 @@ export class Access {
 
   /**
    * Identifies the caller by its token, or else by its certificate. Returns `ANONYMOUS_CALLER` if auth is disabled or
-   * the call has no credentials. Fault: invalid-auth-token.
+   * the call has no credentials. Fails with `invalid-auth-token`.
    */
   caller(call: CallContext): Caller | Promise<Caller> {
     if (!this.isEnabled) return ANONYMOUS_CALLER;
@@ -59,8 +59,8 @@ export class Access {
   }
 
   /**
-   * Returns the authenticated caller, or throws if auth is enabled and the call has no credentials. Faults:
-   * invalid-auth-token, user-empty.
+   * Returns the authenticated caller, or throws if auth is enabled and the call has no credentials. Fails with
+   * `invalid-auth-token` or `user-empty`.
    */
   async requireCaller(call: CallContext): Promise<Caller> {
     const caller = await this.caller(call);
@@ -69,8 +69,8 @@ export class Access {
   }
 
   /**
-   * Throws unless the caller has the root role. Faults: invalid-auth-token, user-empty, user-not-found,
-   * permission-denied.
+   * Throws unless the caller has the root role. Fails with `invalid-auth-token`, `user-empty`, `user-not-found` or
+   * `permission-denied`.
    */
   async requireAdmin(call: CallContext): Promise<void> {
     if (!this.isEnabled) return;

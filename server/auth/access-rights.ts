@@ -31,17 +31,21 @@ export class AccessRights {
     this.#ranges = new LargeMap();
   }
 
-  /** Throws unless the caller may read the keys. Faults: user-empty, auth-old-revision, permission-denied. */
+  /**
+   * Throws unless the caller may read the keys. Fails with `user-empty`, `auth-old-revision` or `permission-denied`.
+   */
   checkRead(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "read");
   }
 
-  /** Throws unless the caller may write the keys. Faults: user-empty, auth-old-revision, permission-denied. */
+  /**
+   * Throws unless the caller may write the keys. Fails with `user-empty`, `auth-old-revision` or `permission-denied`.
+   */
   checkWrite(caller: Caller, keys: RequestKeyRange): void {
     this.#check(caller, keys, "write");
   }
 
-  /** Throws unless the caller has the root role. Faults: user-empty, user-not-found, permission-denied. */
+  /** Throws unless the caller has the root role. Fails with `user-empty`, `user-not-found` or `permission-denied`. */
   checkAdmin(caller: Caller): void {
     if (!this.#records.isEnabled) return;
     if (caller.username === "") throw new DomainError("user-empty");

@@ -61,7 +61,9 @@ export class AuthStore {
     return this.#records.revision;
   }
 
-  /** Enables auth. Returns false if it was already enabled. Faults: root-user-not-exist, root-role-not-exist. */
+  /**
+   * Enables auth. Returns false if it was already enabled. Fails with `root-user-not-exist` or `root-role-not-exist`.
+   */
   enable(): boolean {
     if (this.isEnabled) return false;
     const root = this.#records.user(ROOT);
@@ -80,8 +82,8 @@ export class AuthStore {
   }
 
   /**
-   * Throws unless the user can log in with a password. The password itself was verified earlier. Faults:
-   * auth-not-enabled, auth-failed.
+   * Throws unless the user can log in with a password. The password itself was verified earlier. Fails with
+   * `auth-not-enabled` or `auth-failed`.
    */
   checkLogin(name: string): void {
     if (!this.isEnabled) throw new DomainError("auth-not-enabled");
@@ -89,7 +91,10 @@ export class AuthStore {
     if (!user || hasNoPassword(user)) throw new DomainError("auth-failed");
   }
 
-  /** Returns the hash to verify a user's password against. Faults: auth-not-enabled, auth-failed, no-password-user. */
+  /**
+   * Returns the hash to verify a user's password against. Fails with `auth-not-enabled`, `auth-failed` or
+   * `no-password-user`.
+   */
   passwordHashOf(name: string): Uint8Array {
     if (!this.isEnabled) throw new DomainError("auth-not-enabled");
     const user = this.#records.user(name);
@@ -98,7 +103,7 @@ export class AuthStore {
     return user.password;
   }
 
-  /** Returns the user with this name. Fault: user-not-found. */
+  /** Returns the user with this name. Fails with `user-not-found`. */
   user(name: string): User {
     const user = this.#records.user(name);
     if (!user) throw new DomainError("user-not-found");
@@ -120,15 +125,15 @@ export class AuthStore {
   }
 
   /**
-   * Returns a role's permissions. The root role has all permissions, regardless of its stored row. Fault:
-   * role-not-found.
+   * Returns a role's permissions. The root role has all permissions, regardless of its stored row. Fails with
+   * `role-not-found`.
    */
   permissionsOf(name: string): readonly Permission[] {
     const role = this.#role(name);
     return name === ROOT ? [rootPermission()] : role.keyPermission;
   }
 
-  /** Faults: user-empty, user-already-exist, no-password-user. */
+  /** Fails with `user-empty`, `user-already-exist` or `no-password-user`. */
   addUser({ name, options = create(UserAddOptionsSchema), hashedPassword }: AuthUserAddRequest): void {
     if (name === "") throw new DomainError("user-empty");
     if (this.#records.user(name)) throw new DomainError("user-already-exist");
@@ -136,7 +141,7 @@ export class AuthStore {
     this.#putUser(create(UserSchema, { name: nameBytes(name), password, options }));
   }
 
-  /** Faults: invalid-auth-management, user-not-found. */
+  /** Fails with `invalid-auth-management` or `user-not-found`. */
   deleteUser(name: string): void {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.user(name);
@@ -144,13 +149,15 @@ export class AuthStore {
     this.#onChanged();
   }
 
-  /** Faults: user-not-found, no-password-user. */
+  /** Fails with `user-not-found` or `no-password-user`. */
   changePassword({ name, hashedPassword }: AuthUserChangePasswordRequest): void {
     const user = this.user(name);
     this.#putUser({ ...user, password: hasNoPassword(user) ? EMPTY : requirePasswordHash(hashedPassword) });
   }
 
-  /** Grants a role to a user. Does nothing if the user already has it. Faults: user-not-found, role-not-found. */
+  /**
+   * Grants a role to a user. Does nothing if the user already has it. Fails with `user-not-found` or `role-not-found`.
+   */
   grantRole(username: string, role: string): void {
     const user = this.user(username);
     // The root role can be granted even if it does not exist.
@@ -159,7 +166,7 @@ export class AuthStore {
     this.#putUser({ ...user, roles: sortNames([...user.roles, role]) });
   }
 
-  /** Faults: invalid-auth-management, user-not-found, role-not-granted. */
+  /** Fails with `invalid-auth-management`, `user-not-found` or `role-not-granted`. */
   revokeRole(username: string, role: string): void {
     if (this.isEnabled && username === ROOT && role === ROOT) throw new DomainError("invalid-auth-management");
     const user = this.user(username);
@@ -167,14 +174,14 @@ export class AuthStore {
     this.#putUser(withoutRole(user, role));
   }
 
-  /** Faults: role-empty, role-already-exist. */
+  /** Fails with `role-empty` or `role-already-exist`. */
   addRole(name: string): void {
     if (name === "") throw new DomainError("role-empty");
     if (this.#records.role(name)) throw new DomainError("role-already-exist");
     this.#putRole(create(RoleSchema, { name: nameBytes(name) }));
   }
 
-  /** Deletes a role and revokes it from all its users. Faults: invalid-auth-management, role-not-found. */
+  /** Deletes a role and revokes it from all its users. Fails with `invalid-auth-management` or `role-not-found`. */
   deleteRole(name: string): void {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.#role(name);
@@ -184,7 +191,7 @@ export class AuthStore {
     this.#onChanged();
   }
 
-  /** Faults: permission-not-given, invalid-auth-management, role-not-found. */
+  /** Fails with `permission-not-given`, `invalid-auth-management` or `role-not-found`. */
   grantPermission({ name, perm }: AuthRoleGrantPermissionRequest): void {
     if (!perm) throw new DomainError("permission-not-given");
     if (!isValidPermission(perm)) throw new DomainError("invalid-auth-management");
@@ -194,7 +201,7 @@ export class AuthStore {
     this.#putRole({ ...role, keyPermission: withPermission(role.keyPermission, granted) });
   }
 
-  /** Faults: role-not-found, permission-not-granted. */
+  /** Fails with `role-not-found` or `permission-not-granted`. */
   revokePermission({ role: name, key, rangeEnd }: AuthRoleRevokePermissionRequest): void {
     const role = this.#role(name);
     const remaining = role.keyPermission.filter((permission) => !hasSameKeyRange(permission, { key, rangeEnd }));

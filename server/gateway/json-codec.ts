@@ -27,8 +27,8 @@ const MIN_QUEUED_LENGTH = 1024;
 const thread = new JsonThread();
 
 /**
- * Decodes a request from JSON, and passes the estimated memory size of the decoded objects to `onDecoded`. Fault: the
- * text is not a valid request, or is too large.
+ * Decodes a request from JSON, and passes the estimated memory size of the decoded objects to `onDecoded`. Throws if
+ * the text is not a valid request, or is too large.
  */
 export async function decodeRequest(
   { input, decode }: BoundMethod,

@@ -40,7 +40,8 @@ export class JsonSplitter {
   }
 
   /**
-   * Adds a piece of text and yields the values that it completes. Fault: a value is too long, or has too many elements.
+   * Adds a piece of text and yields the values that it completes. Throws if a value is too long, or has too many
+   * elements.
    */
   *push(piece: string): Generator<string> {
     let start = 0;

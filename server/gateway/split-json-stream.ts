@@ -18,7 +18,7 @@ const SLICE_LENGTH = 16 * 1024;
 const STRING_OVERHEAD_BYTES = 64;
 
 /**
- * Yields the JSON values in a text that arrives in pieces. Fault: a value is too long or has too many elements.
+ * Yields the JSON values in a text that arrives in pieces. Throws if a value is too long or has too many elements.
  *
  * The peak size of the buffered text counts toward the call's memory usage until the call finishes. It is not released
  * earlier, because loops still reference their last piece and value, and a substring keeps its whole parent string in

@@ -114,8 +114,8 @@ export class Lessor {
   }
 
   /**
-   * Grants a lease. A TTL below the minimum is raised to it. Faults: lease-not-found (for ID 0), lease-ttl-too-large,
-   * lease-exist.
+   * Grants a lease. A TTL below the minimum is raised to it. Fails with `lease-not-found` (for ID 0),
+   * `lease-ttl-too-large` or `lease-exist`.
    */
   grant(id: LeaseId, ttlSeconds: number, nowMs: number): LeaseRecord {
     if (id === 0n) throw new DomainError("lease-not-found");
@@ -135,8 +135,8 @@ export class Lessor {
   }
 
   /**
-   * Removes a lease. The caller deletes its keys first, and any key that is still attached is detached. Fault:
-   * lease-not-found.
+   * Removes a lease. The caller deletes its keys first, and any key that is still attached is detached. Fails with
+   * `lease-not-found`.
    */
   revoke(id: LeaseId): void {
     const lease = this.#requireLease(id);

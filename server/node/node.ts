@@ -225,8 +225,8 @@ export class Node {
   }
 
   /**
-   * Transfers leadership to a voter, and resolves once that voter is the leader. Faults: not-leader,
-   * bad-leader-transferee, timeout-leader-transfer, and leader-changed if a different member was elected.
+   * Transfers leadership to a voter, and resolves once that voter is the leader. Fails with `not-leader`,
+   * `bad-leader-transferee` or `timeout-leader-transfer`, or with `leader-changed` if a different member was elected.
    */
   transferLeader(target: NodeId): Promise<void> {
     return this.#components.transferLeader(target);

@@ -114,7 +114,9 @@ export class LeaseExpiry {
     replica.machine.lessor.postpone(clock.monotonicMs() - Math.max(sinceMs, this.#promotedMs));
   }
 
-  /** Renews a lease, and resolves with its new TTL in seconds. Faults: lease-not-found, timeout, no-leader. */
+  /**
+   * Renews a lease, and resolves with its new TTL in seconds. Fails with `lease-not-found`, `timeout` or `no-leader`.
+   */
   async renew(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#runOnLeader(
       context,
@@ -126,7 +128,8 @@ export class LeaseExpiry {
   /**
    * Like `renew`, but for a request that another member forwarded to the leader. An expired lease exists until it is
    * revoked, and waiting for the revocation would block the peer's other requests. This method therefore rejects for an
-   * expired lease, and the peer retries later. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied.
+   * expired lease, and the peer retries later. Fails with `lease-not-found`, `not-primary-lessor` or
+   * `timeout-wait-applied`.
    */
   async renewAsLeader(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#renewLocally(id, context, () => Promise.reject(new DomainError("timeout-wait-applied")));
@@ -168,7 +171,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * Like `timeToLive`, but works only on the leader. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied.
+   * Like `timeToLive`, but works only on the leader. Fails with `lease-not-found`, `not-primary-lessor` or
+   * `timeout-wait-applied`.
    */
   async timeToLiveAsLeader(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
     const { replica, clock, workQueue } = this.#options;

@@ -42,7 +42,7 @@ export class Hashing {
   }
 
   /**
-   * Computes HashKV at a revision, where 0 means the current one. Faults: compacted, future-revision.
+   * Computes HashKV at a revision, where 0 means the current one. Fails with `compacted` or `future-revision`.
    *
    * Every member computes and stores a hash for each compaction. If a compaction to this revision has just begun, this
    * method waits for that hash. Otherwise the result would depend on timing, and members would return different hashes.
@@ -86,7 +86,7 @@ export class Hashing {
 
   /**
    * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
-   * being deleted. Returns undefined if a snapshot has replaced the store. Fault: compacted.
+   * being deleted. Returns undefined if a snapshot has replaced the store. Fails with `compacted`.
    */
   async hashAt(point: HashPoint, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;

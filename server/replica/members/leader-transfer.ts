@@ -37,8 +37,8 @@ export class LeaderTransfer {
   }
 
   /**
-   * Transfers leadership to the target, and resolves once the target is the leader. Faults: not-leader,
-   * bad-leader-transferee, timeout-leader-transfer, and leader-changed if a different member was elected.
+   * Transfers leadership to the target, and resolves once the target is the leader. Fails with `not-leader`,
+   * `bad-leader-transferee` or `timeout-leader-transfer`, or with `leader-changed` if a different member was elected.
    */
   async transferTo(target: NodeId, timeoutMs: number): Promise<void> {
     const { selfId, leadership } = this.#options;

@@ -27,8 +27,8 @@ export class SnapshotSlots {
   readonly #waiting = new FairQueue<Slot>();
 
   /**
-   * Waits for a slot, and resolves with a function that releases it. Fault: canceled, if the call finishes while it
-   * waits.
+   * Waits for a slot, and resolves with a function that releases it. Fails with `canceled` if the call finishes while
+   * it waits.
    */
   acquire(reader: SnapshotReader): Promise<() => void> {
     return new Promise((resolve, reject) => {

@@ -60,7 +60,9 @@ export class SnapshotSource {
     this.#stats = options.stats ?? new NodeStats();
   }
 
-  /** Takes a snapshot for a client, after waiting for a free slot. Fault: canceled, once `isWanted` returns false. */
+  /**
+   * Takes a snapshot for a client, after waiting for a free slot. Fails with `canceled` once `isWanted` returns false.
+   */
   async takeForClient(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
     const releaseSlot = await this.#slots.acquire(reader);
     try {
