@@ -116,7 +116,7 @@ describe("with an empty cache", () => {
   const SCRIPT = `import { goBinaries } from "./tools/go-binaries.ts";
     import { kubernetesRelease } from "./tools/downloads/released-file.ts";
     const builds = ["kubectl", "kubelet"].map((name) => ({ name, path: ".", seconds: 1 }));
-    const modules = [{ name: "kubernetes", require: [], released: kubernetesRelease("v1.2.3"), builds }];
+    const modules = [{ name: "kubernetes", require: [], releaseLayout: kubernetesRelease("v1.2.3"), builds }];
     goBinaries(modules);
     goBinaries(modules);`;
   const fakeGoScript = 'while [ $# -gt 0 ]; do if [ "$1" = -o ]; then printf built > "$2"; fi; shift; done';

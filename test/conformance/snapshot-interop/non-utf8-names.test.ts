@@ -97,7 +97,7 @@ test("Kvorum serves a snapshot with non-UTF-8 names that crashes etcd 3.7, and e
   expect(await readContents(kvorum)).toEqual(FULL_CONTENTS);
   expect(readWarnings(kvorum)).toMatchObject([WARNING]);
   const crashingEtcd = await restoreAndStart("etcd-3.7", file);
-  await expect(crashingEtcd.ready()).rejects.toThrow("ended");
+  await expect(crashingEtcd.ready()).rejects.toThrow("exited");
   expect(readFileSync(crashingEtcd.logPath, "utf8")).toContain("failed to unmarshal 'authpb.User'");
 
   for (const name of [USER_FE, USER_FF]) await kvorum.client.call(Auth.method.userDelete, { name });
