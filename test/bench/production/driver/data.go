@@ -32,8 +32,12 @@ func keyOf(id uint64) string {
 	return fmt.Sprintf("%sapp-%016x", namespacePrefix(namespaceOf(id)), id)
 }
 
+func podKey(number int) string {
+	return keyOf(keyID(number))
+}
+
 func (s *store) randomKey() string {
-	return keyOf(keyID(rand.IntN(s.keys)))
+	return podKey(rand.IntN(s.keys))
 }
 
 // sortedIDs returns the IDs of all keys in the order in which a list returns them.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -86,10 +85,11 @@ func summarize(spans []span, elapsed time.Duration) figures {
 	slices.Sort(latencies)
 	return figures{
 		"operations":     float64(len(spans)),
+		"perSecond":      float64(len(spans)) / elapsed.Seconds(),
 		"firstPerSecond": rate(spans, span{0, warmFrom}),
 		"warmPerSecond":  rate(spans, span{warmFrom, elapsed}),
 		"meanMs":         milliseconds(total) / float64(len(spans)),
-		"p99Ms":          milliseconds(latencies[int(math.Ceil(0.99*float64(len(spans))))-1]),
+		"p99Ms":          milliseconds(percentile(latencies, 0.99)),
 	}
 }
 

@@ -1,4 +1,4 @@
-// The driver runs one step of the production or growth benchmark through etcd's Go client, and prints its figures as JSON.
+// The driver runs one step of a benchmark through etcd's Go client, and prints its figures as JSON.
 // It exits with status 1 if a request fails or returns a wrong result.
 package main
 
@@ -38,6 +38,16 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"revoke":         (*store).revoke,
 	"key-watchers":   amongWatchers(keyWatch),
 	"range-watchers": amongWatchers(rangeWatch),
+
+	"steady-fill": (*store).steadyFill,
+	"steady":      (*store).steady,
+}
+
+// localSteps need no connection to a member.
+var localSteps = map[string]func(*store) error{
+	"flush": (*store).flush,
+	"evict": (*store).evict,
+	"relay": (*store).relay,
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -46,15 +56,34 @@ const stepTimeout = 2 * time.Hour
 func main() {
 	log.SetFlags(0)
 	s := &store{}
-	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL")
+	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL, or several with commas between them")
 	flag.IntVar(&s.keys, "keys", 0, "keys in the store, or the number of leases or watchers")
 	flag.IntVar(&s.from, "from", 0, "keys or leases that earlier steps have created")
-	flag.StringVar(&s.file, "file", "", "where to save the snapshot")
+	flag.StringVar(&s.file, "file", "", "where to save the snapshot or the histograms")
 	flag.StringVar(&s.learner, "learner", "", "the client URL of the learner that catches up")
 	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
 	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")
 	flag.DurationVar(&s.duration, "duration", 0, "length of a timed step")
+	flag.StringVar(&s.folder, "folder", "", "the folder that holds the members' files")
+	flag.StringVar(&s.tls.TrustedCAFile, "ca-file", "", "the CA of the members' certificates")
+	flag.StringVar(&s.tls.CertFile, "cert-file", "", "the client's certificate")
+	flag.StringVar(&s.tls.KeyFile, "key-file", "", "the client's key")
+	flag.UintVar(&s.attempts, "attempts", 0, "attempts per request; 0 keeps the client's default")
+	flag.IntVar(&s.rate, "rate", 0, "updates per second of the steady load")
+	flag.DurationVar(&s.warmUp, "warm-up", 0, "how long the steady load runs before it is measured")
+	flag.DurationVar(&s.compactEvery, "compact-every", 0, "time between the compactions of the steady load")
+	flag.StringVar(&s.listen, "listen", "", "the relay's address")
+	flag.StringVar(&s.target, "target", "", "the address to which the relay forwards")
+	flag.StringVar(&s.echo, "echo", "", "the address at which the relay returns what it receives")
+	flag.DurationVar(&s.roundTrip, "round-trip", 0, "the round trip that the relay adds")
 	flag.Parse()
+	if step, ok := localSteps[flag.Arg(0)]; ok {
+		if err := step(s); err != nil {
+			log.Fatal(err)
+		}
+		report(figures{})
+		return
+	}
 	step, ok := steps[flag.Arg(0)]
 	if !ok {
 		log.Fatalf("unknown step %q", flag.Arg(0))
@@ -62,7 +91,7 @@ func main() {
 	if err := s.connect(); err != nil {
 		log.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.duration+stepTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.warmUp+s.duration+stepTimeout)
 	defer cancel()
 	result, err := step(s, ctx)
 	if err != nil {

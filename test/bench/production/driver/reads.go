@@ -48,11 +48,16 @@ func (s *store) page(ctx context.Context) (figures, error) {
 }
 
 func (s *store) namespaceList(ctx context.Context) (figures, error) {
+	return s.timed(ctx, s.namespaceLister())
+}
+
+// namespaceLister returns an operation that lists a random namespace and checks the result.
+func (s *store) namespaceLister() operation {
 	var ids [namespaces][]uint64
 	for _, id := range s.sortedIDs() {
 		ids[namespaceOf(id)] = append(ids[namespaceOf(id)], id)
 	}
-	return s.timed(ctx, func(ctx context.Context, client *clientv3.Client) error {
+	return func(ctx context.Context, client *clientv3.Client) error {
 		// The namespace of a random key is never empty.
 		namespace := namespaceOf(keyID(rand.IntN(s.keys)))
 		response, err := client.Get(ctx, namespacePrefix(namespace), clientv3.WithPrefix())
@@ -60,7 +65,7 @@ func (s *store) namespaceList(ctx context.Context) (figures, error) {
 			return err
 		}
 		return s.checkList(response.Kvs, ids[namespace])
-	})
+	}
 }
 
 // count checks that the store has all its keys.

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"crypto/tls"
+	"strings"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -21,21 +24,36 @@ type store struct {
 	valueBytes  int
 	clients     int
 	duration    time.Duration
+	folder      string
+	tls         transport.TLSInfo
+	attempts    uint
 	connections []*clientv3.Client
+	steadySettings
+	relaySettings
 }
 
-// connect opens the connections that the clients share.
+// connect opens the connections that the clients share. Each connection has one member, and the members are used in rotation.
 func (s *store) connect() error {
 	// gRPC's default backoff of a second would be counted as restart time.
 	retry := grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 10 * time.Millisecond, Multiplier: 1, MaxDelay: 10 * time.Millisecond},
 		MinConnectTimeout: time.Minute,
 	})
-	for range min(s.clients, maxConnections) {
+	var tlsConfig *tls.Config
+	if !s.tls.Empty() {
+		var err error
+		if tlsConfig, err = s.tls.ClientConfig(); err != nil {
+			return err
+		}
+	}
+	endpoints := strings.Split(s.endpoint, ",")
+	for number := range min(s.clients, maxConnections) {
 		connection, err := clientv3.New(clientv3.Config{
-			Endpoints:   []string{s.endpoint},
-			DialOptions: []grpc.DialOption{retry},
-			Logger:      zap.NewNop(),
+			Endpoints:       []string{endpoints[number%len(endpoints)]},
+			TLS:             tlsConfig,
+			MaxUnaryRetries: s.attempts,
+			DialOptions:     []grpc.DialOption{retry},
+			Logger:          zap.NewNop(),
 		})
 		if err != nil {
 			return err

@@ -12,6 +12,11 @@ import (
 const putsPerTransaction = 100
 
 func (s *store) fill(ctx context.Context) (figures, error) {
+	return s.fillKeys(ctx, podKey)
+}
+
+// fillKeys creates the store's keys in transactions. The function key names the key with a given number.
+func (s *store) fillKeys(ctx context.Context, key func(number int) string) (figures, error) {
 	var taken atomic.Int64
 	return s.load(ctx, func(time.Duration) operation {
 		first := s.from + int(taken.Add(putsPerTransaction)) - putsPerTransaction
@@ -20,7 +25,7 @@ func (s *store) fill(ctx context.Context) (figures, error) {
 		}
 		puts := make([]clientv3.Op, min(putsPerTransaction, s.keys-first))
 		for i := range puts {
-			puts[i] = clientv3.OpPut(keyOf(keyID(first+i)), s.newValue())
+			puts[i] = clientv3.OpPut(key(first+i), s.newValue())
 		}
 		return func(ctx context.Context, client *clientv3.Client) error {
 			_, err := client.Txn(ctx).Then(puts...).Commit()

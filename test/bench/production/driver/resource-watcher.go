@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// resourceWatcher watches one resource with previous values, as an API server's watch cache does.
+type resourceWatcher struct {
+	resource *resource
+	watch    clientv3.WatchChan
+	// Only receive writes the revisions. It publishes them by raising the count.
+	revisions []int64
+	count     atomic.Int64
+}
+
+func watchResource(ctx context.Context, client *clientv3.Client, r *resource, fromRevision int64) (*resourceWatcher, error) {
+	watch := client.Watch(clientv3.WithRequireLeader(ctx), r.prefix,
+		clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(fromRevision), clientv3.WithCreatedNotify())
+	if created := <-watch; !created.Created || created.Err() != nil {
+		return nil, fmt.Errorf("the watch of %s was not created: %v", r.prefix, created.Err())
+	}
+	return &resourceWatcher{resource: r, watch: watch}, nil
+}
+
+// receive checks events until the watch ends. For each one, it calls record with the time at which the update was due.
+func (w *resourceWatcher) receive(record func(due time.Time)) error {
+	size := w.resource.valueBytes
+	for response := range w.watch {
+		if err := response.Err(); err != nil {
+			return err
+		}
+		for _, event := range response.Events {
+			if len(event.Kv.Value) != size || event.PrevKv == nil || len(event.PrevKv.Value) != size {
+				return fmt.Errorf("the event of revision %d lacks its value or its previous value", event.Kv.ModRevision)
+			}
+			record(dueTime(event.Kv.Value))
+			w.revisions = append(w.revisions, event.Kv.ModRevision)
+			w.count.Add(1)
+		}
+	}
+	return errors.New("the watch ended")
+}
+
+// awaitAll fails unless the watcher receives exactly the acknowledged writes, in order. No write may be in flight.
+func (w *resourceWatcher) awaitAll(ctx context.Context) error {
+	written := w.resource.writtenRevisions()
+	if err := awaitCount(ctx, "events of "+w.resource.prefix, &w.count, int64(len(written))); err != nil {
+		return err
+	}
+	for i, revision := range written {
+		if w.revisions[i] != revision {
+			return fmt.Errorf("a watcher of %s received revision %d, expected %d", w.resource.prefix, w.revisions[i], revision)
+		}
+	}
+	return nil
+}
