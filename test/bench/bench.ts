@@ -8,6 +8,7 @@ import { serverBinary, SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import type { BenchmarkRun, Operation } from "./benchmark-tool.ts";
 import { ceiling } from "./ceiling.ts";
+import { cold } from "./cold/cold.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
 import { growth } from "./growth/growth.ts";
 import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
@@ -15,9 +16,12 @@ import { otherExperiments } from "./other-figures.ts";
 import { exitStatus } from "./production/command.ts";
 import { production } from "./production/production.ts";
 import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
+import { steady } from "./steady/steady.ts";
 
 const HELP = `npm run bench -- [options]
 npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
+npm run bench -- steady [options]       Kubernetes traffic at a fixed rate, beside etcd 3.7; see its --help
+npm run bench -- cold [options]         a store that is larger than the memory, beside etcd 3.7; see its --help
 npm run bench -- growth [options]       how costs grow with keys, bytes, leases, watchers and members; see its --help
 
 Runs etcd's load generator against etcd and Kvorum in alternation, with fresh clusters in each round. It measures puts
@@ -37,6 +41,8 @@ Fails when a figure misses its target relative to etcd (test/bench/floors.ts, te
 `;
 
 if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
+if (process.argv[2] === "steady") process.exit(await exitStatus(steady(process.argv.slice(3))));
+if (process.argv[2] === "cold") process.exit(await exitStatus(cold(process.argv.slice(3))));
 if (process.argv[2] === "growth") process.exit(await exitStatus(growth(process.argv.slice(3))));
 
 const { values } = parseArgs({

@@ -26,8 +26,12 @@ export class MemoryCgroup implements Disposable {
       throw new Error("a memory limit needs the right to create a cgroup, which usually means root", { cause: error });
     }
     activeCgroups.add(this);
-    writeFileSync(join(this.#folder, "memory.limit_in_bytes"), String(limitMib * 1024 * 1024));
+    this.setLimit(limitMib);
     writeFileSync(join(this.#folder, "memory.swappiness"), "0");
+  }
+
+  setLimit(limitMib: number): void {
+    writeFileSync(join(this.#folder, "memory.limit_in_bytes"), String(limitMib * 1024 * 1024));
   }
 
   /**

@@ -1,5 +1,7 @@
-import { rmSync } from "node:fs";
-import { Cluster } from "../../support/cluster.ts";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Cluster, type ClusterOptions } from "../../support/cluster.ts";
 import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { serverBinary, type ServerBinary } from "../../support/server-binary.ts";
 
@@ -30,23 +32,36 @@ export function parseContender(label: string, text: string, memoryLimitMib?: num
   return { label, binary: serverBinary(name), flags, memoryLimitMib };
 }
 
+export interface Layout extends Pick<ClusterOptions, "size" | "tls" | "advertisedPeerPort"> {
+  readonly quotaBytes: number;
+  readonly wrapper?: readonly string[];
+}
+
 /** Starts a cluster that is removed with `cleanUp`, or when this process exits. */
 export async function startCluster(
   server: Contender,
-  layout: { readonly size: number; readonly quotaBytes: number; readonly wrapper?: readonly string[] },
+  { quotaBytes, wrapper = [], ...layout }: Layout,
   cleanUp: AsyncDisposableStack,
 ): Promise<Cluster> {
   const cgroups = cleanUp.use(new DisposableStack());
   const cluster = await Cluster.create({
+    ...layout,
     binary: server.binary,
-    size: layout.size,
-    flags: [`--quota-backend-bytes=${String(layout.quotaBytes)}`, ...server.flags],
-    wrapper: () => [...limitWrapper(server, cgroups), ...(layout.wrapper ?? [])],
+    flags: [`--quota-backend-bytes=${String(quotaBytes)}`, ...server.flags],
+    wrapper: () => [...limitWrapper(server, cgroups), ...wrapper],
   });
   folders.add(cluster.folder);
   cleanUp.defer(() => cluster.destroy());
   await cluster.start();
   return cluster;
+}
+
+/** Creates a temporary folder that is removed with `cleanUp`, or when this process exits. */
+export function scratchFolder(cleanUp: AsyncDisposableStack): string {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
+  folders.add(folder);
+  cleanUp.defer(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
 }
 
 /** Returns the command prefix that applies the server's memory limit, if it has one. */

@@ -63,16 +63,13 @@ export function parseOptions(args: readonly string[]): Options {
     console.log(HELP);
     process.exit(0);
   }
-  const count = (name: "keys" | "value-bytes" | "seconds" | "rounds"): number => positiveInteger(name, values[name]);
+  const count = (name: "keys" | "seconds" | "rounds"): number => positiveInteger(name, values[name]);
   const limit = values["memory-limit"];
   const memoryLimitMib = limit === undefined ? undefined : positiveInteger("memory-limit", limit);
-  if (count("value-bytes") > MAX_VALUE_BYTES) {
-    throw new Error(`--value-bytes must be at most ${String(MAX_VALUE_BYTES)}, so that 100 puts fit in one request`);
-  }
   const out = values.out ?? (values.only === undefined ? join(import.meta.dirname, "../results") : "none");
   return {
     keys: count("keys"),
-    valueBytes: count("value-bytes"),
+    valueBytes: parseValueBytes(values["value-bytes"]),
     seconds: count("seconds"),
     rounds: count("rounds"),
     steps: matchingSteps(new RegExp(values.only ?? "")),
@@ -85,6 +82,13 @@ export function parseOptions(args: readonly string[]): Options {
     isApart: values.apart,
     out: out === "none" ? undefined : out,
   };
+}
+
+/** Parses --value-bytes, and throws if the fill cannot write values of that size. */
+export function parseValueBytes(text: string): number {
+  const valueBytes = positiveInteger("value-bytes", text);
+  if (valueBytes <= MAX_VALUE_BYTES) return valueBytes;
+  throw new Error(`--value-bytes must be at most ${String(MAX_VALUE_BYTES)}, so that 100 puts fit in one request`);
 }
 
 function matchingSteps(pattern: RegExp): readonly Step[] {

@@ -1,5 +1,6 @@
 import { median } from "../report.ts";
 import type { Figures } from "./driver.ts";
+import { pooledPercentile, type Histogram } from "./histogram.ts";
 
 /** One server's results for one step of one round. */
 export interface Sample {
@@ -7,6 +8,8 @@ export interface Sample {
   readonly server: string;
   readonly step: string;
   readonly figures: Figures;
+  /** The latencies behind each p99 that is pooled over the rounds, by the name of the figure. */
+  readonly histograms?: Readonly<Record<string, Histogram>>;
 }
 
 /** One measured value (a figure) of one server, summarized as the median over all rounds. */
@@ -19,8 +22,16 @@ export interface Summary {
   readonly ratio: number | undefined;
 }
 
-/** Summarizes one figure from the samples of one step. */
+/**
+ * Summarizes one figure from the samples of one step. For a figure with histograms, the value is the p99 of all rounds'
+ * latencies together, and the ratio is that of the two pooled values.
+ */
 export function summarizeFigure(samples: readonly Sample[], figure: string, server: string, baseline: string): Summary {
+  if (samples.some(({ histograms }) => histograms?.[figure] !== undefined)) {
+    const value = pooledP99(samples, figure, server);
+    const ratio = value / pooledP99(samples, figure, baseline);
+    return { value, ratio: Number.isFinite(ratio) ? ratio : undefined };
+  }
   const serverSamples = samples.filter((sample) => sample.server === server);
   const figureValue = (sample: Sample | undefined): number => sample?.figures[figure] ?? Number.NaN;
   const baselineValue = (round: number): number =>
@@ -29,4 +40,11 @@ export function summarizeFigure(samples: readonly Sample[], figure: string, serv
     .map((sample) => figureValue(sample) / baselineValue(sample.round))
     .filter(Number.isFinite);
   return { value: median(serverSamples.map(figureValue)), ratio: ratios.length > 0 ? median(ratios) : undefined };
+}
+
+function pooledP99(samples: readonly Sample[], figure: string, server: string): number {
+  const histograms = samples
+    .filter((sample) => sample.server === server)
+    .map((sample) => sample.histograms?.[figure] ?? {});
+  return pooledPercentile(histograms, 99);
 }

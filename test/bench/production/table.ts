@@ -4,7 +4,7 @@ import { summarizeFigure, type Sample } from "./summary.ts";
 import { isMet, findTarget, type Target } from "./targets.ts";
 
 /** The values that a step can measure, with their labels, in the order of their table rows. */
-const FIGURES = Object.entries({
+const FIGURES = {
   warmPerSecond: "per second, warm",
   firstPerSecond: "per second, first seconds",
   p99Ms: "p99, ms",
@@ -14,26 +14,43 @@ const FIGURES = Object.entries({
   longestWaitMs: "writer's longest wait, ms",
   anonymousMib: "anonymous memory afterwards, MiB",
   diskMib: "disk afterwards, MiB",
-});
+};
+
+/** The rows and targets of one benchmark's table. */
+export interface TableLayout {
+  /** The heading of the first column, which holds the samples' steps. */
+  readonly heading: string;
+  /** The label of each figure, in the order of the rows. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly target: (step: string, figure: string) => Target | undefined;
+}
+
+/** Renders the table of the production benchmark. */
+export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
+  const target = (step: string, figure: string): Target | undefined => findTarget(step, figure, workload);
+  return comparisonTable(samples, servers, { heading: "Step", labels: FIGURES, target });
+}
 
 /** Renders one row for each figure of each step. The first server is the baseline for the ratios. */
-export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
+export function comparisonTable(samples: readonly Sample[], servers: readonly string[], layout: TableLayout): string {
   const [baseline = "", ...others] = servers;
   const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, stepSamples]) =>
-    FIGURES.filter(([figure]) => stepSamples[0]?.figures[figure] !== undefined).map(([figure, label], index) => {
-      const target = findTarget(step, figure, workload);
-      const summaries = servers.map((server) => summarizeFigure(stepSamples, figure, server, baseline));
-      return [
-        index === 0 ? step : "",
-        label,
-        ...summaries.map(({ value }) => formatNumber(value)),
-        ...summaries.slice(1).map(({ ratio }) => ratioCell(ratio, target)),
-        target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
-      ];
-    }),
+    Object.entries(layout.labels)
+      .filter(([figure]) => stepSamples[0]?.figures[figure] !== undefined)
+      .map(([figure, label], index) => {
+        const target = layout.target(step, figure);
+        const summaries = servers.map((server) => summarizeFigure(stepSamples, figure, server, baseline));
+        return [
+          index === 0 ? step : "",
+          label,
+          ...summaries.map(({ value }) => formatNumber(value)),
+          ...summaries.slice(1).map(({ ratio }) => ratioCell(ratio, target)),
+          target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
+        ];
+      }),
   );
   const ratios = others.map((server) => `${server} ÷ ${baseline}`);
-  return markdownTable(["Step", "Figure", ...servers, ...ratios, "Target"], rows);
+  return markdownTable([layout.heading, "Figure", ...servers, ...ratios, "Target"], rows);
 }
 
 /** Formats the main figure of a step for a progress line. */

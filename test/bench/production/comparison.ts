@@ -1,0 +1,71 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { markdownTable } from "../report.ts";
+import { writeResults } from "./command.ts";
+import type { ComparisonOptions } from "./comparison-options.ts";
+import type { Contender } from "./contender.ts";
+import { describeDevice } from "./device.ts";
+import { buildDriver } from "./driver.ts";
+import { describeSetup, type Setup } from "./setup.ts";
+import type { Sample } from "./summary.ts";
+import { comparisonTable, formatNumber, type TableLayout } from "./table.ts";
+
+/** The result of one step, before it is assigned to a server and a round. */
+export type StepResult = Omit<Sample, "round" | "server">;
+
+/** Runs one server alone on a fresh cluster, and yields the result of each step. */
+export type ServerRun = (server: Contender, driverProgram: string) => AsyncIterable<StepResult>;
+
+/** A benchmark in which only one server runs at a time, so that the device's counters belong to that server. */
+export interface Comparison extends ComparisonOptions {
+  readonly title: string;
+  /** The arguments of `npm run bench`. */
+  readonly args: readonly string[];
+  readonly workload: Setup;
+  readonly layout: TableLayout;
+  readonly fileName: string;
+  readonly rounds: number;
+  readonly runs: readonly { readonly name: string; readonly run: ServerRun }[];
+}
+
+/** Runs the rounds, prints the report and saves it. The order of the servers is reversed in every second round. */
+export async function compare(comparison: Comparison): Promise<void> {
+  const { contenders, rounds, runs, layout, out } = comparison;
+  const setup = describeSetup(comparison.args, contenders, [
+    ...comparison.workload,
+    ["Rounds", String(rounds)],
+    ["Disk", describeDevice()],
+  ]);
+  if (out !== undefined) mkdirSync(out, { recursive: true });
+  const driverProgram = buildDriver();
+  const plan = Array.from({ length: rounds }, (_, index) => index + 1).flatMap((round) =>
+    runs.flatMap(({ name, run }) =>
+      (round % 2 === 1 ? contenders : contenders.toReversed()).map((server) => ({ round, name, run, server })),
+    ),
+  );
+  const samples: Sample[] = [];
+  for (const [index, { round, name, run, server }] of plan.entries()) {
+    console.log(`[${String(index + 1)}/${String(plan.length)}] round ${String(round)}, ${name}, ${server.label}`);
+    for await (const result of run(server, driverProgram)) {
+      samples.push({ round, server: server.label, ...result });
+      console.log(`  ${progressLine(result, layout)}`);
+    }
+  }
+
+  const servers = contenders.map(({ label }) => label);
+  const tables = [markdownTable(["", ""], setup), comparisonTable(samples, servers, layout)];
+  const text = `${[`# ${comparison.title}: Kvorum beside etcd 3.7`, ...tables].join("\n\n")}\n`;
+  console.log(`\n${text}`);
+  if (out === undefined) return;
+  const path = join(out, comparison.fileName);
+  writeResults(path, text, { setup: Object.fromEntries(setup), samples });
+  console.log(`wrote ${path}.md and .json`);
+}
+
+function progressLine({ step, figures }: StepResult, { labels }: TableLayout): string {
+  const parts = Object.entries(labels).flatMap(([figure, label]) => {
+    const value = figures[figure];
+    return value === undefined ? [] : [`${label}: ${formatNumber(value)}`];
+  });
+  return `${step} (${parts.join("; ")})`;
+}

@@ -1,0 +1,37 @@
+import type { TableLayout } from "../production/table.ts";
+
+/** The highest ratios Kvorum ÷ etcd that meet the targets. */
+const MAX_RATIOS: Readonly<Record<string, number>> = {
+  updateMedianMs: 1,
+  updateP99Ms: 1,
+  watchMedianMs: 1,
+  watchP99Ms: 1,
+  cpuPercent: 0.9,
+  writtenPerByte: 1,
+  anonymousMib: 2,
+};
+
+/** The rows and targets of the steady benchmark. */
+export const STEADY_LAYOUT: TableLayout = {
+  heading: "Case",
+  labels: {
+    perSecond: "updates per second, reached",
+    updateMedianMs: "update, median ms",
+    updateP99Ms: "update, p99 ms",
+    watchMedianMs: "watch delay, median ms",
+    watchP99Ms: "watch delay, p99 ms",
+    listMedianMs: "namespace list, median ms",
+    cpuPercent: "CPU of a member, % of a core",
+    writtenPerByte: "bytes that a member writes per byte of value",
+    anonymousMib: "anonymous memory of a member, MiB",
+    compactions: "compactions",
+    startDelayMedianMs: "client's start delay, median ms",
+    startDelayP99Ms: "client's start delay, p99 ms",
+    roundTripMedianMs: "relay's round trip, median ms",
+    roundTripP99Ms: "relay's round trip, p99 ms",
+  },
+  target: (_step, figure) => {
+    const ratio = MAX_RATIOS[figure];
+    return ratio === undefined ? undefined : { bound: "at most", ratio };
+  },
+};

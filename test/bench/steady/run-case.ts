@@ -1,0 +1,83 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { TestCA } from "../../support/certificates.ts";
+import type { ClientTls } from "../../support/etcd-client.ts";
+import type { StepResult } from "../production/comparison.ts";
+import { scratchFolder, startCluster, type Contender } from "../production/contender.ts";
+import { driverFor, type Figures } from "../production/driver.ts";
+import type { Histogram } from "../production/histogram.ts";
+import { settle } from "../production/settle.ts";
+import { supervise } from "../production/supervise.ts";
+import type { SteadyCase } from "./cases.ts";
+import type { Options } from "./options.ts";
+import { Relays } from "./relays.ts";
+import { UsageMeter } from "./usage-meter.ts";
+
+const API_SERVERS = 3;
+const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
+/** Upper estimates for the objects of `driver/resources.go`. A pod's bytes include its share of a node and a lease. */
+const BYTES_PER_POD = 7500;
+const BYTES_PER_UPDATE = 3500;
+
+/** Estimates the bytes that one member stores if it never reclaims any. */
+export function storeBytes({ rate }: SteadyCase, { pods, seconds, warmUpSeconds }: Options): number {
+  return pods * BYTES_PER_POD + rate * (warmUpSeconds + seconds) * BYTES_PER_UPDATE;
+}
+
+/** Starts and fills a cluster, measures it under the steady load, and removes it. */
+export async function* runCase(
+  steadyCase: SteadyCase,
+  options: Options,
+  server: Contender,
+  driverProgram: string,
+): AsyncGenerator<StepResult> {
+  const { title, rate, roundTripMs } = steadyCase;
+  await using cleanUp = new AsyncDisposableStack();
+  const scratch = scratchFolder(cleanUp);
+  const tls = steadyCase.hasTls === true ? await issueCertificate(scratch) : undefined;
+  const relays = roundTripMs === undefined ? undefined : cleanUp.use(new Relays(driverProgram, roundTripMs));
+  const layout = {
+    size: steadyCase.members,
+    quotaBytes: Math.max(MIN_QUOTA_BYTES, 4 * storeBytes(steadyCase, options)),
+    ...(tls && { tls }),
+    ...(relays && { advertisedPeerPort: (_index: number, peerPort: number) => relays.start(peerPort) }),
+  };
+  const { members, endpoints, folder } = await startCluster(server, layout, cleanUp);
+  const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
+  const histogramFile = join(scratch, "histograms.json");
+  const flags = {
+    rate,
+    "warm-up": `${String(options.warmUpSeconds)}s`,
+    "compact-every": `${String(options.compactEverySeconds)}s`,
+    // The Go client would otherwise hide a failed read by repeating it.
+    attempts: 1,
+    folder,
+    file: histogramFile,
+    ...(tls && { "ca-file": tls.caFile, "cert-file": tls.certFile, "key-file": tls.keyFile }),
+    ...(relays && { echo: relays.echoAddress }),
+  };
+  const meter = cleanUp.use(new UsageMeter(members));
+  const onPhase = ({ measuring }: Figures): void => {
+    if (measuring === 1) meter.start();
+    if (measuring === 0) meter.stop();
+  };
+  const workload = { keys: options.pods, valueBytes: 0, seconds: options.seconds };
+  const driver = driverFor(driverProgram, workload, { flags, signal, onPhase });
+  await supervise(`fill, ${server.label}`, members, async () => {
+    await driver(endpoints.join(","), "steady-fill", API_SERVERS);
+    await settle(members);
+  });
+  const load = await supervise(`steady load, ${server.label}`, members, () =>
+    driver(endpoints.join(","), "steady", API_SERVERS),
+  );
+  yield {
+    step: `${title}, ${String(rate)} updates per second`,
+    figures: { ...load, ...meter.figures(load["valueBytes"] ?? Number.NaN) },
+    histograms: JSON.parse(readFileSync(histogramFile, "utf8")) as Record<string, Histogram>,
+  };
+}
+
+async function issueCertificate(folder: string): Promise<ClientTls> {
+  const ca = await TestCA.make(folder, "bench");
+  return { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
+}

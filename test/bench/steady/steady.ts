@@ -1,0 +1,31 @@
+import { compare } from "../production/comparison.ts";
+import { diskShortage, FIXED_BYTES } from "../production/disk.ts";
+import { STEADY_LAYOUT } from "./layout.ts";
+import { parseOptions } from "./options.ts";
+import { runCase, storeBytes } from "./run-case.ts";
+
+/** Runs `npm run bench -- steady`. */
+export async function steady(args: readonly string[]): Promise<void> {
+  const options = parseOptions(args);
+  const { cases, pods, seconds, warmUpSeconds, compactEverySeconds } = options;
+  for (const steadyCase of cases) {
+    // A member holds each value in its log and in its store.
+    const shortage = diskShortage(steadyCase.members * (2 * storeBytes(steadyCase, options) + FIXED_BYTES));
+    if (shortage !== undefined) throw new Error(`the run ${shortage}. Use fewer --pods or another TMPDIR`);
+  }
+  await compare({
+    ...options,
+    title: "Steady Kubernetes traffic",
+    args: ["steady", ...args],
+    workload: [
+      ["Store", `${pods.toLocaleString("en-US")} pods, compacted every ${String(compactEverySeconds)} s`],
+      ["Load", `${String(seconds)} s after a warm-up of ${String(warmUpSeconds)} s`],
+      ["Method", "The p99 of updates and of watch delays pools all rounds. Other figures are medians of the rounds"],
+    ],
+    layout: STEADY_LAYOUT,
+    runs: cases.map((steadyCase) => ({
+      name: steadyCase.title,
+      run: (server, driverProgram) => runCase(steadyCase, options, server, driverProgram),
+    })),
+  });
+}

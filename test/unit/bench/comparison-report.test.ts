@@ -1,0 +1,60 @@
+import { expect, test } from "vitest";
+import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts";
+import { pooledPercentile, type Histogram } from "../../bench/production/histogram.ts";
+import { summarizeFigure, type Sample } from "../../bench/production/summary.ts";
+import { comparisonTable } from "../../bench/production/table.ts";
+import { STEADY_LAYOUT } from "../../bench/steady/layout.ts";
+
+function steadySample(server: string, round: number, updateMedianMs: number, histogram: Histogram): Sample {
+  const figures = { updateMedianMs, updateP99Ms: pooledPercentile([histogram], 99) };
+  return { round, server, step: "one member", figures, histograms: { updateP99Ms: histogram } };
+}
+
+const STEADY_SAMPLES = [
+  ...[1, 2, 3].map((round) => steadySample("etcd", round, 2, { 2: 90, 10: 10 })),
+  steadySample("Kvorum", 1, 1, { 1: 100 }),
+  steadySample("Kvorum", 2, 1.5, { 1.5: 100 }),
+  steadySample("Kvorum", 3, 4, { 4: 90, 50: 10 }),
+];
+
+test("a pooled percentile orders the buckets by their value, and weights each round by its samples", () => {
+  const histograms = [
+    { "9.5": 97, "1.2e+04": 1 },
+    { "100": 1, "9.5": 1 },
+  ];
+  expect([50, 98, 99, 100].map((percent) => pooledPercentile(histograms, percent))).toEqual([9.5, 9.5, 100, 12_000]);
+});
+
+test("there is no percentile without samples", () => {
+  expect(pooledPercentile([{}], 99)).toBeNaN();
+});
+
+test("a stall in one round shows in the pooled p99, although the median of the rounds would hide it", () => {
+  expect(summarizeFigure(STEADY_SAMPLES, "updateP99Ms", "Kvorum", "etcd")).toEqual({ value: 50, ratio: 5 });
+});
+
+test("the steady table has the median of the rounds and the pooled p99, and marks a missed target", () => {
+  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], STEADY_LAYOUT).split("\n")).toEqual([
+    "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
+    "| --- | --- | --- | --- | --- | --- |",
+    "| one member | update, median ms | 2 | 1.5 | 0.75 | at most 1.0 |",
+    "|  | update, p99 ms | 10 | 50 | 5.00 **missed** | at most 1.0 |",
+  ]);
+});
+
+test("the cold table has a target for each rate", () => {
+  const rates = [
+    [FILL, "megabytesPerSecond"],
+    [RANDOM_GET, "perSecond"],
+    [LIST, "perSecond"],
+  ] as const;
+  const samples = rates.flatMap(([step, figure]) => [
+    { round: 1, server: "etcd", step, figures: { [figure]: 10 } },
+    { round: 1, server: "Kvorum", step, figures: { [figure]: 15 } },
+  ]);
+  expect(comparisonTable(samples, ["etcd", "Kvorum"], COLD_LAYOUT).split("\n").slice(2)).toEqual([
+    `| ${FILL} | MB of values per second | 10 | 15 | 1.50 | at least 1.0 |`,
+    `| ${RANDOM_GET} | per second | 10 | 15 | 1.50 | at least 1.2 |`,
+    `| ${LIST} | per second | 10 | 15 | 1.50 **missed** | at least 2.0 |`,
+  ]);
+});
