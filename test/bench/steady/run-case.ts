@@ -18,6 +18,8 @@ const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
 /** Upper estimates for the objects of `driver/resources.go`. A pod's bytes include its share of a node and a lease. */
 const BYTES_PER_POD = 7500;
 const BYTES_PER_UPDATE = 3500;
+/** Under TLS, etcd serves gRPC much faster if its HTTP API has another port. */
+const SEPARATE_HTTP_PORT = "--listen-client-http-urls=https://127.0.0.1:0";
 
 /** Estimates the bytes that one member stores if it never reclaims any. */
 export function storeBytes({ rate }: SteadyCase, { pods, seconds, warmUpSeconds }: Options): number {
@@ -42,7 +44,8 @@ export async function* runCase(
     ...(tls && { tls }),
     ...(relays && { advertisedPeerPort: (_index: number, peerPort: number) => relays.start(peerPort) }),
   };
-  const { members, endpoints, folder } = await startCluster(server, layout, cleanUp);
+  const serverFlags = tls && !server.binary.isKvorum ? [SEPARATE_HTTP_PORT, ...server.flags] : server.flags;
+  const { members, endpoints, folder } = await startCluster({ ...server, flags: serverFlags }, layout, cleanUp);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
   const histogramFile = join(scratch, "histograms.json");
   const flags = {
