@@ -9,7 +9,7 @@ import { LocalSnapshotter } from "../replica/snapshots/local-snapshotter.ts";
 import type { Log } from "../ports/log.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
-import { Pins } from "../replica/store/pins.ts";
+import { Pins } from "../base/pins.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";

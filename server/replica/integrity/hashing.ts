@@ -6,7 +6,7 @@ import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import { NodeStats } from "../node-stats.ts";
-import type { Pins } from "../store/pins.ts";
+import type { Pins } from "../../base/pins.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
 import { readAhead } from "../../data-dir/store/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";

@@ -18,7 +18,7 @@ import { importDatabase, positionRows } from "../../data-dir/store/import-databa
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import { writeStoreIdentity, type LogIdentity } from "../../data-dir/safeguards/identity-marker.ts";
 import { NodeStats } from "../node-stats.ts";
-import type { Pins } from "../store/pins.ts";
+import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import { meteredStore } from "../../data-dir/store/metered-store.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";

@@ -11,7 +11,7 @@ import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "
 import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import { NodeStats } from "../node-stats.ts";
-import type { Pins } from "../store/pins.ts";
+import type { Pins } from "../../base/pins.ts";
 import { readAhead } from "../../data-dir/store/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";

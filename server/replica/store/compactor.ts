@@ -6,7 +6,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Hashing } from "../integrity/hashing.ts";
 import { NodeStats } from "../node-stats.ts";
 import { nextIteration, pause } from "../../ports/pause.ts";
-import type { Pins } from "./pins.ts";
+import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";

@@ -4,7 +4,7 @@ import { SMALL_RESPONSE_BYTES } from "../../memory/limits.ts";
 import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
 import type { ResponseBudget } from "../../memory/response-budget.ts";
-import type { Pins } from "./pins.ts";
+import type { Pins } from "../../base/pins.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";

@@ -9,7 +9,7 @@ import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import type { Pins, Unpin } from "./pins.ts";
+import type { Pins, Unpin } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";

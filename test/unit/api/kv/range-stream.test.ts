@@ -10,7 +10,7 @@ import {
   type RangeStreamResponse,
 } from "../../../../server/proto/gen/rpc_pb.js";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 

@@ -4,7 +4,7 @@ import { ScanAbortedError } from "../../../../server/backend/scan-aborted-error.
 import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
 import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
 import { Hashing, type HashingOptions } from "../../../../server/replica/integrity/hashing.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import type { Store } from "../../../../server/backend/store.ts";
 import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { SnapshotInstaller } from "../../../../server/replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../../../../server/replica/snapshots/snapshot-source.ts";

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { rowKey } from "../../../../server/backend/revision.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";
 import { SnapshotSource, type TakenSnapshot } from "../../../../server/replica/snapshots/snapshot-source.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";

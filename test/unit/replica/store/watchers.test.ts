@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
-import { Pins } from "../../../../server/replica/store/pins.ts";
+import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
