@@ -71,6 +71,12 @@ const RESERVED_FLAGS: ReadonlySet<string> = new Set([
  */
 const DEFAULT_COMPATIBILITY_FLAG = "--compatibility=3.6";
 
+/**
+ * A new data directory gets format 1 unless the flags enable value files, because a newer image alone must not change
+ * the format of a cluster's replacement members.
+ */
+const DEFAULT_VALUE_FILES_FLAG = "--value-files=off";
+
 const OLD_SKIP_SAN_FLAG = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
 
 /** Returns the URL at which peers reach the member. */
@@ -97,7 +103,7 @@ export function memberConfig(
   // compatibility mode 3.6 rejects setting both names.
   const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
-    args: [DEFAULT_COMPATIBILITY_FLAG, ...userFlags, ...derivedFlags(pod)],
+    args: [DEFAULT_COMPATIBILITY_FLAG, DEFAULT_VALUE_FILES_FLAG, ...userFlags, ...derivedFlags(pod)],
     env: {},
     readFile: () => "",
   });

@@ -1,3 +1,4 @@
+import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import { isValidBcryptCost, parseAuthToken } from "./features/auth-token.ts";
 import type { AuthTokenConfig } from "./features/auth-token.ts";
 import { parseAutoCompaction } from "./features/auto-compaction.ts";
@@ -107,6 +108,7 @@ function membershipSection(settings: Settings, peerUrls: readonly ServerUrl[], m
 function limitsSection(settings: Settings) {
   return {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
+    valueFiles: settings.get("value-files") as ValueFilesMode,
     valueCacheBytes: settings.get("value-cache-bytes"),
     backendBatchIntervalMs: settings.get("backend-batch-interval"),
     backendBatchLimit: settings.get("backend-batch-limit"),

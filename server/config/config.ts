@@ -1,3 +1,4 @@
+import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { Compatibility } from "../base/compatibility.ts";
 import type { AuthTokenConfig } from "./features/auth-token.ts";
 import type { AutoCompaction } from "./features/auto-compaction.ts";
@@ -84,6 +85,7 @@ export interface Config {
    * limit.
    */
   readonly quotaBackendBytes: number;
+  readonly valueFiles: ValueFilesMode;
   /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;
   readonly backendBatchIntervalMs: number;

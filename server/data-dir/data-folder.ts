@@ -2,12 +2,20 @@ import { ExplainedError } from "../base/explained-error.ts";
 import { dirname, join } from "node:path";
 import type { Index } from "../base/ids.ts";
 import type { Disk } from "../ports/disk.ts";
-import { writeDurableFile } from "./durable-file.ts";
+import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
 import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
 
-/** The format version that this release writes. A higher one means that a newer release wrote the data directory. */
-const FORMAT_VERSION = 1;
+/** The versions in `member/format`. A higher one means that a newer release wrote the data directory. */
+export const DataFormat = {
+  /** LevelDB holds every record. */
+  inline: 1,
+  /** Large records are in value files, and LevelDB holds pointers to them. */
+  valueFiles: 2,
+} as const;
+
+/** One of the versions in `DataFormat`. */
+export type DataFormat = (typeof DataFormat)[keyof typeof DataFormat];
 
 const STORE_FOLDER = /^store-([0-9a-f]{16})$/;
 
@@ -84,7 +92,7 @@ export class DataFolderError extends ExplainedError {
 /** Throws a DataFolderError if this release cannot use an existing data directory. It changes nothing. */
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   if (await isPrepared(disk, folder)) {
-    await checkFormat(disk, folder);
+    await readFormat(disk, folder);
     if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcdMessage(folder));
     return;
   }
@@ -128,11 +136,18 @@ export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise
     for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
       await makeDurableFolder(disk, path);
     }
-    await writeDurableFile(disk, formatFile(folder), `${String(FORMAT_VERSION)}\n`);
+    await writeFormat(disk, folder, await lowestFormat(disk, folder));
   }
   // The guard is a directory at etcd's database path that stops etcd from starting here. It must be created after the
   // format file, because without that file older releases mistake the guard for etcd's database.
   await ensureEtcdGuard(disk, folder);
+}
+
+/** Returns the lowest format that fits the files. A store may already exist, if only its format file was lost. */
+async function lowestFormat(disk: Disk, folder: DataFolder): Promise<DataFormat> {
+  const store = await newestStoreFolder(disk, folder);
+  const names = store === undefined ? [] : await disk.list(store);
+  return names.some((name) => name.endsWith(".val")) ? DataFormat.valueFiles : DataFormat.inline;
 }
 
 /** Checks whether a Kvorum member has ever initialized the data directory. */
@@ -144,18 +159,21 @@ function formatFile(folder: DataFolder): string {
   return join(folder.member, "format");
 }
 
-/** Throws a DataFolderError if a newer release wrote the data directory. The format file must exist. */
-export async function checkFormat(disk: Disk, folder: DataFolder): Promise<void> {
+/** Replaces the format file atomically and durably. */
+export function writeFormat(disk: Disk, folder: DataFolder, format: DataFormat): Promise<void> {
+  return writeDurableFile(disk, formatFile(folder), `${String(format)}\n`);
+}
+
+/** Reads the format file. Throws a DataFolderError if it is unreadable, or if a newer release wrote it. */
+export async function readFormat(disk: Disk, folder: DataFolder): Promise<DataFormat> {
   const path = formatFile(folder);
-  const file = await disk.open(path, "read");
-  const text = Buffer.from(await file.read(0, 32)).toString("latin1");
-  await file.close();
-  const version = Number.parseInt(text, 10);
-  if (version <= FORMAT_VERSION) return;
+  const version = Number.parseInt((await readSmallFile(disk, path)) ?? "", 10);
+  if (version <= DataFormat.inline) return DataFormat.inline;
+  if (version === DataFormat.valueFiles) return version;
   throw new DataFolderError(
     Number.isNaN(version)
       ? `data directory ${folder.root}: ${path} does not contain a format version`
       : `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
-          `release supports format ${String(FORMAT_VERSION)}: start the newer release again`,
+          `release supports formats up to ${String(DataFormat.valueFiles)}: start the newer release again`,
   );
 }

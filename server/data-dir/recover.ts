@@ -19,6 +19,7 @@ import {
   syncDirectoryEntries,
   type DataFolder,
 } from "./data-folder.ts";
+import { openInFormat, updateFormat } from "./data-format.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
 import {
   checkLogPositions,
@@ -76,7 +77,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     await prepareDataFolder(disk, folder);
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = verdict.kind === "resume" ? await restart(options, verdict) : undefined;
-    const member = resumed ?? (await firstStart(options));
+    const member = resumed ? await updateFormat(options, resumed) : await firstStart(options);
     // The removal marker records that peers reported this member as removed. Such reports do not apply to a new member,
     // and --force-new-cluster overrides them.
     if (member.isFirstStart || options.forcesNewCluster) await removalMarker.clear();
@@ -101,7 +102,7 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
   const logIdentity = verdict.log.identity ?? newLogIdentity(verdict.log.contents, options.random);
   const storeInfo = verdict.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
   const store = verdict.store
-    ? await options.openStore(storeInfo.folder)
+    ? await openInFormat(options, storeInfo.folder)
     : await makeStore(options, storeInfo.folder, logIdentity);
   try {
     const machine = new StateMachine({ ...options.machine, memberId: selfId });

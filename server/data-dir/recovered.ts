@@ -1,7 +1,7 @@
 import type { ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
+import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
-import type { Store } from "../backend/store.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -9,6 +9,7 @@ import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { FindEarlyPeers, InitialCluster } from "./bootstrap/bootstrap.ts";
 import type { DataFolder } from "./data-folder.ts";
+import type { OpenStore } from "./data-format.ts";
 import type { LogIdentity } from "./safeguards/identity-marker.ts";
 import type { RecoveredLog } from "../ports/log.ts";
 import type { RemovalMarker } from "./safeguards/removal-marker.ts";
@@ -20,7 +21,9 @@ export interface RecoverOptions {
   readonly disk: Disk;
   readonly folder: DataFolder;
   readonly walSegmentBytes?: number | undefined;
-  readonly openStore: (folder: string) => Promise<Store>;
+  readonly openStore: OpenStore;
+  /** Defaults to `auto`. */
+  readonly valueFiles?: ValueFilesMode | undefined;
   /** The state machine's options, without `memberId`, which comes from the data directory or the bootstrap. */
   readonly machine: Omit<StateMachineOptions, "memberId">;
   readonly cluster: InitialCluster;

@@ -29,6 +29,7 @@ export function nodeConfig(config: Config): NodeConfig {
     },
     clusterState: config.initialClusterState,
     forcesNewCluster: config.forceNewCluster,
+    valueFiles: config.valueFiles,
     bootstrapDefragBytes: config.bootstrapDefragThresholdMegabytes * MEGABYTE || undefined,
     compatibility: config.compatibility,
     hasFastKeepAlive: config.featureGates.FastLeaseKeepAlive,

@@ -1,7 +1,7 @@
 import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
-import type { Store } from "../backend/store.ts";
+import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { LogStats } from "../consensus/log-stats.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
@@ -12,6 +12,7 @@ import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
 import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
 import type { DataFolder } from "../data-dir/data-folder.ts";
+import type { OpenStore } from "../data-dir/data-format.ts";
 import type { NodeStats } from "../replica/node-stats.ts";
 import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
@@ -28,6 +29,8 @@ export interface NodeConfig {
   readonly clusterState: "new" | "existing";
   /** Whether to create a one-member cluster from the contents of the data directory. */
   readonly forcesNewCluster?: boolean | undefined;
+  /** Defaults to `auto`. */
+  readonly valueFiles?: ValueFilesMode | undefined;
   /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;
@@ -85,7 +88,7 @@ export interface NodeDependencies {
   /** The size at which the WAL starts a new segment. Defaults to etcd's. */
   readonly walSegmentBytes?: number | undefined;
   readonly lock: (folder: string) => Promise<DiskLock>;
-  readonly openStore: (folder: string) => Promise<Store>;
+  readonly openStore: OpenStore;
   readonly clock: Clock;
   /** A separate clock for work that is done on behalf of clients. Defaults to `clock`. */
   readonly clientClock?: Clock | undefined;

@@ -15,7 +15,7 @@ import type { Recovered } from "../data-dir/recovered.ts";
 export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {
   const { clock } = dependencies;
   const stats = dependencies.stats ?? new NodeStats({ nowMs: () => clock.monotonicMs() });
-  const { cluster, clusterState, forcesNewCluster } = config;
+  const { cluster, clusterState, forcesNewCluster, valueFiles } = config;
   const machine = { ...machineOptions(config), stats: stats.mvcc };
   const recovered = await recover({
     ...dependencies,
@@ -24,6 +24,7 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
     cluster,
     clusterState,
     forcesNewCluster,
+    valueFiles,
   });
   try {
     await defragmentAtStart(recovered, config, dependencies);

@@ -10,6 +10,7 @@ import type { Log } from "../ports/log.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { Pins } from "../base/pins.ts";
+import { openInFormat } from "../data-dir/data-format.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
@@ -101,7 +102,7 @@ export function makeStateComponents(
     installer: new SnapshotInstaller({
       disk,
       folder,
-      openStore: dependencies.openStore,
+      openStore: (path) => openInFormat(dependencies, path),
       logIdentity: recovered.logIdentity,
       machine,
       workQueue,

@@ -112,6 +112,7 @@ async function fetchAndRestore(
     await restoreSnapshot({
       disk: dependencies.disk,
       openStore: dependencies.openMemberStore,
+      valueFiles: "off",
       file: path,
       folder: dataFolder(options.dataFolder, undefined),
       hasSeparateWalFolder: false,

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { VALUE_FILES_MODES } from "../../base/value-files-mode.ts";
 import { parseInitialCluster } from "../../config/cluster/initial-cluster.ts";
 import type { Parsed } from "../../config/parsed.ts";
 import { parseServerUrls } from "../../config/values/server-url.ts";
@@ -28,6 +29,7 @@ interface RestoreFlags {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: string;
+  readonly valueFiles: string;
   readonly skipHashCheck?: boolean;
   readonly bumpRevision: string;
   readonly markCompacted?: boolean;
@@ -63,6 +65,11 @@ export function addRestoreCommand(snapshot: Command): void {
       "0",
     )
     .option("--mark-compacted", "with --bump-revision, mark the history up to the new revision as compacted")
+    .option(
+      "--value-files <auto|on|off>",
+      'whether to keep large values in value files; "off" writes format 1, which older releases can open',
+      "auto",
+    )
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility with etcd; has no effect", "10737418240")
     .addHelpText(
       "after",
@@ -96,6 +103,11 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   if (bumpRevision > 0 !== (flags.markCompacted ?? false)) {
     throw new CommandError("--mark-compacted required if --revision-bump > 0", ExitCode.badArguments);
   }
+  const valueFiles = VALUE_FILES_MODES.find((mode) => mode === flags.valueFiles);
+  if (!valueFiles) {
+    const message = `--value-files must be one of ${VALUE_FILES_MODES.join(", ")}, not ${JSON.stringify(flags.valueFiles)}`;
+    throw new CommandError(message, ExitCode.badArguments);
+  }
   const cluster = await initialCluster(flags);
   const dataDir = flags.dataDir || `${flags.name}.etcd`;
   const folder = dataFolder(dataDir, flags.walDir || undefined);
@@ -104,7 +116,7 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   const logFields = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
   toolLog("info", "restoring snapshot", logFields);
   const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
-  const target = { ...storage, cluster, bumpRevision };
+  const target = { ...storage, cluster, bumpRevision, valueFiles };
   if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
     await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));

@@ -3,7 +3,7 @@ import type { Store } from "../../backend/store.ts";
 import { openLeveldownStore } from "../../host/leveldb/leveldown-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { checkFormat, dataFolder, newestStoreFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";
@@ -40,7 +40,7 @@ export async function withStoppedMember<T>(
   try {
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
-    await checkFormat(nodeDisk, folder);
+    await readFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
       throw new CommandError(

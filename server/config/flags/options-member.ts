@@ -1,5 +1,6 @@
 import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
 import { formatMinorVersion } from "../../base/minor-version.ts";
+import { VALUE_FILES_MODES } from "../../base/value-files-mode.ts";
 import type { Option } from "./option.ts";
 
 /** Flags for the member's name, storage, listeners and limits. */
@@ -149,6 +150,17 @@ export const MEMBER_OPTIONS = [
       "Size, in bytes, up to which reads can grow the value cache. 0 means a quarter of the container's memory limit, " +
       "or less below 832 MiB. " +
       "Without a limit, it means a quarter of the machine's memory, and at most 512 MiB.",
+  },
+  {
+    name: "value-files",
+    kind: "string",
+    default: "auto",
+    choices: VALUE_FILES_MODES,
+    status: "works",
+    help:
+      'Whether the store keeps large values in value files, which is format 2 of the data directory. "auto" uses ' +
+      'them in a new data directory. "on" also enables them in an existing one, which older releases then cannot ' +
+      'open. "off" gives a new data directory format 1.',
   },
   {
     name: "max-txn-ops",

@@ -6,6 +6,7 @@ import type { Disk } from "../../ports/disk.ts";
 import { removeWal, Wal, walExists } from "../../wal/wal.ts";
 import { bootstrapExisting, bootstrapNew, type BootstrapState } from "./bootstrap.ts";
 import { removeLeftovers, storeFolder, syncDirectoryEntries, type DataFolder } from "../data-folder.ts";
+import { chooseFormat, openInFormat } from "../data-format.ts";
 import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
 import { makeDurableFolder } from "../durable-folder.ts";
 import {
@@ -40,6 +41,7 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
       ? await bootstrapNew(cluster, calls, findEarlyPeers)
       : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
   await discardStores(disk, folder);
+  await chooseFormat(options);
   const origin = clusterState === "new" ? EMPTY_ORIGIN : undefined;
   const { wal, logIdentity } =
     (await reuseEmptyWal(options, identity, origin)) ?? (await makeWal(options, identity, origin));
@@ -69,17 +71,18 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
  * renames the store to `path`.
  */
 export async function makeStore(
-  { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
+  options: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
   path: string,
   logIdentity: LogIdentity,
 ): Promise<Store> {
+  const { disk, folder } = options;
   const temporaryPath = join(folder.snapshots, "store-first");
   await disk.remove(temporaryPath);
-  await (await openStore(temporaryPath)).close();
+  await (await openInFormat(options, temporaryPath)).close();
   await writeStoreIdentity(disk, temporaryPath, { ...logIdentity, bornAt: 0, walFolder: folder.wal });
   await disk.rename(temporaryPath, path);
   await disk.syncFolder(folder.member);
-  return openStore(path);
+  return openInFormat(options, path);
 }
 
 /**

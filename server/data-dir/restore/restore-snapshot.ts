@@ -3,6 +3,7 @@ import { messageOf } from "../../base/message-of.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { hexId, type Index, type Term } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
+import type { ValueFilesMode } from "../../base/value-files-mode.ts";
 import { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, META, splitBucketKey } from "../../backend/buckets.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
@@ -16,6 +17,7 @@ import { SnapshotError } from "../../snapshot/snapshot-error.ts";
 import { Wal } from "../../wal/wal.ts";
 import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
 import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "../data-folder.ts";
+import { chooseFormat, openInFormat, type OpenStore } from "../data-format.ts";
 import { isMembershipBucket, OriginHasher } from "../safeguards/data-origin.ts";
 import { importDatabase, positionRows } from "../store/import-database.ts";
 import { loadStore } from "../store/load-store.ts";
@@ -38,7 +40,9 @@ const READ_BYTES = 1024 * 1024;
 /** The destination of a restore, and the cluster that it creates. */
 export interface RestoreTarget {
   readonly disk: Disk;
-  readonly openStore: (folder: string) => Promise<Store>;
+  readonly openStore: OpenStore;
+  /** The restored data directory has value files unless this is `off`. */
+  readonly valueFiles: ValueFilesMode;
   readonly folder: DataFolder;
   readonly hasSeparateWalFolder: boolean;
   readonly cluster: InitialCluster;
@@ -157,11 +161,13 @@ async function buildDataDirectory(options: RestoreTarget, source: RestoreSource)
     await disk.remove(member);
     await disk.remove(wal);
     await prepareDataFolder(disk, temporaryFolder);
+    const staging = { ...options, folder: temporaryFolder };
+    await chooseFormat(staging);
     await source.check();
     const identity = newClusterIdentity(options.cluster);
     const origin = new OriginHasher(options.bumpRevision);
     const store = storeFolder(temporaryFolder, 0);
-    await makeStore(options, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
+    await makeStore(staging, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
     const logIdentity = newLogIdentity(identity, options.random, origin.origin());
     await writeStoreIdentity(disk, store, {
       ...logIdentity,
@@ -195,7 +201,7 @@ async function makeStore(
   path: string,
   identity: BootstrapState,
 ): Promise<void> {
-  const store = await options.openStore(path);
+  const store = await openInFormat(options, path);
   try {
     let lastRevision = 0;
     await importDatabase(source.rows(), store, {

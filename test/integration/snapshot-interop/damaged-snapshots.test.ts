@@ -65,7 +65,13 @@ test.each(GOLDENS)(
         hasSeparateWalFolder: false,
         disk: nodeDisk,
       };
-      const options = { ...target, openStore: openLeveldownStore, file, cluster: CLUSTER, bumpRevision: 0 };
+      const options = {
+        ...target,
+        openStore: (path: string) => openLeveldownStore(path),
+        file,
+        cluster: CLUSTER,
+        bumpRevision: 0,
+      };
       // The hash check detects every kind of damage.
       expect(await outcome(() => restoreSnapshot({ ...options, skipHashCheck: false })), description).toBe("refused");
       expect(readdirSync(folder), description).toEqual(["damaged.db"]);

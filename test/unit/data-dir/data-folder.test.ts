@@ -24,8 +24,19 @@ describe("the data directory", () => {
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
     const file = await disk.open("/data/member/format", "write");
-    await file.write([Buffer.from("2\n")], 0);
+    await file.write([Buffer.from("3\n")], 0);
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
+  });
+
+  test.each([
+    ["000005.ldb", "1\n"],
+    ["000001.val", "2\n"],
+  ])("a store with the file %s gets the lowest format that fits it if its format file is lost", async (name, text) => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member/store-0000000000000000");
+    await disk.open(`/data/member/store-0000000000000000/${name}`, "create");
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await readSmallFile(disk, "/data/member/format")).toBe(text);
   });
 
   test("a directory that etcd wrote is rejected", async () => {

@@ -3,6 +3,8 @@ import { describe, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { bucketKey, META } from "../../../server/backend/buckets.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
+import type { ValueFilesMode } from "../../../server/base/value-files-mode.ts";
+import { readSmallFile } from "../../../server/data-dir/durable-file.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { hasStoredMembership } from "../../../server/data-dir/safeguards/inspect-data.ts";
 import { recover } from "../../../server/data-dir/recover.ts";
@@ -67,9 +69,17 @@ class TestHost {
   readonly #startOptions: StartOptions;
   #disk = new SimulatedDisk();
   calls = 0;
+  valueFiles: ValueFilesMode = "auto";
+  /** Whether the store that was opened last writes value files. */
+  writesValueFiles: boolean | undefined;
+  readonly warnings: string[] = [];
 
   constructor(startOptions: StartOptions) {
     this.#startOptions = startOptions;
+  }
+
+  format(): Promise<string | undefined> {
+    return readSmallFile(this.#disk, "/data/member/format");
   }
 
   hasLog(): Promise<boolean> {
@@ -111,7 +121,8 @@ class TestHost {
     const recovering = recover({
       disk,
       machine,
-      logger,
+      logger: { ...logger, warn: (message) => void this.warnings.push(message) },
+      valueFiles: this.valueFiles,
       clock: process,
       random: this.#random,
       forcesNewCluster,
@@ -119,7 +130,10 @@ class TestHost {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: 4096,
       lock: (path) => disk.lock(path),
-      openStore: (path) => this.#stores.open(disk, process, path, { doesSyncLie: false }),
+      openStore: (path, { writesValueFiles }) => {
+        this.writesValueFiles = writesValueFiles;
+        return this.#stores.open(disk, process, path, { doesSyncLie: false });
+      },
     });
     return Promise.race([recovering, process.death.catch(() => undefined)]);
   }
@@ -214,6 +228,71 @@ describe("recover", () => {
           0,
         ]);
       }
+    }
+  });
+});
+
+async function startedHost(...modes: readonly ValueFilesMode[]): Promise<TestHost> {
+  const host = new TestHost(NEW_CLUSTER);
+  for (const mode of modes) {
+    host.valueFiles = mode;
+    await host.recover();
+  }
+  return host;
+}
+
+describe("the format of the data directory", () => {
+  test.each([
+    [["auto"], 2],
+    [["on"], 2],
+    [["off"], 1],
+    [["off", "auto"], 1],
+    [["off", "on"], 2],
+    [["off", "on", "auto"], 2],
+    [["auto", "off"], 2],
+  ] as const)("is, after starts with --value-files set to %j, format %i", async (modes, format) => {
+    const host = await startedHost(...modes);
+    host.cutPower();
+    expect([await host.format(), host.writesValueFiles]).toEqual([`${String(format)}\n`, format === 2]);
+    expect(host.warnings).toHaveLength(format === 2 && modes.at(-1) === "off" ? 1 : 0);
+  });
+
+  test("stays 1 if the start that should raise it is refused", async () => {
+    const host = await startedHost("off");
+    const { replica } = must(await host.recover());
+    const version = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("9.9.0") };
+    await replica.store.write([version], { sync: true });
+    host.valueFiles = "on";
+    await expect(host.recover()).rejects.toThrow("its store cannot be used");
+    expect([await host.format(), host.writesValueFiles]).toEqual(["1\n", false]);
+  });
+
+  test("is durably 2 before a store writes value files, wherever the power fails", async () => {
+    const { calls: totalCalls } = await startedHost("off", "on");
+    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
+      const host = await startedHost("off");
+      host.valueFiles = "on";
+      await host.recover(crashAt);
+      host.cutPower();
+      expect(host.writesValueFiles ? ["2\n"] : ["1\n", "2\n"]).toContain(await host.format());
+      expect((await host.recover())?.isFirstStart).toBe(false);
+      expect([await host.format(), host.writesValueFiles]).toEqual(["2\n", true]);
+    }
+  });
+
+  test.each([
+    ["auto", "off"],
+    ["off", "auto"],
+  ] as const)("follows the start that completes an interrupted first start (%s, then %s)", async (first, second) => {
+    const { calls: totalCalls } = await startedHost(first);
+    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
+      const host = new TestHost(NEW_CLUSTER);
+      host.valueFiles = first;
+      await host.recover(crashAt);
+      host.cutPower();
+      host.valueFiles = second;
+      const decisiveMode = must(await host.recover()).isFirstStart ? second : first;
+      expect([crashAt, await host.format()]).toEqual([crashAt, decisiveMode === "off" ? "1\n" : "2\n"]);
     }
   });
 });

@@ -9,17 +9,25 @@ const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8
   .split("\n");
 
 describe("the table of options", () => {
-  test("has exactly the 136 flags of etcd 3.6, three of our own, config-file and version", () => {
+  test("has exactly the 136 flags of etcd 3.6, four of our own, config-file and version", () => {
     expect(etcdFlags).toHaveLength(136);
     expect(ALL_FLAGS.map(({ name }) => name).toSorted()).toEqual(
-      [...etcdFlags, "compatibility", "connection-threads", "value-cache-bytes", "config-file", "version"].toSorted(),
+      [
+        ...etcdFlags,
+        "compatibility",
+        "connection-threads",
+        "value-cache-bytes",
+        "value-files",
+        "config-file",
+        "version",
+      ].toSorted(),
     );
   });
 
   test("lists every flag of etcd once under a heading", () => {
     const listed = OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name));
     expect(listed.toSorted()).toEqual(
-      [...etcdFlags, "compatibility", "connection-threads", "value-cache-bytes"].toSorted(),
+      [...etcdFlags, "compatibility", "connection-threads", "value-cache-bytes", "value-files"].toSorted(),
     );
   });
 
