@@ -183,7 +183,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     const { session, options } = this.caller;
     const sharedEncoding = this.method.encodeShared?.(message);
     const bytes = sharedEncoding?.own ?? this.method.encode(message);
-    const length = bytes.length + (sharedEncoding?.shared.length ?? 0);
+    const length = sharedEncoding?.length ?? bytes.length;
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
     if (this.record) [this.record.response, this.record.responseBytes] = [message, length];
     options.onSent?.(this.method, length);
@@ -192,7 +192,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.#hasSentHeaders = true;
     session.streams.send(this.stream, messagePrefix(length));
     session.streams.send(this.stream, bytes);
-    if (sharedEncoding) session.streams.send(this.stream, sharedEncoding.shared);
+    if (sharedEncoding) for (const part of sharedEncoding.shared) session.streams.send(this.stream, part);
     session.flushSoon();
   }
 

@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
 import { isBorrowedBuffer } from "../base/buffer-pool.ts";
+import { Fifo } from "../base/fifo.ts";
 import { DEFAULT_WINDOW_BYTES, Flag, FrameType, MAX_FRAME_BYTES } from "./frame.ts";
 import type { HeaderEncoder } from "./header-encoder.ts";
 import type { HeaderField } from "./header-field.ts";
@@ -28,11 +29,11 @@ export class DataSender<Owner> {
   frameCount = 0;
   /** The unsent bytes queued on all streams. */
   queuedBytes = 0;
-  /** The estimated memory that the queued parts use. A part counts in full until its last byte is sent. */
+  /** The estimated memory that the queued parts of all streams use. */
   queueMemoryBytes = 0;
   /**
-   * An upper limit on the length of a single part as it is counted in `queueMemoryBytes`. Set this before sending
-   * anything.
+   * An upper limit on what one stream adds to `queueMemoryBytes`. A stream queues at most one large message, which may
+   * have many parts. Set this before sending anything.
    */
   maxCountedBytes = Infinity;
   readonly #output: Output;
@@ -68,10 +69,10 @@ export class DataSender<Owner> {
       this.#write(stream, bytes);
       return;
     }
-    (stream.queuedParts ??= []).push(bytes);
+    (stream.queuedParts ??= new Fifo()).push(bytes);
     stream.queuedBytes += bytes.length;
     this.queuedBytes += bytes.length;
-    this.queueMemoryBytes += this.#memoryCost(bytes);
+    this.#addQueueMemory(stream, bytes.length + PART_OVERHEAD_BYTES);
     this.#enqueueIfReady(stream);
   }
 
@@ -95,7 +96,7 @@ export class DataSender<Owner> {
   /** Discards a stream's unsent data. */
   drop(stream: Stream<Owner>): void {
     this.queuedBytes -= stream.queuedBytes;
-    for (const part of stream.queuedParts ?? []) this.queueMemoryBytes -= this.#memoryCost(part);
+    this.#addQueueMemory(stream, 0 - stream.queueMemoryBytes);
     stream.firstPartOffset = 0;
     stream.queuedParts = undefined;
     stream.queuedBytes = 0;
@@ -136,9 +137,7 @@ export class DataSender<Owner> {
   #sendFrame(stream: Stream<Owner>): void {
     const queuedParts = must(stream.queuedParts, "a stream with unsent bytes has queued parts");
     let availableBytes = Math.min(this.window, stream.sendWindow, MAX_FRAME_BYTES);
-    let sentPartCount = 0;
-    while (availableBytes > 0 && sentPartCount < queuedParts.length) {
-      const part = must(queuedParts[sentPartCount]);
+    for (let part = queuedParts.peek(); part && availableBytes > 0; part = queuedParts.peek()) {
       const length = Math.min(part.length - stream.firstPartOffset, availableBytes);
       this.#write(stream, part.subarray(stream.firstPartOffset, stream.firstPartOffset + length));
       stream.queuedBytes -= length;
@@ -147,11 +146,10 @@ export class DataSender<Owner> {
       stream.firstPartOffset += length;
       if (stream.firstPartOffset < part.length) break;
       stream.firstPartOffset = 0;
-      this.queueMemoryBytes -= this.#memoryCost(part);
+      this.#addQueueMemory(stream, -(part.length + PART_OVERHEAD_BYTES));
       if (isBorrowedBuffer(part)) this.#sentPooledBuffers.push(part);
-      sentPartCount++;
+      queuedParts.take();
     }
-    queuedParts.splice(0, sentPartCount);
     if (stream.queuedBytes > 0) {
       this.#enqueueIfReady(stream);
       return;
@@ -170,8 +168,10 @@ export class DataSender<Owner> {
     this.#output.data(stream.id, bytes);
   }
 
-  #memoryCost(part: Uint8Array): number {
-    return Math.min(part.length, this.maxCountedBytes) + PART_OVERHEAD_BYTES;
+  #addQueueMemory(stream: Stream<Owner>, bytes: number): void {
+    const countedBytes = Math.min(stream.queueMemoryBytes, this.maxCountedBytes);
+    stream.queueMemoryBytes += bytes;
+    this.queueMemoryBytes += Math.min(stream.queueMemoryBytes, this.maxCountedBytes) - countedBytes;
   }
 
   #enqueueIfReady(stream: Stream<Owner>): void {

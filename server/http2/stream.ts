@@ -1,3 +1,4 @@
+import type { Fifo } from "../base/fifo.ts";
 import type { HeaderField } from "./header-field.ts";
 
 /** One request and its response. `Owner` is the type of its handler. */
@@ -20,8 +21,10 @@ export class Stream<Owner> {
   unacknowledgedBytes = 0;
 
   /** Data that is waiting for flow control or for other streams. Only `DataSender` accesses it. */
-  queuedParts: Uint8Array[] | undefined;
+  queuedParts: Fifo<Uint8Array> | undefined;
   queuedBytes = 0;
+  /** The estimated memory that the queued parts use. A part counts in full until its last byte is sent. */
+  queueMemoryBytes = 0;
   /** The number of bytes of the first queued part that have already been sent. */
   firstPartOffset = 0;
   /** The trailers to send after the queued data, or undefined if none are pending. */

@@ -21,6 +21,12 @@ export class RevisionMap<V> {
     else this.#getOrCreateSubMap(main).set(sub, value);
   }
 
+  delete(main: Revision, sub: number): void {
+    if (fitsInNumber(main, sub)) return void this.#byNumber.delete(main * SUBS_PER_MAIN + sub);
+    const bySub = this.#byMain.get(main);
+    if (bySub?.delete(sub) === true && bySub.size === 0) this.#byMain.delete(main);
+  }
+
   #getOrCreateSubMap(main: Revision): Map<number, V> {
     let bySub = this.#byMain.get(main);
     if (!bySub) this.#byMain.set(main, (bySub = new Map()));

@@ -30,7 +30,11 @@ const CACHED_ENCODING = Symbol("cached encoding");
  */
 const MAX_CACHED_LIST_BYTES = 64 * 1024;
 
+/** The property that marks an event whose encoding a message has used, so that its allocation is reported once. */
+const IS_SENT = Symbol("is sent");
+
 type EventList = readonly Event[] & { [CACHED_ENCODING]?: Uint8Array };
+type CachedEvent = Event & { [CACHED_ENCODING]?: Uint8Array; [IS_SENT]?: boolean };
 
 /** Encodes an etcdserverpb.WatchResponse to the same bytes as the generated codec. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
@@ -39,27 +43,78 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   return writeEventList(beginResponse(response, header, eventListSize(events)), events).buffer;
 }
 
+/** Returns the length of a response's encoding without building it. */
+export function watchResponseSize(response: WatchResponse): number {
+  const otherBytes = encodeWatchResponse({ ...response, events: [] }).length;
+  return response.events.reduce((sum, event) => sum + lengthDelimitedSize(eventSize(event)), otherBytes);
+}
+
 /**
- * Encodes a response so that responses with the same event list share its bytes. Returns undefined if the response or
- * its list is not suitable for sharing.
+ * Encodes a response so that responses with the same events share their bytes. Returns undefined if the response is not
+ * suitable for sharing.
  */
 export function encodeWithSharedEvents(response: WatchResponse): SharedEncoding | undefined {
   const { header, cancelReason } = response;
   const events: EventList = response.events;
-  if (!header || cancelReason !== "" || events.length < 2) return undefined;
+  if (!header || cancelReason !== "" || events.length === 0) return undefined;
   const cached = events[CACHED_ENCODING];
-  const shared = cached ?? encodeAndCacheList(events);
-  if (!shared) return undefined;
+  // Each watcher has its own list of events with previous values, so only the events themselves can be shared.
+  if (!cached && (events.length === 1 || hasPreviousValues(events)))
+    return shareEachEvent(beginResponse(response, header, 0).buffer, events);
+  const list = cached ?? encodeAndCacheList(events);
+  if (!list) return undefined;
   const own = beginResponse(response, header, 0).buffer;
-  return { own, shared, allocatedBytes: own.length + (cached ? 0 : shared.length) };
+  const length = own.length + list.length;
+  return { own, shared: [list], length, allocatedBytes: cached ? own.length : length };
+}
+
+function shareEachEvent(own: Uint8Array, events: readonly CachedEvent[]): SharedEncoding {
+  let length = own.length;
+  let allocatedBytes = own.length;
+  const shared = events.map((event) => {
+    const bytes = cachedEventField(event);
+    length += bytes.length;
+    if (event[IS_SENT] !== true) allocatedBytes += bytes.length;
+    event[IS_SENT] = true;
+    return bytes;
+  });
+  return { own, shared, length, allocatedBytes };
+}
+
+function hasPreviousValues(events: readonly Event[]): boolean {
+  return events.some(({ prevKv }) => prevKv !== undefined);
 }
 
 function encodeAndCacheList(events: EventList): Uint8Array | undefined {
-  // A list with previous values belongs to a single watcher.
-  if (events.some(({ prevKv }) => prevKv !== undefined)) return undefined;
   const size = eventListSize(events);
   if (size > MAX_CACHED_LIST_BYTES) return undefined;
   return (events[CACHED_ENCODING] = writeEventList(new WireWriter(new Uint8Array(size)), events).buffer);
+}
+
+/**
+ * Returns an encoded copy of an event with `prev_kv` added. `previousRecord` is an encoded mvccpb.KeyValue, which is
+ * copied into the encoding as it is. `decode` turns that copy into the `prevKv` field, whose key and value are views of
+ * it. The result therefore holds the previous value once, and does not keep the buffer of `previousRecord` alive.
+ */
+export function withPreviousRecord(
+  event: Event,
+  previousRecord: Uint8Array,
+  decode: (record: Uint8Array) => KeyValue,
+): Event {
+  const size = eventSize(event) + lengthDelimitedSize(previousRecord.length);
+  const writer = beginEventField(size);
+  writeEvent(writer, event);
+  writer.byte(EVENT_TAG.prevKv);
+  writer.bytes(previousRecord);
+  const { buffer } = writer;
+  const completed: CachedEvent = {
+    $typeName: "mvccpb.Event",
+    type: event.type,
+    kv: event.kv,
+    prevKv: decode(buffer.subarray(buffer.length - previousRecord.length)),
+  };
+  completed[CACHED_ENCODING] = buffer;
+  return completed;
 }
 
 /** Writes all fields except the events, into a new buffer that has `eventBytes` of space left for the events. */
@@ -82,15 +137,12 @@ function beginResponse(response: WatchResponse, header: ResponseHeader, eventByt
 
 function eventListSize(events: readonly Event[]): number {
   let size = 0;
-  for (const event of events) size += lengthDelimitedSize(cachedEventBytes(event).length);
+  for (const event of events) size += cachedEventField(event).length;
   return size;
 }
 
 function writeEventList(writer: WireWriter, events: readonly Event[]): WireWriter {
-  for (const event of events) {
-    writer.byte(TAG.events);
-    writer.bytes(cachedEventBytes(event));
-  }
+  for (const event of events) writer.raw(cachedEventField(event));
   return writer;
 }
 
@@ -99,9 +151,11 @@ function cachedHeaderBytes(header: ResponseHeader & { [CACHED_ENCODING]?: Uint8A
 }
 
 /**
- * Encodes events as the events field of a watch response, which is also a valid message on its own. Nothing is cached.
+ * Encodes events as the events field of a watch response, which is also a valid message on its own. Events with
+ * previous values are already encoded, so they become one part each. Other events become one part together.
  */
-export function encodeEvents(events: readonly Event[]): Uint8Array {
+export function encodeEvents(events: readonly Event[]): readonly Uint8Array[] {
+  if (hasPreviousValues(events)) return events.map(cachedEventField);
   const sizes = events.map(eventSize);
   const writer = new WireWriter(new Uint8Array(sizes.reduce((sum, size) => sum + lengthDelimitedSize(size), 0)));
   for (const [index, event] of events.entries()) {
@@ -109,7 +163,7 @@ export function encodeEvents(events: readonly Event[]): Uint8Array {
     writer.varint(sizes[index] ?? 0);
     writeEvent(writer, event);
   }
-  return writer.buffer;
+  return [writer.buffer];
 }
 
 /** Returns the encoded size of an mvccpb.Event, without tag or length. */
@@ -119,15 +173,22 @@ export function eventSize({ type, kv, prevKv }: Event): number {
   return enumFieldSize(type) + changed + previous;
 }
 
-function cachedEventBytes(event: Event & { [CACHED_ENCODING]?: Uint8Array }): Uint8Array {
-  // An event with a previous value is a copy made for only some watchers, so it is not cached.
-  return event.prevKv ? encodeEvent(event) : (event[CACHED_ENCODING] ??= encodeEvent(event));
+/** Returns an event's encoding as an element of a response's events field, with its tag and length. */
+function cachedEventField(event: CachedEvent): Uint8Array {
+  return (event[CACHED_ENCODING] ??= encodeEventField(event));
 }
 
-function encodeEvent(event: Event): Uint8Array {
-  const writer = new WireWriter(new Uint8Array(eventSize(event)));
+function encodeEventField(event: Event): Uint8Array {
+  const writer = beginEventField(eventSize(event));
   writeEvent(writer, event);
   return writer.buffer;
+}
+
+function beginEventField(size: number): WireWriter {
+  const writer = new WireWriter(new Uint8Array(lengthDelimitedSize(size)));
+  writer.byte(TAG.events);
+  writer.varint(size);
+  return writer;
 }
 
 function writeEvent(writer: WireWriter, { type, kv, prevKv }: Event): void {

@@ -1,11 +1,11 @@
 import { must } from "../../base/assert.ts";
-import { copyIfView } from "../../base/slab.ts";
+import type { Revision } from "../../base/ids.ts";
 import { fetchInBatches, type Fetching } from "../../mvcc/fetching.ts";
 import { RECORD_OVERHEAD_BYTES, type KeyVersion } from "../../mvcc/key-version.ts";
 import type { Mvcc } from "../../mvcc/mvcc.ts";
-import { decodeRecord } from "../../mvcc/record-codec.ts";
-import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
+import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Node } from "../../node/node.ts";
+import { SharedEvents, type SharedEvent } from "./shared-events.ts";
 import { eventBytes } from "./watch-bytes.ts";
 
 /** The number of events that get their previous values in one time slice. */
@@ -16,68 +16,119 @@ const SLICE_EVENTS = 512;
  */
 const GROUP_BYTES = 2 * 1024 * 1024;
 
-/** The events with their previous values, or the number of bytes that could not be reserved for them. */
-type PreviousValuesResult = readonly Event[] | number;
-
-/**
- * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. A group always consists of whole
- * revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created the
- * key or that revision is compacted.
- *
- * `tryReserve` is called to reserve memory for the result. If it returns false, no values are read and the required
- * size is returned instead. A small group whose values are all in memory is returned synchronously.
- */
-export function withPreviousValues(
-  node: Node,
-  events: readonly Event[],
-  tryReserve: (bytes: number) => boolean,
-  from = 0,
-): PreviousValuesResult | Promise<PreviousValuesResult> {
-  return node.read(addPreviousValues(node.machine.mvcc, events, tryReserve, from));
+/** Events with their previous values. */
+export interface EventGroup {
+  readonly events: readonly Event[];
+  /** Call once the events have been sent or dropped. Until then, other watchers can share them. */
+  release(): void;
 }
 
-function* addPreviousValues(
-  mvcc: Mvcc,
-  events: readonly Event[],
-  tryReserve: (bytes: number) => boolean,
-  from: number,
-): Fetching<PreviousValuesResult> {
-  const previousVersions: (KeyVersion | undefined)[] = [];
-  let bytes = 0;
-  for (let index = from; index < events.length; index++) {
-    const event = must(events[index]);
-    const isFull = bytes >= GROUP_BYTES || previousVersions.length >= SLICE_EVENTS;
-    if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
-    const version = previousVersion(mvcc, event);
-    bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_OVERHEAD_BYTES : 0);
-    if (previousVersions.push(version) % SLICE_EVENTS === 0) yield;
+/** A group, or the number of bytes that could not be reserved for it. */
+type LoadResult = EventGroup | number;
+
+const loaders = new WeakMap<Node, PreviousValues>();
+
+/** Adds previous values to the events of all watch streams of one member. */
+export class PreviousValues {
+  readonly #node: Node;
+  readonly #shared: SharedEvents;
+  /** The loads in progress, by the revision of their first event. The promises never reject. */
+  readonly #loads = new Map<Revision, Promise<unknown>>();
+
+  static of(node: Node): PreviousValues {
+    let loader = loaders.get(node);
+    if (!loader) loaders.set(node, (loader = new PreviousValues(node)));
+    return loader;
   }
-  if (!tryReserve(bytes)) return bytes;
-  const completed: Event[] = [];
-  while (completed.length < previousVersions.length) {
-    if (completed.length > 0) yield;
-    const slice = previousVersions.slice(completed.length, completed.length + SLICE_EVENTS);
-    const found = (yield* fetchKeyValues(mvcc, slice)).values();
-    for (const version of slice) {
-      const event = must(events[from + completed.length]);
-      // Events are shared with other watchers, so the value is set on a copy.
-      completed.push(version ? { ...event, prevKv: must(found.next().value) } : event);
+
+  private constructor(node: Node) {
+    this.#node = node;
+    this.#shared = new SharedEvents(node.clock);
+  }
+
+  /**
+   * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. A group always consists of
+   * whole revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created
+   * the key or that revision is compacted.
+   *
+   * `tryReserve` is called to reserve memory for the result. If it returns false, no values are read and the required
+   * size is returned instead. A small group whose values are all in memory is returned synchronously.
+   */
+  load(events: readonly Event[], tryReserve: (bytes: number) => boolean, from = 0): LoadResult | Promise<LoadResult> {
+    const revision = Number(events[from]?.kv?.modRevision);
+    // Another watcher of this revision probably fetches the same values, so wait for it and share them.
+    const otherLoad = this.#loads.get(revision);
+    if (otherLoad) return otherLoad.then(() => this.#read(events, tryReserve, from));
+    const result = this.#read(events, tryReserve, from);
+    if (result instanceof Promise) {
+      const forget = (): boolean => this.#loads.delete(revision);
+      this.#loads.set(revision, result.then(forget, forget));
     }
+    return result;
   }
-  return completed;
+
+  #read(
+    events: readonly Event[],
+    tryReserve: (bytes: number) => boolean,
+    from: number,
+  ): LoadResult | Promise<LoadResult> {
+    const holds: SharedEvent[] = [];
+    const result = this.#node.read(this.#loadGroup(events, tryReserve, from, holds));
+    if (!(result instanceof Promise)) return result;
+    return result.catch((error: unknown) => {
+      this.#shared.release(holds);
+      throw error;
+    });
+  }
+
+  *#loadGroup(
+    events: readonly Event[],
+    tryReserve: (bytes: number) => boolean,
+    from: number,
+    holds: SharedEvent[],
+  ): Fetching<LoadResult> {
+    const { mvcc } = this.#node.machine;
+    const versions: (KeyVersion | undefined)[] = [];
+    let bytes = 0;
+    for (let index = from; index < events.length; index++) {
+      const event = must(events[index]);
+      const isFull = bytes >= GROUP_BYTES || versions.length >= SLICE_EVENTS;
+      if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
+      const version = previousVersion(mvcc, event);
+      bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_OVERHEAD_BYTES : 0);
+      if (versions.push(version) % SLICE_EVENTS === 0) yield;
+    }
+    if (!tryReserve(bytes)) return bytes;
+    const group = events.slice(from, from + versions.length);
+    for (let start = 0; start < group.length; start += SLICE_EVENTS) {
+      if (start > 0) yield;
+      const missing: number[] = [];
+      for (let index = start; index < Math.min(start + SLICE_EVENTS, group.length); index++) {
+        const version = versions[index];
+        const shared = version && this.#shared.tryHold(must(group[index]), version);
+        if (shared) group[index] = hold(holds, shared);
+        else if (version) missing.push(index);
+      }
+      if (missing.length === 0) continue;
+      const missingVersions = missing.map((index) => must(versions[index]));
+      let fetchedCount = 0;
+      for (const batch of fetchInBatches(mvcc, missingVersions)) {
+        for (const record of yield* batch) {
+          const index = must(missing[fetchedCount++]);
+          group[index] = hold(holds, this.#shared.hold(must(group[index]), must(versions[index]), record));
+        }
+      }
+    }
+    return { events: group, release: () => this.#shared.release(holds) };
+  }
+}
+
+function hold(holds: SharedEvent[], shared: SharedEvent): Event {
+  holds.push(shared);
+  return shared.event;
 }
 
 function previousVersion(mvcc: Mvcc, { kv }: Event): KeyVersion | undefined {
   if (!kv || (kv.version === 1n && kv.createRevision === kv.modRevision)) return undefined;
   return mvcc.revisionAt(kv.key, Number(kv.modRevision) - 1);
-}
-
-function* fetchKeyValues(mvcc: Mvcc, versions: readonly (KeyVersion | undefined)[]): Fetching<readonly KeyValue[]> {
-  const existing = versions.filter((version) => version !== undefined);
-  const found: KeyValue[] = [];
-  // Copy the records out of the cache's slabs (large shared buffers). A client that does not read can keep the records
-  // alive for a long time, and its memory budget counts only the records, not whole slabs.
-  for (const batch of fetchInBatches(mvcc, existing))
-    for (const record of yield* batch) found.push(decodeRecord(copyIfView(record)));
-  return found;
 }

@@ -8,30 +8,31 @@ import type { Fetching } from "../../mvcc/fetching.ts";
 
 /** A response that has already been encoded. */
 class EncodedResponse {
-  readonly wire: Uint8Array;
+  readonly encoding: SharedEncoding;
 
-  constructor(wire: Uint8Array) {
-    this.wire = wire;
+  constructor(encoding: SharedEncoding) {
+    this.encoding = encoding;
   }
 }
 
-/** Caches encoded events, because the same events are often sent to many watchers. */
-const encodings = new WeakMap<readonly Event[], Promise<readonly Uint8Array[]>>();
-
-/**
- * Encodes a watch response. A large response has already been encoded in time slices by `encodeLargeResponse`, and its
- * bytes are returned unchanged.
- */
-export function watchEncoder(response: unknown): Uint8Array {
-  return response instanceof EncodedResponse ? response.wire : encodeWatchResponse(response as WatchResponse);
+/** The encoded events of a large response, and their total length. */
+interface EncodedEvents {
+  readonly parts: readonly Uint8Array[];
+  readonly length: number;
 }
 
-/**
- * Encodes a watch response so that its encoded events can be shared with other watchers. Returns undefined for a
- * response that is already encoded.
- */
+/** Caches encoded events, because the same events are often sent to many watchers. */
+const encodings = new WeakMap<readonly Event[], Promise<EncodedEvents>>();
+
+/** Encodes a watch response into one buffer. A large response has already been encoded by `encodeLargeResponse`. */
+export function watchEncoder(response: unknown): Uint8Array {
+  if (!(response instanceof EncodedResponse)) return encodeWatchResponse(response as WatchResponse);
+  return Buffer.concat([response.encoding.own, ...response.encoding.shared]);
+}
+
+/** Encodes a watch response so that its encoded events can be shared with other watchers. */
 export function sharedWatchEncoder(response: unknown): SharedEncoding | undefined {
-  return response instanceof EncodedResponse ? undefined : encodeWithSharedEvents(response as WatchResponse);
+  return response instanceof EncodedResponse ? response.encoding : encodeWithSharedEvents(response as WatchResponse);
 }
 
 /** Checks whether a response is too large to be encoded in one event-loop iteration. */
@@ -46,29 +47,33 @@ export function isLargeResponse({ events }: WatchResponse): boolean {
 export async function encodeLargeResponse(node: Node, response: WatchResponse): Promise<WatchResponse> {
   const { events } = response;
   let encoding = encodings.get(events);
+  const isFirst = !encoding;
   if (!encoding) {
     encoding = Promise.resolve(node.read(encodeInChunks(events)));
     encodings.set(events, encoding);
   }
-  const chunks = await encoding;
-  const otherFields = encodeWatchResponse({ ...response, events: [] });
-  const encoded = new EncodedResponse(await node.read(concatChunks([otherFields, ...chunks])));
+  const { parts, length } = await encoding;
+  await node.read(pause());
+  const own = encodeWatchResponse({ ...response, events: [] });
+  const allocatedBytes = own.length + (isFirst ? length : 0);
+  const encoded = new EncodedResponse({ own, shared: parts, length: own.length + length, allocatedBytes });
   return encoded as unknown as WatchResponse;
 }
 
-function* encodeInChunks(events: readonly Event[]): Fetching<readonly Uint8Array[]> {
-  const chunks: Uint8Array[] = [];
+function* encodeInChunks(events: readonly Event[]): Fetching<EncodedEvents> {
+  const parts: Uint8Array[] = [];
+  let length = 0;
   for (let from = 0; from < events.length; from += MAX_EVENTS_AT_ONCE) {
     if (from > 0) yield;
-    chunks.push(encodeEvents(events.slice(from, from + MAX_EVENTS_AT_ONCE)));
+    for (const part of encodeEvents(events.slice(from, from + MAX_EVENTS_AT_ONCE))) {
+      parts.push(part);
+      length += part.length;
+    }
   }
-  return chunks;
+  return { parts, length };
 }
 
-/**
- * Concatenates the chunks in a separate event-loop iteration, because many watchers may be waiting for the same events.
- */
-function* concatChunks(chunks: readonly Uint8Array[]): Fetching<Uint8Array> {
+/** Moves the sending to a separate event-loop iteration, because many watchers may be waiting for the same events. */
+function* pause(): Fetching<void> {
   yield;
-  return Buffer.concat(chunks);
 }

@@ -2,12 +2,12 @@ import type { CallMemory } from "../../memory/call-memory.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
-import { encodeWatchResponse } from "../../proto/watch-codec.ts";
+import { watchResponseSize } from "../../proto/watch-codec.ts";
 import type { StreamCall } from "../../rpc/service.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
-import { withPreviousValues } from "./previous-values.ts";
+import { PreviousValues } from "./previous-values.ts";
 
 /** The maximum size of a response that merges several revisions. Many clients reject messages above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
@@ -32,9 +32,9 @@ export interface WatchSenderOptions {
 }
 
 /**
- * Builds and sends the responses of one watch stream, one at a time. Streams share events, but an encoded response is a
- * separate copy. A response is therefore built only when it fits in the memory budget, which limits the memory that the
- * member uses for its clients.
+ * Builds and sends the responses of one watch stream, one at a time. Streams share events and their encodings, but a slow
+ * stream may be the last one to keep them in memory. A response is therefore built only when it fits in the memory
+ * budget, which limits the memory that the member uses for its clients.
  */
 export class WatchSender {
   readonly #options: WatchSenderOptions;
@@ -103,7 +103,7 @@ export class WatchSender {
    * response that covers several revisions may be split.
    */
   async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<void> {
-    const { node } = this.#options;
+    const previousValues = PreviousValues.of(this.#options.node);
     let events: Event[] = [];
     let bytes = 0;
     const flush = (): Promise<void> | undefined => {
@@ -112,31 +112,29 @@ export class WatchSender {
       return part.events.length > 0 ? this.#sendParts(part, responseOptions) : undefined;
     };
     for (let from = 0; from < response.events.length;) {
-      let eventsOrRequiredBytes = await withPreviousValues(
-        node,
-        response.events,
-        (additionalBytes) => this.#tryReserve(additionalBytes),
-        from,
-      );
-      while (typeof eventsOrRequiredBytes === "number") {
+      let group = await previousValues.load(response.events, (groupBytes) => this.#tryReserve(groupBytes), from);
+      while (typeof group === "number") {
         // Send the pending events first. Streams that keep their reservations while they wait for more memory could
         // deadlock.
         await flush();
-        await this.#waitForMemory(eventsOrRequiredBytes, response);
+        await this.#waitForMemory(group, response);
         if (this.#isFinished) return;
-        eventsOrRequiredBytes = await withPreviousValues(node, response.events, () => true, from);
+        group = await previousValues.load(response.events, () => true, from);
       }
-      from += eventsOrRequiredBytes.length;
-      for (const revisionEvents of byRevision(eventsOrRequiredBytes)) {
-        const additionalBytes = totalEventBytes(revisionEvents);
-        if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush();
-        for (const event of revisionEvents) events.push(event);
-        bytes += additionalBytes;
+      from += group.events.length;
+      try {
+        for (const revisionEvents of byRevision(group.events)) {
+          const additionalBytes = totalEventBytes(revisionEvents);
+          if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush();
+          for (const event of revisionEvents) events.push(event);
+          bytes += additionalBytes;
+        }
+        if (from === response.events.length || bytes > MAX_MERGED_BYTES) await flush();
+      } finally {
+        group.release();
       }
       this.#reserve(bytes);
     }
-    await flush();
-    this.#reserve(0);
   }
 
   async #sendParts(response: WatchResponse, responseOptions: WatchResponseOptions | undefined): Promise<void> {
@@ -152,7 +150,7 @@ export class WatchSender {
 
   #fragments(response: WatchResponse): readonly WatchResponse[] | Promise<readonly WatchResponse[]> {
     const { fragmentBytes } = this.#options;
-    const isSmall = !isLargeResponse(response) && encodeWatchResponse(response).length < fragmentBytes;
+    const isSmall = !isLargeResponse(response) && watchResponseSize(response) < fragmentBytes;
     return response.events.length < 2 || isSmall
       ? [response]
       : this.#options.node.read(splitFragments(response, fragmentBytes));

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { MessageReader } from "../../../server/grpc/message-reader.ts";
-import { Maintenance, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance, Watch, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster } from "../../support/cluster.ts";
 import { GreedyHost, rawCall } from "../../support/greedy-host.ts";
 import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
@@ -118,6 +118,39 @@ test("watchers that read get every event while others do not read, even if the e
   const results = sessions.flatMap((session) => Array.from({ length: 5 }, () => watchRevisions(session, 3)));
   await putLarge(member.client, 4);
   expect(new Set(await Promise.all(results))).toEqual(new Set(["2>3 3>4 4>5"]));
+});
+
+test("watchers of a large deletion share one copy of its previous values, whatever their ranges and options", async () => {
+  const { member } = await startSmallMember();
+  const [keyCount, valueBytes] = [100, MEGABYTE];
+  for (let i = 0; i < keyCount; i++) await member.client.put(`k${String(100 + i)}`, "x".repeat(valueBytes), 60_000);
+  const [key, rangeEnd] = [Buffer.from("k"), Buffer.from("l")];
+  const startRevision = BigInt(keyCount + 2);
+  const received = Array.from({ length: 4 }, async (_, index) => {
+    const session = connect(member.clientUrl, { settings: { initialWindowSize: 4 * MEGABYTE } });
+    onTestFinished(() => session.destroy());
+    const value = {
+      key,
+      rangeEnd: Buffer.from(`l${String(index)}`),
+      startRevision,
+      prevKv: true,
+      fragment: index % 2 === 1,
+    };
+    const { path, body } = rawCall(Watch.method.watch, { requestUnion: { case: "createRequest", value } });
+    const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc" });
+    stream.write(body);
+    let bytes = 0;
+    for await (const chunk of stream as AsyncIterable<Buffer>)
+      if ((bytes += chunk.length) > keyCount * valueBytes) break;
+    return bytes;
+  });
+  const before = processMemory(member.pid).anonymous;
+  let peakBytes = before;
+  const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, processMemory(member.pid).anonymous)), 10);
+  onTestFinished(() => clearInterval(sampler));
+  await member.client.call(KV.method.deleteRange, { key, rangeEnd }, 60_000);
+  expect(Math.min(...(await Promise.all(received)))).toBeGreaterThan(keyCount * valueBytes);
+  expect(peakBytes - before).toBeLessThan(2 * keyCount * valueBytes);
 });
 
 /** Watches for `count` events and formats each as the revision of its previous value, `>`, and its own revision. */

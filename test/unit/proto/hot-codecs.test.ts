@@ -12,12 +12,18 @@ import {
   WatchResponseSchema,
   type TxnRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
+import { concatBytes } from "../../../server/base/bytes.ts";
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { encodeHeader } from "../../../server/proto/header-codec.ts";
 import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
 import { decodeTxn, decodeTxnInSlices } from "../../../server/proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
-import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
+import {
+  encodeEvents,
+  encodeWithSharedEvents,
+  encodeWatchResponse,
+  watchResponseSize,
+} from "../../../server/proto/watch-codec.ts";
 import { decodeRange } from "../../../server/proto/range-codec.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -223,21 +229,19 @@ test("watch responses encode to the same bytes as with the generated codec, incl
       const expected = toBinary(WatchResponseSchema, response);
       expect(encodeWatchResponse(response)).toEqual(expected);
       expect(encodeWatchResponse(response)).toEqual(expected);
+      expect(watchResponseSize(response)).toBe(expected.length);
       for (const watchId of [response.watchId, 7n]) {
         const encoding = encodeWithSharedEvents({ ...response, watchId });
         expect(encoding !== undefined).toBe(
-          response.events.length > 1 &&
-            response.events.every(({ prevKv }) => !prevKv) &&
-            response.cancelReason === "" &&
-            response.header !== undefined,
+          response.events.length > 0 && response.cancelReason === "" && response.header !== undefined,
         );
         if (encoding)
-          expect(Uint8Array.of(...encoding.own, ...encoding.shared)).toEqual(
+          expect(concatBytes([encoding.own, ...encoding.shared])).toEqual(
             toBinary(WatchResponseSchema, { ...response, watchId }),
           );
       }
       const events = create(WatchResponseSchema, { events: init.events });
-      expect(encodeEvents(events.events)).toEqual(toBinary(WatchResponseSchema, events));
+      expect(concatBytes(encodeEvents(events.events))).toEqual(toBinary(WatchResponseSchema, events));
     }),
   );
 });

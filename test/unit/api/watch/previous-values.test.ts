@@ -1,17 +1,47 @@
-import { create } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { withPreviousValues } from "../../../../server/api/watch/previous-values.ts";
+import { PreviousValues, type EventGroup } from "../../../../server/api/watch/previous-values.ts";
+import { deleteEvent } from "../../../../server/mvcc/events.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
+import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
 import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
 
-test("a previous value retains no other record's memory, because only that value counts toward a stalled client's memory use", () => {
+/** Puts each value to each key. With `isSlow`, a read ends asynchronously, as it does after a cache miss. */
+function memberWith(keys: readonly string[], values: readonly string[], { isSlow = false } = {}) {
   const member = new TestMachine();
-  for (const value of ["before", "after"]) member.put("key", value);
-  const events = member.range({ key: bytes("key") }).kvs.map((kv) => create(EventSchema, { kv }));
-  const node = { machine: member.machine, read: (work: Fetching<unknown>) => member.run(work) } as unknown as Node;
-  const [event] = withPreviousValues(node, events, () => true) as readonly Event[];
+  for (const value of values) for (const key of keys) member.put(key, value);
+  const pending: (() => void)[] = [];
+  const reads = { running: 0, mostAtOnce: 0 };
+  const readSlowly = async (work: Fetching<unknown>): Promise<unknown> => {
+    reads.mostAtOnce = Math.max(reads.mostAtOnce, ++reads.running);
+    await Promise.resolve();
+    reads.running--;
+    return member.run(work);
+  };
+  const previousValues = PreviousValues.of({
+    machine: member.machine,
+    clock: { nextIteration: (run: () => void) => pending.push(run) },
+    read: isSlow ? readSlowly : (work: Fetching<unknown>) => member.run(work),
+  } as unknown as Node);
+  return {
+    member,
+    reads,
+    /** Returns new objects for the keys' latest events, as each scan of the history does. */
+    readEvents: () =>
+      member.range({ key: bytes("k"), rangeEnd: bytes("l") }).kvs.map((kv) => create(EventSchema, { kv })),
+    load: (events: readonly Event[], from = 0) => previousValues.load(events, () => true, from) as EventGroup,
+    endIteration: () => {
+      for (const run of pending.splice(0)) run();
+    },
+  };
+}
+
+test("a previous value retains no other record's memory, because only that value counts toward a stalled client's memory use", () => {
+  const { load, readEvents } = memberWith(["key"], ["before", "after"]);
+  const [event] = load(readEvents()).events;
   expect(text(event?.prevKv?.value)).toBe("before");
   expect(event?.prevKv?.value.buffer.byteLength).toBeLessThan(100);
 });
@@ -20,14 +50,56 @@ test.each([
   { valueBytes: 100, groups: [100] },
   { valueBytes: 82_000, groups: [26, 26, 26, 22] },
 ])("previous values of $valueBytes bytes are loaded in groups of $groups", ({ valueBytes, groups }) => {
-  const member = new TestMachine();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(100 + i)}`);
-  for (const value of ["v".repeat(valueBytes), ""]) for (const key of keys) member.put(key, value);
-  const events = member.range({ key: bytes("k"), rangeEnd: bytes("l") }).kvs.map((kv) => create(EventSchema, { kv }));
-  const node = { machine: member.machine, read: (work: Fetching<unknown>) => member.run(work) } as unknown as Node;
-  const batches: Event[][] = [];
-  while (batches.flat().length < events.length)
-    batches.push(withPreviousValues(node, events, () => true, batches.flat().length) as Event[]);
+  const { load, readEvents } = memberWith(keys, ["v".repeat(valueBytes), ""]);
+  const events = readEvents();
+  const batches: (readonly Event[])[] = [];
+  while (batches.flat().length < events.length) batches.push(load(events, batches.flat().length).events);
   expect(batches.map(({ length }) => length)).toEqual(groups);
   expect(batches.flat().map(({ prevKv }) => text(prevKv?.key))).toEqual(keys);
+});
+
+test("events with previous values encode to the same bytes as with the generated codec", () => {
+  const { load, readEvents } = memberWith(["k1", "k2"], ["v".repeat(20_000), "after"]);
+  const response = create(WatchResponseSchema, { header: { revision: 5n } });
+  response.events = [...load(readEvents()).events];
+  expect(encodeWatchResponse(response)).toEqual(toBinary(WatchResponseSchema, response));
+});
+
+test("watchers of overlapping ranges share an event until the iteration in which the last of them releases it ends", () => {
+  const { load, readEvents, endIteration } = memberWith(["k1", "k2"], ["before", "after"]);
+  const first = load(readEvents());
+  first.release();
+  const second = load(readEvents().slice(1));
+  expect(second.events[0]).toBe(first.events[1]);
+  endIteration();
+  const third = load(readEvents());
+  expect(third.events.map((event, index) => event === first.events[index])).toEqual([false, true]);
+  for (const group of [second, third]) group.release();
+  endIteration();
+  expect(load(readEvents()).events[1]).not.toBe(first.events[1]);
+});
+
+test("a watcher waits for another watcher's fetch of the same revision, and shares its result", async () => {
+  const { load, readEvents, reads } = memberWith(["key"], ["before", "after"], { isSlow: true });
+  const [first, second] = await Promise.all([load(readEvents()), load(readEvents())].map(async (group) => group));
+  expect(second?.events[0]).toBe(first?.events[0]);
+  expect(reads.mostAtOnce).toBe(1);
+});
+
+test("a put and a deletion of one key in one revision stay separate events with the same previous value", () => {
+  const { load, readEvents } = memberWith(["key"], ["before", "after"]);
+  const events = [...readEvents(), deleteEvent(bytes("key"), 3)];
+  for (const group of [load(events), load(events)])
+    expect(group.events.map(({ kv, prevKv }) => [text(kv?.value), text(prevKv?.value)])).toEqual([
+      ["after", "before"],
+      ["", "before"],
+    ]);
+});
+
+test("a watcher gets no previous value after a compaction, even while another watcher holds it", () => {
+  const { load, readEvents, member } = memberWith(["key"], ["before", "after"]);
+  expect(load(readEvents()).events[0]?.prevKv).toBeDefined();
+  member.machine.mvcc.scheduleCompaction(3);
+  expect(load(readEvents()).events[0]?.prevKv).toBeUndefined();
 });

@@ -49,7 +49,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: {
         currentRevision: 2,
-        revisionAt: () => ({ main: 1, sub: 0, rowBytes: PREVIOUS_RECORD.length }),
+        revisionAt: (_key: Uint8Array, main: number) => ({ main, sub: 0, rowBytes: PREVIOUS_RECORD.length }),
         peek: () => PREVIOUS_RECORD,
         record: () => PREVIOUS_RECORD,
         countLookups: () => undefined,
