@@ -52,7 +52,7 @@ COPY --from=production /kvorum/package.json package.json
 COPY --from=production /kvorum/node_modules node_modules
 COPY --from=build /kvorum/dist dist
 # Apart from PATH, these variables replace the settings of the shell launchers. See tools/launcher.ts.
-ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
+ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382
 ENTRYPOINT ["/kvorum/dist/bin/etcd"]

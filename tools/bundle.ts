@@ -86,6 +86,7 @@ const SERVER: Program = {
     "compiled-program": "server/host/v8/compiled-program",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
+    "read-thread-worker": "server/host/store/read-thread-worker",
   },
   external: /^(@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
   // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.

@@ -8,7 +8,7 @@ import { NODE_PACKAGES, NODE_VERSION } from "./pinned-node.ts";
  */
 const MALLOC_ARENAS = 2;
 /** The size of libuv's thread pool. WAL syncs must not queue behind reads, compactions and hashing. */
-const THREAD_POOL_SIZE = 8;
+const THREAD_POOL_SIZE = 20;
 /**
  * The size of the young generation, where short-lived request objects should be collected. Doubling it costs memory and
  * doubles the duration of each young collection, without improving put throughput.

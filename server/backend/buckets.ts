@@ -41,6 +41,9 @@ const BUCKET_BY_PREFIX = new Map<number, AnyBucket>(
 /** The first byte of the store key of every row in the bucket `key`. */
 export const KEY_PREFIX: number = PREFIX.key;
 
+/** The first byte of the rows that list the value files. They belong to no bucket, and only the store reads them. */
+export const VALUE_FILES_PREFIX = 0x02;
+
 /** Rows of bucket `meta`, as etcd names them. */
 export const META = {
   consistentIndex: ascii("consistent_index"),

@@ -1,6 +1,7 @@
 import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
+import { readUint32, writeUint32 } from "./uint32.ts";
 
 /**
  * Identifies one stored record by its transaction (`main`), the change within it (`sub`), and whether it is a deletion.
@@ -64,23 +65,10 @@ export function packSubRevision({ sub, isTombstone }: Pick<RevisionKey, "sub" | 
 }
 
 function writeUint64(into: Uint8Array, position: number, value: number): void {
-  const high = Math.floor(value / 0x100000000);
-  into[position] = high >>> 24;
-  into[position + 1] = high >>> 16;
-  into[position + 2] = high >>> 8;
-  into[position + 3] = high;
-  into[position + 4] = value >>> 24;
-  into[position + 5] = value >>> 16;
-  into[position + 6] = value >>> 8;
-  into[position + 7] = value;
+  writeUint32(into, position, Math.floor(value / 0x100000000));
+  writeUint32(into, position + 4, value);
 }
 
 function readUint64(from: Uint8Array, position: number): number {
   return readUint32(from, position) * 0x100000000 + readUint32(from, position + 4);
-}
-
-function readUint32(from: Uint8Array, position: number): number {
-  let value = 0;
-  for (let i = 0; i < 4; i++) value = value * 256 + (from[position + i] as number);
-  return value;
 }

@@ -30,9 +30,9 @@ export interface StoreScan {
 
 /**
  * An ordered map of byte strings on disk. This is the smallest interface that LevelDB and similar stores share. Arrays
- * that are passed in must not be changed afterward. Arrays that are returned belong to the caller.
+ * that are passed in must not be changed afterward. Arrays that are returned may share memory with each other.
  */
-export interface Store {
+export interface RowStore {
   /**
    * Returns the values in the order of the keys, with undefined for a missing key. The values may share memory, so copy
    * a value before keeping it for long.
@@ -40,7 +40,7 @@ export interface Store {
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /**
    * Writes a batch atomically, ordered after every earlier write. With `sync`, this write and all earlier ones survive
-   * a power failure.
+   * a power failure. A power failure after a write without `sync` may leave the store unusable.
    */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
   scan(range: StoreRange): StoreScan;
@@ -54,4 +54,16 @@ export interface Store {
   /** Returns the bytes on disk, for monitoring. The quota uses `SizeAccounting` instead. */
   sizeOnDisk(): Promise<number>;
   close(): Promise<void>;
+}
+
+export interface ScanOptions {
+  /** Whether the scan reads no value files, and returns pointers (`value-pointer`) in place of their records. */
+  readonly keepsPointers: boolean;
+}
+
+/** A member's store, which may keep large records in value files beside its rows. */
+export interface Store extends RowStore {
+  scan(range: StoreRange, options?: ScanOptions): StoreScan;
+  /** Collects garbage in the value files until `hasFreeSpace(bytes)` holds, or until it can free nothing more. */
+  reclaim(bytes: number): Promise<void>;
 }

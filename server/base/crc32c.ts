@@ -50,6 +50,41 @@ export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.len
   return ~crc >>> 0;
 }
 
+/** Continues the checksum `previous` over bytes of which only the checksum and the length are known. */
+export function combineCrc32c(previous: number, crc: number, length: number): number {
+  // A CRC is linear. Appending n bytes multiplies the earlier checksum by x^(8n), and adds the checksum of those bytes.
+  const powers = (bytePowers ??= makeBytePowers());
+  let shifted = previous;
+  for (let digit = 0, rest = length; rest > 0; digit++, rest >>>= 8)
+    shifted = multiply(shifted, powers[digit * 256 + (rest & 0xff)] as number);
+  return (shifted ^ crc) >>> 0;
+}
+
+/** Holds x^(8n) for each n that has one nonzero digit in base 256, at the index 256 * position + digit. */
+let bytePowers: Int32Array | undefined;
+
+function makeBytePowers(): Int32Array {
+  const powers = new Int32Array(4 * 256);
+  // Polynomials are bit-reversed, so the highest bit is x^0.
+  let step = 1 << 23;
+  for (let position = 0; position < 4; position++) {
+    let power = 1 << 31;
+    for (let digit = 0; digit < 256; digit++, power = multiply(power, step)) powers[position * 256 + digit] = power;
+    step = power;
+  }
+  return powers;
+}
+
+/** Multiplies two bit-reversed polynomials modulo the Castagnoli polynomial. */
+function multiply(a: number, b: number): number {
+  let product = 0;
+  for (let bits = a | 0, term = b | 0; bits !== 0; bits <<= 1) {
+    product ^= term & (bits >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return product;
+}
+
 function makeTables(): Int32Array {
   const tables = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {

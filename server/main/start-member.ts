@@ -4,7 +4,7 @@ import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
 import { verifyBootstrap } from "../config/cluster/verify-bootstrap.ts";
 import { resolveAddress } from "../host/resolve-address.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
-import { openLeveldownStore } from "../host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../host/store/open-store.ts";
 import { memberClock, nodeClock } from "../host/node-clock.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
@@ -111,7 +111,8 @@ export async function startMember({
       random: cryptoRandom,
       sameUrls,
       // A store that is being built from a received snapshot must not use the reserved space.
-      openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : storeOptions),
+      openStore: (path) =>
+        openDiskStore(path, { member: path.startsWith(folder.snapshots) ? undefined : storeOptions }),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may

@@ -1,10 +1,11 @@
 import { must } from "../base/assert.ts";
 import { equalBytes } from "../base/bytes.ts";
-import { crc32c } from "../base/crc32c.ts";
+import { combineCrc32c, crc32c } from "../base/crc32c.ts";
 import type { Revision } from "../base/ids.ts";
 import { META } from "../backend/buckets.ts";
 import type { Bucket } from "../backend/buckets.ts";
 import { decodeRevision } from "../backend/revision.ts";
+import type { ValuePointer } from "../backend/value-pointer.ts";
 import { RevisionMap } from "./revision-map.ts";
 
 /** The input of a hash: the rows up to `revision` that remain after a compaction at `compactRevision`. */
@@ -92,6 +93,12 @@ export class HashKv {
   row(key: Uint8Array, value: Uint8Array): void {
     if (!this.#isIncluded(key)) return;
     this.#crc = crc32c(value, crc32c(key, this.#crc));
+  }
+
+  /** Like `row`, but for a record in a value file. The pointer's checksum and length give the same hash. */
+  pointerRow(key: Uint8Array, { crc, length }: ValuePointer): void {
+    if (!this.#isIncluded(key)) return;
+    this.#crc = combineCrc32c(crc32c(key, this.#crc), crc, length);
   }
 
   result(): HashKvResult {

@@ -53,6 +53,19 @@ export const DAMAGE_ADVICE =
   "restore an intact copy of the data directory, or remove the member and add it again with empty directories. " +
   SINGLE_MEMBER_ADVICE;
 
+/**
+ * Creates the ENOSPC error for an operation that fails early in order to leave the remaining disk space to the WAL and
+ * the store.
+ */
+export function noSpaceError(): Error {
+  return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
+}
+
+/** Creates the error for an operation on a store that has been closed. */
+export function storeClosedError(operation: string, path: string): DiskError {
+  return new DiskError(operation, path, new Error("the store is closed"));
+}
+
 function errorCode(cause: unknown): string | undefined {
   if (!(cause instanceof Error) || !("code" in cause)) return undefined;
   return typeof cause.code === "string" ? cause.code : undefined;

@@ -344,7 +344,7 @@ function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
  */
 function serverEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
-  return { UV_THREADPOOL_SIZE: "8", ...Object.fromEntries(inherited) };
+  return { UV_THREADPOOL_SIZE: "20", ...Object.fromEntries(inherited) };
 }
 
 function readFrom(path: string, position: number): Buffer {

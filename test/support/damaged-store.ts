@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { bucketRange } from "../../server/backend/buckets.ts";
-import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../../server/host/store/open-store.ts";
 
 const SLICE_BYTES = 1 << 20;
 
@@ -16,7 +16,7 @@ export async function damageStore(dataDir: string): Promise<void> {
     .toSorted()
     .at(-1);
   if (newest === undefined) throw new Error(`there is no store in ${member}`);
-  const store = await openLeveldownStore(join(member, newest));
+  const store = await openDiskStore(join(member, newest));
   try {
     const scan = store.scan(bucketRange("key"));
     const rows = [...(await scan.next(SLICE_BYTES))];

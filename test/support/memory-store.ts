@@ -43,6 +43,10 @@ export class MemoryStore implements Store {
     return Promise.resolve(true);
   }
 
+  reclaim(_bytes: number): Promise<void> {
+    return Promise.resolve();
+  }
+
   compact(_range: StoreRange): Promise<void> {
     return Promise.resolve();
   }

@@ -57,6 +57,14 @@ export class SimulatedDisk implements Disk {
     return new SimulatedDisk(this.#root);
   }
 
+  /** Returns the size of each file in a folder by its path. It does not run the hook. */
+  fileSizes(path: string): Map<string, number> {
+    const entries = [...this.#folder("list", path).current];
+    return new Map(
+      entries.flatMap(([name, node]) => (node.kind === "file" ? [[`${path}/${name}`, node.current.length]] : [])),
+    );
+  }
+
   async open(path: string, mode: "create" | "write" | "existing" | "read"): Promise<DiskFile> {
     await this.#beforeOperation("open", path);
     const { folder, name } = this.#parent("open", path);

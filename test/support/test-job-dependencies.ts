@@ -1,6 +1,6 @@
 import type { JobDependencies } from "../../operator/backup/job/job-dependencies.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
-import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../../server/host/store/open-store.ts";
 
 /**
  * Returns a Job's dependencies for tests. They use the real disk but report unlimited free space. The clock advances by
@@ -13,7 +13,7 @@ export function testJobDependencies(
   let seconds = 0;
   return {
     disk: nodeDisk,
-    openMemberStore: (path) => openLeveldownStore(path),
+    openMemberStore: (path) => openDiskStore(path),
     freeBytes: () => Promise.resolve(Number.MAX_SAFE_INTEGER),
     now: () => new Date(Date.UTC(2026, 0, 2, 3, 4, seconds++)),
     pause: () => Promise.resolve(),

@@ -29,6 +29,6 @@ export function createJobDependencies(log: (line: string) => void): JobDependenc
  * Opens a member's store. LevelDB is imported on demand, because only the Jobs that work on a member's volume need it.
  */
 async function openMemberStore(folder: string): Promise<Store> {
-  const { openLeveldownStore } = await import("../../../server/host/leveldb/leveldown-store.ts");
-  return openLeveldownStore(folder);
+  const { openDiskStore } = await import("../../../server/host/store/open-store.ts");
+  return openDiskStore(folder);
 }

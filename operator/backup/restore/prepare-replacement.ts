@@ -1,4 +1,4 @@
-import { openLeveldownStore } from "../../../server/host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../../../server/host/store/open-store.ts";
 import { dataFolder, newestStoreFolder } from "../../../server/data-dir/data-folder.ts";
 import { finishReplacement, newDataFolder } from "../../../server/data-dir/restore/replacement.ts";
 import { readVolume } from "../../../server/data-dir/permits/volume-files.ts";
@@ -40,7 +40,7 @@ export async function prepareReplacement(options: RestoreFetchOptions, highestRe
 async function readExistingRevision({ dependencies, dataFolder: root }: RestoreFetchOptions): Promise<number> {
   const path = await newestStoreFolder(dependencies.disk, dataFolder(root, undefined));
   if (path === undefined) return 0;
-  const store = await openLeveldownStore(path);
+  const store = await openDiskStore(path);
   try {
     return await findLastRevision(store);
   } finally {

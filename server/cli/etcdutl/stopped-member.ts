@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Store } from "../../backend/store.ts";
-import { openLeveldownStore } from "../../host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { dataFolder, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
@@ -46,7 +46,7 @@ export async function withStoppedMember<T>(
       throw new CommandError(
         `data directory ${dataDir} contains no store, because no member has run on it: check the path`,
       );
-    const store = await openLeveldownStore(path);
+    const store = await openDiskStore(path);
     try {
       return await work({ folder, store });
     } finally {

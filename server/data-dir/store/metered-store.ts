@@ -14,6 +14,7 @@ export function meteredStore(store: Store, meter: StoreMeter): Store {
     scan: (...range) => meteredScan(store.scan(...range), meter),
     getMany: (keys) => store.getMany(keys),
     compact: (range) => store.compact(range),
+    reclaim: (bytes) => store.reclaim(bytes),
     hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
     sizeOnDisk: () => store.sizeOnDisk(),
     close: () => store.close(),

@@ -225,7 +225,7 @@ function skipBytes(buffers: readonly Uint8Array[], written: number): Uint8Array[
  * Wraps a callback function of node:fs in a promise, and adds the path to its error. The callback functions are faster
  * than fs/promises.
  */
-function callFs<T = unknown>(
+export function callFs<T = unknown>(
   operation: string,
   file: string,
   run: (done: (error: Error | null, result?: T) => void) => void,

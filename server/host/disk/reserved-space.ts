@@ -1,9 +1,10 @@
 import { dirname, join } from "node:path";
 import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { after, type RunningTimer } from "../../timers/after.ts";
+import { VALUE_FILE_SUFFIX } from "../../value-files/value-file-options.ts";
 import { freeBytes } from "./free-space.ts";
 
 /**
@@ -142,7 +143,7 @@ function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
 }
 
 /**
- * Wraps a disk so that a WAL write that hits a full disk releases the reserved space and is retried. A failed sync is
+ * Wraps a disk so that a write to the WAL or to a value file that hits a full disk releases the reserved space and is retried. A failed sync is
  * never retried. Writes to an incoming snapshot fail before the disk is full.
  */
 export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "release">): Disk {
@@ -150,7 +151,8 @@ export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "
     ...disk,
     open: async (path, mode) => {
       const file = await disk.open(path, mode);
-      if (path.endsWith(".wal") || path.endsWith(".tmp")) return fileWithReserve(file, reservedSpace);
+      if ([".wal", ".tmp", VALUE_FILE_SUFFIX].some((suffix) => path.endsWith(suffix)))
+        return fileWithReserve(file, reservedSpace);
       return path.endsWith(".snap.db") ? fileWithFreeSpaceCheck(file) : file;
     },
   };
@@ -169,14 +171,6 @@ function fileWithFreeSpaceCheck(file: DiskFile): DiskFile {
       await file.write(buffers, position);
     },
   };
-}
-
-/**
- * Creates the ENOSPC error for an operation that fails early in order to leave the remaining disk space to the WAL and
- * the store.
- */
-export function noSpaceError(): Error {
-  return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
 }
 
 function fileWithReserve(file: DiskFile, reservedSpace: Pick<ReservedSpace, "release">): DiskFile {

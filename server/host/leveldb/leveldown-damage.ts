@@ -14,7 +14,7 @@ const DAMAGE_PATTERN = /Corruption: |IO error: .*: (No such file|Invalid argumen
  */
 export async function checkStoreFiles(folder: string): Promise<void> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);
-  if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log)$/.test(name))) {
+  if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log|val)$/.test(name))) {
     throw new DiskError("open", folder, new Error(`the CURRENT file is missing: ${DAMAGE_ADVICE}`));
   }
   for (const name of names.filter((fileName) => fileName.endsWith(".log"))) {

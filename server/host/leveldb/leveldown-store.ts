@@ -2,10 +2,10 @@ import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
-import type { Store, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import { HeldFiles } from "./held-files.ts";
@@ -17,7 +17,7 @@ import { checkStoreFiles, withRecoveryAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 import { openFilesMax } from "../open-files-max.ts";
-import { noSpaceError, RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
+import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 /**
@@ -54,7 +54,7 @@ export interface MemberStoreOptions {
 }
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
-export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<Store> {
+export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<RowStore> {
   await checkStoreFiles(folder);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
@@ -63,7 +63,7 @@ export async function openLeveldownStore(folder: string, memberOptions?: MemberS
 }
 
 /**
- * The `Store` port on LevelDB. LevelDB orders batches by when they reach its own threads, so the store submits one
+ * The `RowStore` port on LevelDB. LevelDB orders batches by when they reach its own threads, so the store submits one
  * batch at a time. After a failed write, all later writes fail too, because they would leave a gap.
  *
  * When LevelDB switches to a new log, it closes the old log without syncing it. A synced batch in the new log could
@@ -78,7 +78,7 @@ export async function openLeveldownStore(folder: string, memberOptions?: MemberS
  * After a background failure, even a briefly full disk, LevelDB rejects all writes and leaves its half-written files
  * behind. Reopening removes them, so the store reopens the database once before it treats a full disk as a failure.
  */
-class LeveldownStore implements Store {
+class LeveldownStore implements RowStore {
   readonly #folder: string;
   readonly #memberOptions: MemberStoreOptions | undefined;
   readonly #readSemaphore = new Semaphore(MAX_CONCURRENT_READS);
@@ -189,7 +189,7 @@ class LeveldownStore implements Store {
    * crashes the process.
    */
   #enqueueWrite(write: () => Promise<void>): Promise<void> {
-    if (this.#isClosed) return Promise.reject(this.#closedError("write"));
+    if (this.#isClosed) return Promise.reject(storeClosedError("write", this.#folder));
     const writing = this.#lastWrite.then(() => this.#snapshotsReleased).then(write);
     this.#lastWrite = writing;
     // The caller of this write sees the failure. The chained promise must not cause an unhandled rejection.
@@ -240,7 +240,7 @@ class LeveldownStore implements Store {
       range,
       folder: this.#folder,
       open: ({ from, to }) => {
-        if (this.#isClosed) throw this.#closedError("scan");
+        if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
         return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
@@ -267,7 +267,7 @@ class LeveldownStore implements Store {
     // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.
     if (this.#memberOptions && !(await this.#memberOptions.reservedSpace.ensureReserved()))
       throw new DiskError("compact", this.#folder, noSpaceError());
-    if (this.#isClosed) throw this.#closedError("compact");
+    if (this.#isClosed) throw storeClosedError("compact", this.#folder);
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const databaseBefore = this.#database;
     await callLeveldown("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
@@ -297,10 +297,6 @@ class LeveldownStore implements Store {
   async #freeFilesAfterScans(): Promise<void> {
     await Promise.all([...this.#scans].map((scan) => scan.closed));
     await this.#enqueueWrite(() => this.#flushWriteBuffer());
-  }
-
-  #closedError(operation: string): DiskError {
-    return new DiskError(operation, this.#folder, new Error("the store is closed"));
   }
 
   async hasFreeSpace(bytes: number): Promise<boolean> {

@@ -1,6 +1,7 @@
 import { BUCKETS, bucketRange, splitBucketKey } from "../../backend/buckets.ts";
 import { retryAbortedScan } from "../../backend/scan-aborted-error.ts";
-import type { StoreRange } from "../../backend/store.ts";
+import type { ScanOptions, StoreScan } from "../../backend/store.ts";
+import { decodePointer, isPointerRow } from "../../backend/value-pointer.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
@@ -56,7 +57,9 @@ export class Hashing {
     const unpin = pins.pin();
     try {
       const point = mvcc.hashPoint(revision);
-      const hash = await this.#stats.timed(this.#stats.hash.revisionSeconds, () => this.hashAt(point, context));
+      const hash = await this.#stats.timed(this.#stats.hash.revisionSeconds, () =>
+        this.#hashAt(point, context, { keepsPointers: false }),
+      );
       if (hash) return hash;
     } finally {
       unpin();
@@ -85,10 +88,18 @@ export class Hashing {
   }
 
   /**
+   * Computes the hash of a compaction like `hashKv`, but from the checksums in the pointers to value files. Its cost
+   * therefore depends on the number of rows. It finds members that have diverged, but not damaged value files.
+   */
+  compactionHash(point: HashPoint): Promise<HashKvResult | undefined> {
+    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true });
+  }
+
+  /**
    * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
    * being deleted. Returns undefined if a snapshot has replaced the store. Fails with `compacted`.
    */
-  async hashAt(point: HashPoint, context: RequestContext = INTERNAL_CONTEXT): Promise<HashKvResult | undefined> {
+  async #hashAt(point: HashPoint, context: RequestContext, options: ScanOptions): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
     const keep = await workQueue.run(machine.mvcc.buildKeepSet(point));
@@ -98,8 +109,10 @@ export class Hashing {
     return retryAbortedScan(async () => {
       if (replica.machine !== machine) return undefined;
       const hash = new HashKv({ ...point, keep });
-      await this.#scanRows({ from, to }, context, (key, value) => {
-        hash.row(key, value);
+      await this.#scanRows(replica.store.scan({ from, to }, options), context, (storeKey, value) => {
+        const { key } = splitBucketKey(storeKey);
+        if (options.keepsPointers && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
+        else hash.row(key, value);
       });
       return hash.result();
     });
@@ -115,24 +128,24 @@ export class Hashing {
     const hash = new BackendHash();
     for (const bucket of BUCKETS) {
       hash.bucket(bucket);
-      await this.#scanRows(bucketRange(bucket), context, (key, value) => {
-        hash.row(key, value);
+      await this.#scanRows(this.#options.replica.store.scan(bucketRange(bucket)), context, (storeKey, value) => {
+        hash.row(splitBucketKey(storeKey).key, value);
       });
     }
     return hash.result();
   }
 
+  /** Visits all rows of a scan, and closes it. */
   async #scanRows(
-    range: StoreRange,
+    scan: StoreScan,
     context: RequestContext,
-    onRow: (key: Uint8Array, value: Uint8Array) => void,
+    onRow: (storeKey: Uint8Array, value: Uint8Array) => void,
   ): Promise<void> {
-    const scan = this.#options.replica.store.scan(range);
     const unpin = this.#options.scanPins.pin();
     try {
       for await (const rows of readAhead(scan, SLICE_BYTES)) {
         if (context.isCancelled) throw new DomainError("canceled");
-        for (const [key, value] of rows) onRow(splitBucketKey(key).key, value);
+        for (const [key, value] of rows) onRow(key, value);
       }
     } finally {
       await scan.close();

@@ -132,7 +132,7 @@ export class Compactor {
     // Once this hash is stored, HashKV at exactly this revision returns it. The hash is computed with the previous
     // compaction's revision.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
-    const hash = job.isResumed ? undefined : await this.#options.hashing.hashAt(point);
+    const hash = job.isResumed ? undefined : await this.#options.hashing.compactionHash(point);
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);
     this.#options.hashing.onCompactionHashed();
     let deletedRows = 0;

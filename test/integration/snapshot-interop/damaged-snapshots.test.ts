@@ -5,7 +5,7 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import { explainError } from "../../../server/cli/command-error.ts";
 import { readStatus } from "../../../server/cli/etcdutl/etcdutl.ts";
 import { cryptoRandom } from "../../../server/host/crypto-random.ts";
-import { openLeveldownStore } from "../../../server/host/leveldb/leveldown-store.ts";
+import { openDiskStore } from "../../../server/host/store/open-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapshot.ts";
@@ -67,7 +67,7 @@ test.each(GOLDENS)(
       };
       const options = {
         ...target,
-        openStore: (path: string) => openLeveldownStore(path),
+        openStore: (path: string) => openDiskStore(path),
         file,
         cluster: CLUSTER,
         bumpRevision: 0,

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
-import type { Store, StoreOperation, StoreRange, StoreScan } from "../../../server/backend/store.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../../server/backend/store.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
@@ -39,7 +39,7 @@ export class SimulatedStores {
   }
 
   /** Opens or creates the store in a folder, for one process. */
-  async open(disk: Disk, process: SimulatedProcess, folder: string, faults: StoreFaults): Promise<Store> {
+  async open(disk: Disk, process: SimulatedProcess, folder: string, faults: StoreFaults): Promise<RowStore> {
     const idPath = join(folder, ID_FILE);
     if (!(await disk.exists(idPath))) await this.#create(disk, folder, idPath);
     const file = await disk.open(idPath, "read");
@@ -73,7 +73,7 @@ export class SimulatedStores {
   }
 }
 
-class SimulatedStore implements Store {
+class SimulatedStore implements RowStore {
   readonly #memory: MemoryStore;
   readonly #data: StoreData;
   readonly #process: SimulatedProcess;

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { crc32c } from "../../../server/base/crc32c.ts";
+import { combineCrc32c, crc32c } from "../../../server/base/crc32c.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -12,6 +12,15 @@ test.each([
 ])("the checksum of %j matches the reference value", (input, expected) => {
   expect(crc32c(text(input))).toBe(expected);
 });
+
+test.each([0, 1, 255, 256, 10_240, 65_536, 1_572_864, 2 ** 24 + 3])(
+  "a checksum continues over %i bytes of which only the checksum is known",
+  (length) => {
+    const bytes = Buffer.alloc(length, "some repeated text");
+    for (const previous of [0, 1, 0xe3069283])
+      expect(combineCrc32c(previous, crc32c(bytes), length)).toBe(crc32c(bytes, previous));
+  },
+);
 
 test("any split of the input gives the same checksum as the bitwise definition", () => {
   fc.assert(

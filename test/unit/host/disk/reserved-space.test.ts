@@ -3,14 +3,9 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import {
-  noSpaceError,
-  RESERVED_BYTES,
-  diskWithReserve,
-  ReservedSpace,
-} from "../../../../server/host/disk/reserved-space.ts";
+import { RESERVED_BYTES, diskWithReserve, ReservedSpace } from "../../../../server/host/disk/reserved-space.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
-import { DiskError } from "../../../../server/ports/disk-error.ts";
+import { DiskError, noSpaceError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 

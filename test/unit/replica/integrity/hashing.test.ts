@@ -46,7 +46,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const hashing = new Hashing({ replica, flusher, pins: new Pins(), scanPins: new Pins(), workQueue });
   const point = { revision: 9, compactRevision: 0 };
-  const expected = [await hashing.hashAt(point), await hashing.hash()];
+  const expected = [await hashing.compactionHash(point), await hashing.hash()];
   const scan = store.scan.bind(store);
   let slices = 0;
   store.scan = (range) => {
@@ -56,7 +56,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
       next: (limit) => (++slices === 2 ? Promise.reject(new ScanAbortedError()) : originalScan.next(limit)),
     };
   };
-  const actual: unknown[] = [await hashing.hashAt(point)];
+  const actual: unknown[] = [await hashing.compactionHash(point)];
   slices = 0;
   actual.push(await hashing.hash());
   expect(actual).toEqual(expected);

@@ -1,0 +1,114 @@
+import * as fs from "node:fs";
+import { Pins } from "../../base/pins.ts";
+import { storeClosedError } from "../../ports/disk-error.ts";
+import type { FileRange, RangeReader } from "../../ports/range-reader.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
+import { callFs } from "../disk/node-disk.ts";
+import { collectYoungAfter } from "../v8/young-collection.ts";
+import { ReadThread, type DescriptorRange } from "./read-thread.ts";
+
+/**
+ * The maximum number of reads from value files in libuv's thread pool at a time, for the whole process. The pool has
+ * threads for these beside those for LevelDB and the WAL, so that a WAL sync never waits behind a read.
+ */
+const MAX_POOL_READS = 8;
+/** For fewer ranges, a message to the read thread costs more than a trip to the thread pool for each. */
+const MIN_THREAD_RANGES = 4;
+
+const poolReads = new Semaphore(MAX_POOL_READS);
+
+/**
+ * The `RangeReader` port on the local file system. It never reads on the event loop, where a stalled disk would stop
+ * heartbeats.
+ *
+ * A trip to the thread pool costs several times as much as copying a record from the page cache, so a batch goes to the
+ * read thread in one message. That thread reads one range at a time, which is too slow for a disk. It leaves ranges that
+ * are not cached to the thread pool, which reads several at a time.
+ */
+export class NodeRangeReader implements RangeReader {
+  readonly #thread: ReadThread | undefined;
+  readonly #descriptors = new Map<string, number | Promise<number>>();
+  readonly #readPins = new Pins();
+  #isClosed = false;
+
+  constructor({ usesThread }: { readonly usesThread: boolean }) {
+    this.#thread = usesThread ? new ReadThread() : undefined;
+  }
+
+  async read(ranges: readonly FileRange[]): Promise<readonly Uint8Array[]> {
+    if (this.#isClosed) throw storeClosedError("read", ranges[0]?.path ?? "");
+    const unpin = this.#readPins.pin();
+    try {
+      const opened: DescriptorRange[] = [];
+      for (const { path, position, length } of ranges) {
+        const known = this.#descriptors.get(path) ?? this.#open(path);
+        opened.push({ path, position, length, descriptor: typeof known === "number" ? known : await known });
+      }
+      const thread = ranges.length >= MIN_THREAD_RANGES ? this.#thread : undefined;
+      const results = thread ? await thread.read(opened) : [];
+      if (results.length < opened.length) await readInPool(opened, results);
+      collectYoungAfter(ranges.reduce((sum, { length }) => sum + length, 0));
+      return results;
+    } finally {
+      unpin();
+    }
+  }
+
+  async closeFile(path: string): Promise<void> {
+    const descriptor = this.#descriptors.get(path);
+    if (typeof descriptor !== "number") return;
+    this.#descriptors.delete(path);
+    await callFs("close", path, (done) => fs.close(descriptor, done));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#readPins.waitForExistingPins();
+    await this.#thread?.stop();
+    for (const path of this.#descriptors.keys()) await this.closeFile(path);
+  }
+
+  #open(path: string): Promise<number> {
+    const opening = callFs<number>("open", path, (done) => fs.open(path, fs.constants.O_RDONLY, done));
+    this.#descriptors.set(path, opening);
+    opening.then(
+      (descriptor) => this.#descriptors.set(path, descriptor),
+      () => this.#descriptors.delete(path),
+    );
+    return opening;
+  }
+}
+
+/**
+ * Reads the ranges that `results` does not hold yet. A batch queues only a few reads at a time, so that a single get
+ * does not wait for all reads of a large list.
+ */
+async function readInPool(ranges: readonly DescriptorRange[], results: Uint8Array[]): Promise<void> {
+  const remaining = ranges.slice(results.length);
+  const buffer = Buffer.allocUnsafeSlow(remaining.reduce((sum, { length }) => sum + length, 0)).buffer;
+  let [next, offset] = [results.length, 0];
+  const readNextRanges = async (): Promise<void> => {
+    for (let index = next++; index < ranges.length; index = next++) {
+      const range = ranges[index] as DescriptorRange;
+      const target = new Uint8Array(buffer, offset, range.length);
+      offset += range.length;
+      results[index] = await poolReads.run(() => readRange(range, target));
+    }
+  };
+  if (remaining.length === 1) return readNextRanges();
+  // No read may be in progress when this function rejects, because the caller may then close the files.
+  const outcomes = await Promise.allSettled(remaining.slice(0, MAX_POOL_READS).map(readNextRanges));
+  for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+}
+
+async function readRange({ path, descriptor, position }: DescriptorRange, target: Uint8Array): Promise<Uint8Array> {
+  for (let filled = 0; filled < target.length;) {
+    const from = filled;
+    const count = await callFs<number>("read", path, (done) =>
+      fs.read(descriptor, target, from, target.length - from, position + from, done),
+    );
+    if (count === 0) return target.subarray(0, filled);
+    filled += count;
+  }
+  return target;
+}

@@ -1,0 +1,30 @@
+import type { Store } from "../../backend/store.ts";
+import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.ts";
+import { openValueFileStore } from "../../value-files/value-file-store.ts";
+import { freeBytes } from "../disk/free-space.ts";
+import { nodeDisk } from "../disk/node-disk.ts";
+import { diskWithReserve } from "../disk/reserved-space.ts";
+import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
+import { NodeRangeReader } from "./node-range-reader.ts";
+
+export interface DiskStoreOptions {
+  /** Whether large records go to value files. The data directory must have a format that allows them. */
+  readonly writesValueFiles?: boolean;
+  readonly member?: MemberStoreOptions | undefined;
+}
+
+/** Opens or creates the store in a folder: LevelDB and its value files. Rejects if another process has it open. */
+export async function openDiskStore(
+  folder: string,
+  { writesValueFiles = false, member }: DiskStoreOptions = {},
+): Promise<Store> {
+  return openValueFileStore(await openLeveldownStore(folder, member), {
+    folder,
+    disk: member ? diskWithReserve(nodeDisk, member.reservedSpace) : nodeDisk,
+    rangeReader: new NodeRangeReader({ usesThread: member !== undefined }),
+    freeBytes: () => freeBytes(folder),
+    limits: DEFAULT_VALUE_FILE_LIMITS,
+    writesValueFiles,
+    onFailure: member?.onUnreadable,
+  });
+}

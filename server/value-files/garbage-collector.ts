@@ -1,0 +1,178 @@
+import type { StoreRange } from "../backend/store.ts";
+import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
+import { DiskError, noSpaceError } from "../ports/disk-error.ts";
+import { chooseFiles, garbageLimit } from "./choose-files.ts";
+import type { FileTable, ValueFile } from "./file-table.ts";
+import { RecordMover, type StoreComponents } from "./record-mover.ts";
+import { valueFilePath } from "./value-file-options.ts";
+
+/** A collection frees at least this fraction of the garbage, so that one pass over the rows serves many files. */
+const MIN_COLLECTED_SHARE = 1 / 4;
+
+/**
+ * Frees the space of deleted records in value files. A file without live records is deleted. When the garbage exceeds
+ * its limit, the collector moves the live records out of the files with the most garbage, and deletes those files too.
+ *
+ * A file is deleted only after a synced batch has dropped it from the file table, and after the lookups and scans from
+ * before that batch have ended. The collector runs one task at a time.
+ */
+export class GarbageCollector {
+  readonly #components: StoreComponents;
+  readonly #table: FileTable;
+  readonly #mover: RecordMover;
+  #lastTask: Promise<unknown> = Promise.resolve();
+  #lastRemoval: Promise<void> = Promise.resolve();
+  #isCheckQueued = false;
+  /** The file table's `changedBytes` at the last check. */
+  #checkedBytes = -Infinity;
+  /** The size of the row store when it was last measured. */
+  #rowStoreBytes = 0;
+  #isStopped = false;
+
+  constructor(components: StoreComponents, table: FileTable) {
+    this.#components = components;
+    this.#table = table;
+    this.#mover = new RecordMover(components);
+  }
+
+  /** Checks in the background whether a collection is due, unless little has changed. Call it after a synced write. */
+  onWritten(): void {
+    const { onFailure, limits } = this.#components.options;
+    const { garbageBytes, changedBytes } = this.#table;
+    if (!onFailure || this.#isCheckQueued || this.#isStopped) return;
+    if (garbageBytes === 0 || changedBytes < this.#checkedBytes + limits.chunkBytes) return;
+    this.#isCheckQueued = true;
+    this.#checkedBytes = changedBytes;
+    this.#enqueue(() => this.#collectAboveLimit()).then(
+      () => {
+        this.#isCheckQueued = false;
+        this.onWritten();
+      },
+      (error: unknown) => this.#reportFailure(error),
+    );
+  }
+
+  /** Collects garbage until the disk has this much free space, or until nothing more can be freed. */
+  async reclaim(bytes: number): Promise<void> {
+    const { rows, options } = this.#components;
+    if (this.#table.garbageBytes === 0 || (await rows.hasFreeSpace(bytes))) return;
+    await this.#enqueue(async () => {
+      const listFiles = this.#snapshotFilesWithGarbage();
+      await this.#deleteFiles();
+      while (!(await rows.hasFreeSpace(bytes))) {
+        if (!(await this.#collect(listFiles(), bytes - (await options.freeBytes())))) return;
+      }
+    });
+  }
+
+  /**
+   * Collects all garbage, moves large records from their rows to value files, and compacts the rows. Rejects with a
+   * DiskError if the disk is too full for that. The store stays usable.
+   */
+  defragment(range: StoreRange): Promise<void> {
+    const { rows, writer, options } = this.#components;
+    return this.#enqueue(async () => {
+      const listFiles = this.#snapshotFilesWithGarbage();
+      await this.#deleteFiles();
+      while (await this.#collect(listFiles(), Infinity));
+      // A moved record keeps its space in the row store until the compaction, so the two alternate.
+      for (let isDone = false; !isDone;) {
+        const maxBytes = (await options.freeBytes()) / 2;
+        const outcome = options.writesValueFiles
+          ? await this.#mover.moveAll(
+              ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
+              maxBytes,
+            )
+          : "complete";
+        await rows.compact(range);
+        if (outcome === "disk-full" || listFiles().length > 0)
+          throw new DiskError("compact", options.folder, noSpaceError());
+        isDone = outcome === "complete";
+      }
+    });
+  }
+
+  /** Ends the running task. A file that an open scan still holds stays on the disk until the next start. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#mover.stop();
+    await this.#lastTask;
+    await this.#lastRemoval;
+  }
+
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    const result = this.#lastTask.then(task);
+    this.#lastTask = result.catch(() => undefined);
+    return result;
+  }
+
+  /**
+   * Returns a function that lists what remains of the files that hold garbage now. A task that collects only those
+   * files ends even while writes keep producing garbage.
+   */
+  #snapshotFilesWithGarbage(): () => readonly ValueFile[] {
+    const withGarbage = this.#table.files.filter(({ liveBytes, sizeBytes }) => liveBytes < sizeBytes);
+    const numbers = new Set(withGarbage.map(({ number }) => number));
+    return () => this.#table.files.filter(({ number }) => numbers.has(number));
+  }
+
+  async #collectAboveLimit(): Promise<void> {
+    const { rows, options } = this.#components;
+    await this.#deleteFiles();
+    const freeBytes = await options.freeBytes();
+    const excessBytes = (): number => {
+      const { sizeBytes, garbageBytes } = this.#table;
+      const liveBytes = this.#rowStoreBytes + sizeBytes - garbageBytes;
+      return garbageBytes - garbageLimit(liveBytes, freeBytes, options.limits.minGarbageBytes);
+    };
+    if (excessBytes() <= 0) return;
+    // The row store counts as live data, because a collection's cost grows with the number of rows.
+    this.#rowStoreBytes = Math.max(0, (await rows.sizeOnDisk()) - this.#table.sizeBytes);
+    if (excessBytes() > 0) await this.#collect(this.#table.files, excessBytes());
+  }
+
+  /** Frees about `bytes` of garbage from some of the files. Returns false if the disk is too full to free any. */
+  async #collect(files: readonly ValueFile[], bytes: number): Promise<boolean> {
+    const { writer, options } = this.#components;
+    if (files.length === 0) return false;
+    const spaceBytes = Math.max(0, (await options.freeBytes()) - options.limits.minFreeBytes);
+    const chosen = chooseFiles(files, Math.max(bytes, this.#table.garbageBytes * MIN_COLLECTED_SHARE), spaceBytes);
+    if (chosen.size === 0) return false;
+    await writer.seal(chosen);
+    const outcome = await this.#mover.moveAll(
+      ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
+    );
+    await this.#deleteFiles(outcome === "complete" ? chosen : undefined);
+    return outcome === "complete";
+  }
+
+  /** Deletes the files without live records. If a scan is open, their removal waits for it in the background. */
+  async #deleteFiles(emptied: ReadonlySet<number> = new Set()): Promise<void> {
+    const { writer, lookupPins, scanPins } = this.#components;
+    const dropped = await writer.dropFiles(emptied);
+    if (dropped.length === 0) return;
+    const isScanOpen = scanPins.count > 0;
+    const removed = Promise.all([lookupPins.waitForExistingPins(), scanPins.waitForExistingPins()]).then(
+      () => (this.#lastRemoval = this.#lastRemoval.then(() => this.#removeFiles(dropped))),
+    );
+    if (!isScanOpen) await removed;
+  }
+
+  /** Never rejects. The next start removes any file that is left. */
+  async #removeFiles(files: readonly number[]): Promise<void> {
+    const { reader, options } = this.#components;
+    try {
+      for (const file of files) {
+        if (this.#isStopped) return;
+        await reader.closeFile(file);
+        await options.disk.remove(valueFilePath(options.folder, file));
+      }
+    } catch (error) {
+      this.#reportFailure(error);
+    }
+  }
+
+  #reportFailure(error: unknown): void {
+    if (!this.#isStopped) this.#components.options.onFailure?.(error);
+  }
+}

@@ -1,0 +1,115 @@
+import { bucketRange } from "../backend/buckets.ts";
+import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
+import type { RowStore, StoreRow } from "../backend/store.ts";
+import { concatBytes } from "../base/bytes.ts";
+import type { Pins } from "../base/pins.ts";
+import { storeClosedError } from "../ports/disk-error.ts";
+import type { BatchWriter } from "./batch-writer.ts";
+import type { ValueFileOptions } from "./value-file-options.ts";
+import type { ValueReader } from "./value-reader.ts";
+import { resolvedBytes, resolveRows, takeRows } from "./value-scan.ts";
+
+/** The bytes of rows that are examined at a time. */
+const SCAN_BYTES = 64 * 1024;
+/**
+ * An open scan keeps the old value of each moved row in memory. Once those values reach this size, the mover waits for
+ * the scan to end.
+ */
+const MAX_BYTES_MOVED_DURING_SCANS = 16 * 1024 * 1024;
+/** The memory that such a row needs in addition to its value. */
+const ROW_OVERHEAD_BYTES = 256;
+
+/** The components of a store with value files. */
+export interface StoreComponents {
+  readonly options: ValueFileOptions;
+  readonly rows: RowStore;
+  readonly writer: BatchWriter;
+  readonly reader: ValueReader;
+  /** Each lookup holds a pin from before it reads its pointers until it has their records. */
+  readonly lookupPins: Pins;
+  /** Each open scan holds a pin. */
+  readonly scanPins: Pins;
+}
+
+export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
+
+/**
+ * Moves records to the active value file. Value files do not hold keys, so the mover finds the records in one pass over
+ * all rows. That pass reads no garbage, and rewrites the records in the order of their revisions.
+ */
+export class RecordMover {
+  readonly #components: StoreComponents;
+  readonly #stopped = Promise.withResolvers<void>();
+  #isStopped = false;
+  #bytesMovedDuringScans = 0;
+
+  constructor(components: StoreComponents) {
+    this.#components = components;
+  }
+
+  /** Moves the records of all matching rows. It ends early if the disk is full, or once it has moved `maxBytes`. */
+  async moveAll(matches: (row: StoreRow) => boolean, maxBytes = Infinity): Promise<MoveOutcome> {
+    const { chunkBytes } = this.#components.options.limits;
+    let waiting: readonly StoreRow[] = [];
+    let [waitingBytes, movedBytes] = [0, 0];
+    for (let from: Uint8Array | undefined = bucketRange("key").from; from;) {
+      const rows = await this.#readRows(from);
+      const last = rows.at(-1);
+      from = last && concatBytes([last[0], Uint8Array.of(0)]);
+      const found = rows.filter(matches);
+      waiting = waiting.concat(found);
+      waitingBytes += totalBytes(found);
+      while (waitingBytes >= (from ? chunkBytes : 1)) {
+        const chunk = takeRows(waiting, 0, chunkBytes);
+        const bytes = totalBytes(chunk);
+        if (movedBytes > maxBytes) return "limit-reached";
+        if (!(await this.#move(chunk, bytes))) return "disk-full";
+        waiting = waiting.slice(chunk.length);
+        waitingBytes -= bytes;
+        movedBytes += bytes;
+      }
+    }
+    return "complete";
+  }
+
+  /** Makes the running pass reject soon, and every later one at once. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopped.resolve();
+  }
+
+  /** Reads the next rows with a scan of their own, because a long scan would remember every row that changes. */
+  #readRows(from: Uint8Array): Promise<readonly StoreRow[]> {
+    return retryAbortedScan(async () => {
+      this.#throwIfStopped();
+      const scan = this.#components.rows.scan({ from, to: bucketRange("key").to });
+      try {
+        return await scan.next(SCAN_BYTES);
+      } finally {
+        await scan.close();
+      }
+    });
+  }
+
+  async #move(rows: readonly StoreRow[], bytes: number): Promise<boolean> {
+    const { options, reader, writer, scanPins } = this.#components;
+    const keptBytes = rows.reduce((sum, [, value]) => sum + value.length + ROW_OVERHEAD_BYTES, 0);
+    this.#bytesMovedDuringScans = scanPins.count === 0 ? 0 : this.#bytesMovedDuringScans + keptBytes;
+    if (this.#bytesMovedDuringScans > MAX_BYTES_MOVED_DURING_SCANS) {
+      await Promise.race([scanPins.waitForExistingPins(), this.#stopped.promise]);
+      this.#bytesMovedDuringScans = 0;
+    }
+    this.#throwIfStopped();
+    if ((await options.freeBytes()) < bytes + options.limits.minFreeBytes) return false;
+    const resolved = await resolveRows(rows, reader);
+    return writer.move(rows.map((row, index) => ({ row, record: (resolved[index] as StoreRow)[1] })));
+  }
+
+  #throwIfStopped(): void {
+    if (this.#isStopped) throw storeClosedError("collect garbage in", this.#components.options.folder);
+  }
+}
+
+function totalBytes(rows: readonly StoreRow[]): number {
+  return rows.reduce((sum, row) => sum + resolvedBytes(row), 0);
+}

@@ -1,0 +1,59 @@
+import { join } from "node:path";
+import type { Disk } from "../ports/disk.ts";
+import type { RangeReader } from "../ports/range-reader.ts";
+
+const MIB = 1024 * 1024;
+
+/** The sizes that govern value files. None of them is part of the format. Simulations use much smaller ones. */
+export interface ValueFileLimits {
+  /** Records of at least this size go to a value file. Smaller ones are cheaper to read from their rows. */
+  readonly minValueBytes: number;
+  /** The bounds of the size at which a file is sealed. Between them, the size grows with the store. */
+  readonly minFileBytes: number;
+  readonly maxFileBytes: number;
+  /** While the disk has free space, this much garbage never starts a collection. */
+  readonly minGarbageBytes: number;
+  /** The bytes that are written to a file in one call, and that a collection moves in one batch. */
+  readonly chunkBytes: number;
+  /** The free space that a collection leaves on the disk. */
+  readonly minFreeBytes: number;
+}
+
+export const DEFAULT_VALUE_FILE_LIMITS: ValueFileLimits = {
+  minValueBytes: 2048,
+  minFileBytes: 4 * MIB,
+  maxFileBytes: 256 * MIB,
+  minGarbageBytes: 64 * MIB,
+  chunkBytes: MIB,
+  minFreeBytes: 4 * MIB,
+};
+
+/** The settings and dependencies of a store's value files. */
+export interface ValueFileOptions {
+  /** The store's folder, which holds the value files beside the files of the row store. */
+  readonly folder: string;
+  readonly disk: Disk;
+  readonly rangeReader: RangeReader;
+  /** Returns the free space on the folder's file system. */
+  readonly freeBytes: () => Promise<number>;
+  readonly limits: ValueFileLimits;
+  /** Whether large records are written to value files. Existing value files are read either way. */
+  readonly writesValueFiles: boolean;
+  /**
+   * Called when a value cannot be read or a background collection fails. The store cannot be trusted after that. A
+   * store without this callback collects garbage only on request.
+   */
+  readonly onFailure: ((error: unknown) => void) | undefined;
+}
+
+export const VALUE_FILE_SUFFIX = ".val";
+
+export function valueFilePath(folder: string, file: number): string {
+  return join(folder, `${String(file).padStart(6, "0")}${VALUE_FILE_SUFFIX}`);
+}
+
+/** Returns the number in a value file's name, or undefined for any other name. */
+export function parseValueFileName(name: string): number | undefined {
+  const digits = /^(\d+)\.val$/.exec(name)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}

@@ -1,0 +1,102 @@
+import type { RowStore, ScanOptions, Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import { decodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
+import { Pins } from "../base/pins.ts";
+import { BatchWriter } from "./batch-writer.ts";
+import { FileTable } from "./file-table.ts";
+import { GarbageCollector } from "./garbage-collector.ts";
+import type { StoreComponents } from "./record-mover.ts";
+import { recoverValueFiles } from "./recover-value-files.ts";
+import type { ValueFileOptions } from "./value-file-options.ts";
+import { LOOKUP_GAP_BYTES, ValueReader } from "./value-reader.ts";
+import { ValueScan } from "./value-scan.ts";
+
+/**
+ * Opens the value files of an open row store. The result owns the row store and the range reader. Both are closed if the
+ * value files are damaged.
+ */
+export async function openValueFileStore(rows: RowStore, options: ValueFileOptions): Promise<Store> {
+  try {
+    const table = await FileTable.load(rows);
+    await recoverValueFiles(options.disk, options.folder, table.files);
+    return new ValueFileStore(rows, table, options);
+  } catch (error) {
+    await options.rangeReader.close();
+    await rows.close();
+    throw error;
+  }
+}
+
+/**
+ * A store that keeps large records in append-only value files, and pointers to them in its rows. The row store then has
+ * little to rewrite when it compacts, and a read takes only the record's own bytes from the disk. This is the design of
+ * WiscKey (Lu et al., FAST 2016). Rows that hold their records stay valid, so any row store opens as it is.
+ */
+class ValueFileStore implements Store {
+  readonly #components: StoreComponents;
+  readonly #collector: GarbageCollector;
+
+  constructor(rows: RowStore, table: FileTable, options: ValueFileOptions) {
+    this.#components = {
+      options,
+      rows,
+      writer: new BatchWriter(rows, table, options),
+      reader: new ValueReader(options),
+      lookupPins: new Pins(),
+      scanPins: new Pins(),
+    };
+    this.#collector = new GarbageCollector(this.#components, table);
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const { rows, reader, lookupPins } = this.#components;
+    const unpin = lookupPins.pin();
+    try {
+      const values = await rows.getMany(keys);
+      const isPointer = (value: Uint8Array | undefined, index: number): value is Uint8Array =>
+        value !== undefined && isPointerRow(keys[index] as Uint8Array, value);
+      const pointers: readonly ValuePointer[] = values.filter(isPointer).map(decodePointer);
+      if (pointers.length === 0) return values;
+      const records = await reader.read(pointers, LOOKUP_GAP_BYTES);
+      let next = 0;
+      return values.map((value, index) => (isPointer(value, index) ? records[next++] : value));
+    } finally {
+      unpin();
+    }
+  }
+
+  async write(operations: readonly StoreOperation[], { sync }: { readonly sync: boolean }): Promise<void> {
+    await this.#components.writer.write(operations, sync);
+    if (sync) this.#collector.onWritten();
+  }
+
+  scan(range: StoreRange, options?: ScanOptions): StoreScan {
+    const { rows, reader, scanPins } = this.#components;
+    return new ValueScan(rows.scan(range), options?.keepsPointers === true ? undefined : reader, scanPins.pin());
+  }
+
+  compact(range: StoreRange): Promise<void> {
+    return this.#collector.defragment(range);
+  }
+
+  reclaim(bytes: number): Promise<void> {
+    return this.#collector.reclaim(bytes);
+  }
+
+  hasFreeSpace(bytes: number): Promise<boolean> {
+    return this.#components.rows.hasFreeSpace(bytes);
+  }
+
+  /** The row store measures its whole folder, which includes the value files. */
+  sizeOnDisk(): Promise<number> {
+    return this.#components.rows.sizeOnDisk();
+  }
+
+  async close(): Promise<void> {
+    const { rows, writer, reader } = this.#components;
+    const collectorStopped = this.#collector.stop();
+    await writer.close();
+    await collectorStopped;
+    await reader.close();
+    await rows.close();
+  }
+}

@@ -1,0 +1,103 @@
+import type { ValuePointer } from "../backend/value-pointer.ts";
+import { crc32c } from "../base/crc32c.ts";
+import { DAMAGE_ADVICE, DiskError } from "../ports/disk-error.ts";
+import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
+
+/** A lookup merges two reads that are at most a page apart, which costs the disk nothing. */
+export const LOOKUP_GAP_BYTES = 4096;
+/** A scan also reads over several dead records, because a disk is much faster at a few large reads. */
+export const SCAN_GAP_BYTES = 32 * 1024;
+
+/** One read, which covers the records of one or more pointers. */
+interface MergedRead {
+  readonly file: number;
+  readonly path: string;
+  readonly position: number;
+  length: number;
+  /** The positions of those pointers in the caller's list. */
+  readonly indexes: number[];
+}
+
+/** Reads records from value files and verifies their checksums. */
+export class ValueReader {
+  readonly #options: ValueFileOptions;
+  /** The path of each file that has been read, because building a path costs as much as reading a cached record. */
+  readonly #paths = new Map<number, string>();
+  #isClosed = false;
+
+  constructor(options: ValueFileOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the records in the order of the pointers. Records that are at most `maxGapBytes` apart share one read. The
+   * caller must keep the files from being deleted.
+   */
+  async read(pointers: readonly ValuePointer[], maxGapBytes: number): Promise<readonly Uint8Array[]> {
+    try {
+      const reads = this.#mergeReads(pointers, maxGapBytes);
+      return extractRecords(pointers, reads, await this.#options.rangeReader.read(reads));
+    } catch (error) {
+      // Reads are expected to fail once the store has closed.
+      if (!this.#isClosed) this.#options.onFailure?.(error);
+      throw error;
+    }
+  }
+
+  closeFile(file: number): Promise<void> {
+    this.#paths.delete(file);
+    return this.#options.rangeReader.closeFile(valueFilePath(this.#options.folder, file));
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#options.rangeReader.close();
+  }
+
+  #mergeReads(pointers: readonly ValuePointer[], maxGapBytes: number): readonly MergedRead[] {
+    const at = (index: number): ValuePointer => pointers[index] as ValuePointer;
+    const order = pointers
+      .map((_, index) => index)
+      .toSorted((a, b) => at(a).file - at(b).file || at(a).offset - at(b).offset);
+    const reads: MergedRead[] = [];
+    let last: MergedRead | undefined;
+    for (const index of order) {
+      const { file, offset, length } = at(index);
+      if (last?.file === file && offset <= last.position + last.length + maxGapBytes) {
+        last.length = Math.max(last.length, offset + length - last.position);
+        last.indexes.push(index);
+      } else {
+        last = { file, path: this.#path(file), position: offset, length, indexes: [index] };
+        reads.push(last);
+      }
+    }
+    return reads;
+  }
+
+  #path(file: number): string {
+    let path = this.#paths.get(file);
+    if (path === undefined) this.#paths.set(file, (path = valueFilePath(this.#options.folder, file)));
+    return path;
+  }
+}
+
+function extractRecords(
+  pointers: readonly ValuePointer[],
+  reads: readonly MergedRead[],
+  contents: readonly Uint8Array[],
+): readonly Uint8Array[] {
+  const records = Array.from<Uint8Array>({ length: pointers.length });
+  for (const [readIndex, { path, position, indexes }] of reads.entries()) {
+    const bytes = contents[readIndex] as Uint8Array;
+    for (const index of indexes) {
+      const { offset, length, crc } = pointers[index] as ValuePointer;
+      const record = bytes.subarray(offset - position, offset - position + length);
+      if (record.length !== length || crc32c(record) !== crc) {
+        const reason = `the value file is corrupt at offset ${String(offset)}: ${DAMAGE_ADVICE}`;
+        throw new DiskError("read", path, new Error(reason));
+      }
+      records[index] = record;
+    }
+  }
+  return records;
+}

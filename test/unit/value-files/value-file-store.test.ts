@@ -1,0 +1,290 @@
+import { expect, test } from "vitest";
+import { bucketKey } from "../../../server/backend/buckets.ts";
+import { encodePointer, isPointerRow } from "../../../server/backend/value-pointer.ts";
+import {
+  diskFullError,
+  FOLDER,
+  put,
+  readAll,
+  record,
+  recordKey,
+  RECORDS,
+  remove,
+  revisionsUpTo,
+  settle,
+  StoreMachine,
+} from "./store-machine.ts";
+
+const FIRST_FILE = `${FOLDER}/000001.val`;
+
+function rowsOf(revisions) {
+  return revisions.map((revision) => [recordKey(revision), record(revision)]);
+}
+
+async function countPointers(store) {
+  const rows = await readAll(store.scan(RECORDS, { keepsPointers: true }));
+  return rows.filter(([key, value]) => isPointerRow(key, value)).length;
+}
+
+/** Opens a store with 100 records of 300 bytes, of which only every fourth is still live. */
+async function fragmentedStore(options = {}) {
+  const machine = new StoreMachine();
+  const store = await machine.open({ onFailure: undefined, ...options });
+  await put(store, revisionsUpTo(100));
+  await remove(
+    store,
+    revisionsUpTo(100).filter((revision) => revision % 4 !== 0),
+  );
+  return { machine, store, live: revisionsUpTo(100).filter((revision) => revision % 4 === 0) };
+}
+
+test("only large records of the key bucket go to value files", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  const lease = { key: bucketKey("lease", Uint8Array.of(1)), value: record(9, 500) };
+  await put(store, [1], 99);
+  await put(store, [2], 100);
+  await store.write([lease], { sync: true });
+  expect(machine.valueFiles()).toEqual(new Map([[FIRST_FILE, 100]]));
+  expect(await store.getMany([lease.key, recordKey(2), recordKey(3), recordKey(1)])).toEqual([
+    lease.value,
+    record(2, 100),
+    undefined,
+    record(1, 99),
+  ]);
+});
+
+test("a value that looks like a pointer is returned as it was written", async () => {
+  const store = await new StoreMachine().open();
+  const value = encodePointer({ file: 7, offset: 0, length: 5, crc: 1 });
+  await store.write([{ key: recordKey(1), value }], { sync: true });
+  expect(await store.getMany([recordKey(1)])).toEqual([value]);
+});
+
+test("a store that may not write value files still reads the existing ones", async () => {
+  const machine = new StoreMachine();
+  const first = await machine.open();
+  await put(first, [1]);
+  await first.close();
+  const store = await machine.open({ writesValueFiles: false });
+  await put(store, [2]);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
+  expect(machine.valueBytes()).toBe(300);
+});
+
+test("a scan counts the records against its byte limit, and can be rewound", async () => {
+  const store = await new StoreMachine().open();
+  await put(store, revisionsUpTo(20));
+  const scan = store.scan(RECORDS);
+  expect(await scan.next(900)).toEqual(rowsOf([1, 2, 3]));
+  scan.rewind(recordKey(19));
+  expect(await readAll(scan)).toEqual(rowsOf([19, 20]));
+});
+
+test("adjacent records are fetched in one read, whatever the order of their keys", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, [1, 2, 3]);
+  let reads = 0;
+  machine.beforeIo = (operation) => void (reads += Number(operation === "read"));
+  expect(await store.getMany([3, 1, 2, 3].map(recordKey))).toEqual([3, 1, 2, 3].map((revision) => record(revision)));
+  expect(reads).toBe(1);
+});
+
+test("a scan that keeps pointers reads no value file", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, revisionsUpTo(20));
+  const paths = new Set();
+  machine.beforeIo = (_, path) => void paths.add(path);
+  expect(await countPointers(store)).toBe(20);
+  expect(paths).toEqual(new Set(["rows"]));
+});
+
+test("the garbage stays bounded while records are replaced at random", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  const live = revisionsUpTo(200);
+  await put(store, live);
+  let largest = 0;
+  for (let revision = 201; revision < 2000; revision++) {
+    const [old] = live.splice((revision * 7919) % live.length, 1);
+    live.push(revision);
+    await put(store, [revision]);
+    await remove(store, [old]);
+    await settle();
+    largest = Math.max(largest, machine.valueBytes());
+  }
+  expect(largest / (200 * 300)).toBeGreaterThan(1.4);
+  expect(largest / (200 * 300)).toBeLessThan(1.55);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live));
+  expect(machine.failures).toEqual([]);
+});
+
+test("the garbage is collected early when it exceeds the free space", async () => {
+  const machine = new StoreMachine();
+  machine.capacityBytes = 34_000;
+  const store = await machine.open();
+  await put(store, revisionsUpTo(100));
+  await remove(
+    store,
+    revisionsUpTo(100).filter((revision) => revision % 4 === 0),
+  );
+  await settle();
+  expect(machine.valueBytes() - 75 * 300).toBeLessThanOrEqual(machine.capacityBytes - machine.valueBytes());
+});
+
+test("a row that one batch deletes twice does not make its neighbor's file look empty", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, [1, 2], 1000);
+  await put(store, [3], 1000);
+  await remove(store, [1, 1]);
+  await store.compact(RECORDS);
+  expect(await store.getMany([recordKey(2)])).toEqual([record(2, 1000)]);
+});
+
+test("a file stays until the scans from before its collection have ended", async () => {
+  const { machine, store, live } = await fragmentedStore();
+  const scan = store.scan(RECORDS);
+  await store.compact(RECORDS);
+  expect(machine.valueBytes()).toBe(125 * 300);
+  expect(await readAll(scan)).toEqual(rowsOf(live));
+  await settle();
+  expect(machine.valueBytes()).toBe(25 * 300);
+});
+
+test("a file stays until the lookups from before its collection have ended", async () => {
+  const { machine, store } = await fragmentedStore();
+  const opening = Promise.withResolvers<void>();
+  machine.beforeIo = (operation) => (operation === "open" ? opening.promise : undefined);
+  const lookup = store.getMany([recordKey(4)]);
+  await settle();
+  machine.beforeIo = () => undefined;
+  const defragmenting = store.compact(RECORDS);
+  await settle();
+  expect(machine.valueFiles().has(FIRST_FILE)).toBe(true);
+  opening.resolve();
+  expect(await lookup).toEqual([record(4)]);
+  await defragmenting;
+  expect(machine.valueFiles().has(FIRST_FILE)).toBe(false);
+});
+
+test("a collection does not bring back a record that was deleted after the collection had read it", async () => {
+  const { machine, store, live } = await fragmentedStore();
+  machine.beforeIo = async (operation) => {
+    if (operation !== "read") return;
+    machine.beforeIo = () => undefined;
+    await remove(store, [4]);
+  };
+  await store.compact(RECORDS);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live.slice(1)));
+});
+
+test("a defragmentation moves large records from their rows to value files, in steps that fit the disk", async () => {
+  const machine = new StoreMachine();
+  const inline = await machine.open({ writesValueFiles: false });
+  await put(inline, revisionsUpTo(50));
+  await inline.close();
+  machine.capacityBytes = 20_000;
+  const store = await machine.open();
+  let compactions = 0;
+  machine.beforeIo = (operation) => void (compactions += Number(operation === "compact"));
+  await store.compact(RECORDS);
+  expect(compactions).toBeGreaterThan(1);
+  expect(await countPointers(store)).toBe(50);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(revisionsUpTo(50)));
+});
+
+test("a defragmentation needs free space for only one file's live records", async () => {
+  const { machine, store } = await fragmentedStore();
+  machine.capacityBytes = machine.valueBytes() + 700;
+  let largest = 0;
+  machine.beforeIo = () => void (largest = Math.max(largest, machine.valueBytes()));
+  await store.compact(RECORDS);
+  expect(largest).toBeLessThanOrEqual(machine.capacityBytes);
+  expect(machine.valueBytes()).toBe(25 * 300);
+});
+
+test.each([
+  ["is known to be full", (machine) => (machine.capacityBytes = machine.valueBytes())],
+  [
+    "refuses a write",
+    (machine) => {
+      machine.beforeIo = (operation, path) => {
+        if (operation === "write" && path.endsWith(".val")) throw diskFullError(path);
+      };
+    },
+  ],
+])("a defragmentation fails if the disk %s, and the store stays usable", async (_, fillDisk) => {
+  const { machine, store, live } = await fragmentedStore();
+  fillDisk(machine);
+  await expect(store.compact(RECORDS)).rejects.toMatchObject({ isFull: true });
+  machine.capacityBytes = Infinity;
+  machine.beforeIo = () => undefined;
+  await put(store, [101]);
+  await store.compact(RECORDS);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([...live, 101]));
+  expect(machine.valueBytes()).toBe(26 * 300);
+});
+
+test("reclaiming collects only as much as the requested space needs", async () => {
+  const { machine, store } = await fragmentedStore();
+  machine.capacityBytes = 35_000;
+  await store.reclaim(5000);
+  expect(machine.valueBytes()).toBe(30_000);
+  await store.reclaim(15_000);
+  expect(machine.valueBytes()).toBeLessThanOrEqual(20_000);
+  expect(machine.valueBytes()).toBeGreaterThan(15_000);
+  await store.reclaim(1e9);
+  expect(machine.valueBytes()).toBe(25 * 300);
+});
+
+test.each(["write", "datasync"])("after a failed %s of a value file, no later batch is written", async (failing) => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  machine.beforeIo = (operation, path) => {
+    if (operation === failing && path.endsWith(".val")) throw diskFullError(path);
+  };
+  await expect(put(store, [1])).rejects.toThrow("the disk is full");
+  machine.beforeIo = () => undefined;
+  await expect(put(store, [2], 10)).rejects.toThrow("the disk is full");
+  expect(await readAll(store.scan(RECORDS))).toEqual([]);
+});
+
+test("a record with a wrong checksum is reported, and is never returned", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, [1, 2]);
+  await (await machine.disk.open(FIRST_FILE, "existing")).write([Uint8Array.of(0)], 450);
+  const message = /read \/store\/000001\.val: the value file is corrupt at offset 300: restore an intact copy/;
+  expect(await store.getMany([recordKey(1)])).toEqual([record(1)]);
+  await expect(store.getMany([recordKey(2)])).rejects.toThrow(message);
+  await expect(readAll(store.scan(RECORDS))).rejects.toThrow(message);
+  expect(machine.failures).toHaveLength(2);
+});
+
+test.each([
+  ["the value file is missing", (disk) => disk.remove(FIRST_FILE)],
+  ["the value file has 599 of its 600 bytes", async (disk) => (await disk.open(FIRST_FILE, "existing")).truncate(599)],
+])("a store does not open if %s", async (reason, damage) => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, [1, 2]);
+  await store.close();
+  await damage(machine.disk);
+  await expect(machine.open()).rejects.toThrow(`open ${FIRST_FILE}: ${reason}: restore an intact copy`);
+});
+
+test("a start cuts off what no batch has committed, and continues the last file", async () => {
+  const machine = new StoreMachine();
+  const first = await machine.open();
+  await put(first, [1]);
+  await first.close();
+  await (await machine.disk.open(FIRST_FILE, "existing")).write([record(5, 1000)], 300);
+  await (await machine.disk.open(`${FOLDER}/000002.val`, "create")).write([record(6)], 0);
+  const store = await machine.open();
+  await put(store, [2]);
+  expect(machine.valueFiles()).toEqual(new Map([[FIRST_FILE, 600]]));
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
+});
