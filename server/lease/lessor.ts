@@ -80,6 +80,8 @@ export class Lessor {
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
   #spreader = new ExpirySpreader(0);
   #promotedMs = 0;
+  /** The end of the extra time that the leases from before the promotion received. */
+  #extensionEndMs = 0;
   /**
    * The total time for which the lease clock has been stopped. Expiry times use the lease clock, which is the monotonic
    * clock minus this value. It is stopped for periods in which the primary cannot receive renewals.
@@ -254,7 +256,8 @@ export class Lessor {
     this.#isPrimary = true;
     this.#promotedMs = nowMs;
     this.#pausedMs = 0;
-    this.#spreader = new ExpirySpreader(nowMs + extendMs);
+    this.#extensionEndMs = nowMs + extendMs;
+    this.#spreader = new ExpirySpreader(this.#extensionEndMs);
     this.scheduleSlice();
   }
 
@@ -284,8 +287,11 @@ export class Lessor {
     if (!this.#isPrimary) return { kind: "not-primary" };
     const lease = this.#leases.get(id);
     if (!lease) return { kind: "unknown" };
-    if (this.#expiryMs(lease) <= nowMs) return { kind: "expired" };
-    this.#restartTtl(lease, nowMs);
+    const expiryMs = this.#expiryMs(lease);
+    if (expiryMs <= nowMs) return { kind: "expired" };
+    // A renewal keeps the extension from the promotion. Until the extension ends, the previous leader may not have
+    // stepped down, and may still acknowledge later renewals.
+    this.#restartTtl(lease, Math.max(nowMs, Math.min(expiryMs - lease.ttlSeconds * 1000, this.#extensionEndMs)));
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint: lease.remainingTtlSeconds > 0 };
   }
 

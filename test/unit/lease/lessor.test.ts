@@ -141,6 +141,16 @@ describe("expiry", () => {
     expect(lessor.expired(210_000, 10)).toEqual([1n]);
   });
 
+  test("a renewal keeps the allowance for the election, during which the previous leader may still renew", () => {
+    lessor.grant(1n, 10, 0);
+    lessor.promote(100_000, 1000);
+    lessor.grant(2n, 10, 100_000);
+    for (const nowMs of [100_100, 100_200]) for (const id of [1n, 2n]) lessor.renew(id, nowMs);
+    expect([1n, 2n].map((id) => lessor.remainingMs(id, 100_200))).toEqual([10_800, 10_000]);
+    lessor.renew(1n, 102_000);
+    expect(lessor.remainingMs(1n, 102_000)).toBe(10_000);
+  });
+
   test("leases that were all refreshed at once have their expiry spread over several seconds", () => {
     for (let id = 1n; id <= 2000n; id++) lessor.grant(id, 5, 0);
     lessor.promote(0, 0);
