@@ -117,6 +117,11 @@ describe("the simulation's checkers", () => {
     expect(await findViolation({ doesStoreSyncLie: true })).toBeDefined();
   });
 
+  test("value files whose syncs do nothing are detected", async () => {
+    const expected = "value file";
+    expect(await findViolation({ doesValueSyncLie: true }, expected)).toContain(expected);
+  });
+
   test("a linearizable read that skips the read barrier is detected", async () => {
     const expected = "not linearizable";
     expect(await findViolation({ injectBug: skipReadBarrier }, expected)).toContain(expected);

@@ -13,16 +13,30 @@ import type { Circumstances } from "./circumstances.ts";
 import { processDisk } from "./process-disk.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess, type ClockSkew } from "./simulated-process.ts";
+import type { ValueFileLimits } from "../../../server/value-files/value-file-options.ts";
+import { openValueFileStore } from "../../../server/value-files/value-file-store.ts";
+import { diskRangeReader } from "../../support/disk-range-reader.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
 
+/** These sizes make the workload's short values fill, collect and delete many value files in every run. */
+const VALUE_FILE_LIMITS: ValueFileLimits = {
+  minValueBytes: 100,
+  minFileBytes: 1000,
+  maxFileBytes: 4000,
+  minGarbageBytes: 0,
+  chunkBytes: 500,
+  minFreeBytes: 0,
+};
+
 /** Deliberate bugs that a correct member never has. A checker must detect each of them. */
 export interface PlantedFaults {
   readonly doesDiskSyncLie?: boolean;
   readonly doesStoreSyncLie?: boolean;
+  readonly doesValueSyncLie?: boolean;
   /** Adds a bug to a node that has started. */
   readonly injectBug?: (node: Node) => Node;
 }
@@ -50,6 +64,8 @@ export class SimulatedMember {
   readonly #initialCluster: () => readonly InitialMember[];
   readonly #clusterState: "new" | "existing";
   readonly #skew: ClockSkew;
+  /** Most members write value files from the beginning. Some begin to after a restart, and some never do. */
+  readonly #firstStartWithValueFiles: number;
   readonly #stores = new SimulatedStores();
   #disk = new SimulatedDisk();
   #process: SimulatedProcess | undefined;
@@ -77,6 +93,7 @@ export class SimulatedMember {
     this.#clusterState = options.clusterState;
     const { random } = options.world;
     this.#skew = { rate: 0.97 + random.below(60) / 1000, unixOffsetMs: random.below(120_000) - 60_000 };
+    this.#firstStartWithValueFiles = [1, 1, 2, Infinity][random.below(4)] ?? 1;
   }
 
   /** The node, if it has started and its process is alive. */
@@ -171,10 +188,19 @@ export class SimulatedMember {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: this.#world.circumstances.walSegmentBytes,
       lock: (path) => disk.lock(path),
-      openStore: (path) => {
-        const doesSyncLie = planted.doesStoreSyncLie ?? false;
-        return this.#stores.open(disk, process, path, { doesSyncLie });
-      },
+      openStore: async (path) =>
+        openValueFileStore(
+          await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
+          {
+            folder: path,
+            disk: processDisk(this.#disk, process, { doesSyncLie: planted.doesValueSyncLie ?? false }),
+            rangeReader: diskRangeReader(disk),
+            freeBytes: () => Promise.resolve(Infinity),
+            limits: VALUE_FILE_LIMITS,
+            writesValueFiles: this.starts >= this.#firstStartWithValueFiles,
+            onFailure,
+          },
+        ),
       clock: process,
       logger: this.#logger(process),
       createPeerCalls: () => network.calls(process, peerUrls),

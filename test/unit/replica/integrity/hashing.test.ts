@@ -10,6 +10,7 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
+import { StoreMachine } from "../../value-files/store-machine.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -63,6 +64,22 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
   const context = { isCancelled: true };
   await expect(hashing.hashKv(0, context)).rejects.toThrow("canceled");
   await expect(hashing.hash(context)).rejects.toThrow("canceled");
+});
+
+test("a compaction's hash equals HashKV without reading a value file, and only HashKV finds a damaged one", async () => {
+  const member = new TestMachine();
+  for (let i = 0; i < 30; i++) member.put(`k${String(i % 7)}`, String(i).repeat(10 * i));
+  const machine = new StoreMachine();
+  const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const replica = { machine: member.machine, store: await machine.open(), storeFolder: "", confState };
+  const clock = new ManualClock();
+  const flusher = new StoreFlusher(replica, clock, () => undefined);
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), scanPins: new Pins(), workQueue });
+  const expected = await hashing.hashKv(25);
+  for (const path of machine.valueFiles().keys()) await (await machine.disk.open(path, "existing")).truncate(0);
+  expect(await hashing.compactionHash({ revision: 25, compactRevision: -1 })).toEqual(expected);
+  await expect(hashing.hashKv(25)).rejects.toThrow("the value file is corrupt");
 });
 
 test("HashKV uses the new state's index, not the old one's, if a snapshot is installed while it waits", async () => {
