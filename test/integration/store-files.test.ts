@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { openDiskStore } from "../../server/host/store/open-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { openFilesIn } from "../support/open-files.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
@@ -20,7 +20,7 @@ test("a store closes all its files while it reopens after a full disk, and keeps
     return Promise.resolve();
   };
   const reservedSpace = { ensureReserved: () => Promise.resolve(true), release, reserve: () => {} };
-  const store = await openDiskStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
+  const store = await openLeveldownStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
   // LevelDB memory-maps its tables and then closes them, so any open table file is kept open by the store itself.
