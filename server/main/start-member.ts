@@ -111,8 +111,8 @@ export async function startMember({
       random: cryptoRandom,
       sameUrls,
       // A store that is being built from a received snapshot must not use the reserved space.
-      openStore: (path) =>
-        openDiskStore(path, { member: path.startsWith(folder.snapshots) ? undefined : storeOptions }),
+      openStore: (path, { writesValueFiles }) =>
+        openDiskStore(path, { writesValueFiles, member: path.startsWith(folder.snapshots) ? undefined : storeOptions }),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may

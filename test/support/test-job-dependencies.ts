@@ -13,7 +13,7 @@ export function testJobDependencies(
   let seconds = 0;
   return {
     disk: nodeDisk,
-    openMemberStore: (path) => openDiskStore(path),
+    openMemberStore: openDiskStore,
     freeBytes: () => Promise.resolve(Number.MAX_SAFE_INTEGER),
     now: () => new Date(Date.UTC(2026, 0, 2, 3, 4, seconds++)),
     pause: () => Promise.resolve(),

@@ -31,8 +31,8 @@ export class StallWatchdog {
         open: async (path, mode) => this.#meteredFile(await dependencies.disk.open(path, mode)),
       },
       countBytes: (bytes) => void (this.#bytesThisMinute += bytes),
-      openMemberStore: async (folder) =>
-        meteredStore(await dependencies.openMemberStore(folder), (_, bytes) => {
+      openMemberStore: async (folder, options) =>
+        meteredStore(await dependencies.openMemberStore(folder, options), (_, bytes) => {
           this.#bytesThisMinute += bytes;
         }),
     };

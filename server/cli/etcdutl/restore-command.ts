@@ -6,7 +6,7 @@ import { parseServerUrls } from "../../config/values/server-url.ts";
 import { verifyBootstrap } from "../../config/cluster/verify-bootstrap.ts";
 import { resolveAddress } from "../../host/resolve-address.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
-import { openDiskStore } from "../../host/store/open-store.ts";
+import { openDiskStore, type DiskStoreOptions } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import type { Store } from "../../backend/store.ts";
@@ -131,12 +131,12 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restored snapshot", logFields);
 }
 
-async function openLoggedStore(folder: string): Promise<Store> {
+async function openLoggedStore(folder: string, options: DiskStoreOptions): Promise<Store> {
   const logs = {
     write: progressLog(toolLogger, "importing snapshot"),
     scan: progressLog(toolLogger, "checking restored data"),
   };
-  return meteredStore(await openDiskStore(folder), (operation, bytes) => logs[operation](bytes));
+  return meteredStore(await openDiskStore(folder, options), (operation, bytes) => logs[operation](bytes));
 }
 
 /** Logs the members of the new cluster, as etcd does. */

@@ -3,7 +3,7 @@ import type { Store } from "../../backend/store.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { dataFolder, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import { DataFormat, dataFolder, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";
@@ -40,13 +40,13 @@ export async function withStoppedMember<T>(
   try {
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
-    await readFormat(nodeDisk, folder);
+    const writesValueFiles = (await readFormat(nodeDisk, folder)) === DataFormat.valueFiles;
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
       throw new CommandError(
         `data directory ${dataDir} contains no store, because no member has run on it: check the path`,
       );
-    const store = await openDiskStore(path);
+    const store = await openDiskStore(path, { writesValueFiles });
     try {
       return await work({ folder, store });
     } finally {

@@ -67,7 +67,7 @@ test.each(GOLDENS)(
       };
       const options = {
         ...target,
-        openStore: (path: string) => openDiskStore(path),
+        openStore: openDiskStore,
         file,
         cluster: CLUSTER,
         bumpRevision: 0,
