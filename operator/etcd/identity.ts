@@ -37,6 +37,7 @@ export interface Identity {
   readonly plainConnections?: number;
   /** A number that grows while a learner catches up. */
   readonly progress?: number;
+  readonly dataFormat?: number;
   readonly space?: MemberSpace;
 }
 
@@ -109,6 +110,7 @@ function parseIdentity(text: string): Identity | undefined {
     message,
     plainConnections,
     progress,
+    dataFormat,
     space,
   } = parseJsonObject(text);
   const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
@@ -125,6 +127,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof message === "string" && { message }),
     ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
     ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
+    ...(Number.isSafeInteger(dataFormat) && { dataFormat: Number(dataFormat) }),
     ...(isMemberSpace(space) && { space }),
   };
 }

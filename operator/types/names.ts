@@ -75,6 +75,12 @@ export const ARCHIVE_CONTAINER = "archive";
  */
 export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 
+/**
+ * The environment variable that enables value files in a member or a restore Job, with the value `on`. It is not a flag
+ * either, for the same reason.
+ */
+export const VALUE_FILES_VARIABLE = "KVORUM_VALUE_FILES";
+
 /** The annotation keys that the operator writes or reads. */
 export const ANNOTATIONS = {
   /**
@@ -122,6 +128,8 @@ export const ANNOTATIONS = {
   tlsMode: "kvorum.io/tls-mode",
   /** On a claim: the etcd version that the members are compatible with. */
   compatibility: "kvorum.io/compatibility",
+  /** On a claim: whether the members use value files. */
+  valueFiles: "kvorum.io/value-files",
   /** On a claim: whether the members get a NetworkPolicy when the spec does not configure one. */
   restricted: "kvorum.io/restricted",
   /** Set by a user on a copy of an EtcdBackup, to the copy's own UID: allows the copy to delete the snapshot. */

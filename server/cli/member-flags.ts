@@ -1,5 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
+import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { Config } from "../config/config.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { parseArguments } from "../config/sources/parse-arguments.ts";
@@ -23,6 +24,7 @@ export interface PodSettings {
   readonly tls: TlsMode;
   /** The directory with `ca.crt`, `tls.crt` and `tls.key`. It is unused without TLS. */
   readonly tlsFolder: string;
+  readonly valueFiles: ValueFilesMode;
 }
 
 /**
@@ -71,12 +73,6 @@ const RESERVED_FLAGS: ReadonlySet<string> = new Set([
  */
 const DEFAULT_COMPATIBILITY_FLAG = "--compatibility=3.6";
 
-/**
- * A new data directory gets format 1 unless the flags enable value files, because a newer image alone must not change
- * the format of a cluster's replacement members.
- */
-const DEFAULT_VALUE_FILES_FLAG = "--value-files=off";
-
 const OLD_SKIP_SAN_FLAG = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
 
 /** Returns the URL at which peers reach the member. */
@@ -91,8 +87,8 @@ export function podHealthUrl({ listenHost }: PodSettings, port: number): Network
 }
 
 /**
- * Builds a member's configuration from its pod's settings and the user's etcd flags. It reads neither the environment
- * nor a file, so that the pod's command shows the complete configuration.
+ * Builds a member's configuration from its pod's settings and the user's etcd flags. It reads neither etcd's
+ * environment variables nor a file, so that the pod's spec shows the complete configuration.
  */
 export function memberConfig(
   pod: PodSettings,
@@ -103,7 +99,7 @@ export function memberConfig(
   // compatibility mode 3.6 rejects setting both names.
   const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
-    args: [DEFAULT_COMPATIBILITY_FLAG, DEFAULT_VALUE_FILES_FLAG, ...userFlags, ...derivedFlags(pod)],
+    args: [DEFAULT_COMPATIBILITY_FLAG, `--value-files=${pod.valueFiles}`, ...userFlags, ...derivedFlags(pod)],
     env: {},
     readFile: () => "",
   });

@@ -100,6 +100,8 @@ If the volume already belongs to this pod, the member starts immediately. Otherw
 receives a permit that the operator has signed for this pod. On the peer port, GET /kvorum/v1/identity reports the
 member's state, and POST /kvorum/v1/permit accepts a permit.
 
+The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on".
+
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
     )
@@ -129,15 +131,7 @@ async function superviseMember(
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
-  logger.info("starting a member under the operator", {
-    "etcd-version": config.compatibility.version,
-    "kvorum-version": KVORUM_VERSION,
-    "node-version": process.version,
-    "cluster-uid": recipient.clusterUid,
-    "pod-name": recipient.podName,
-    "pod-uid": recipient.podUid,
-    "data-dir": config.dataDir,
-  });
+  logStart(logger, config, recipient);
   try {
     const metrics = prometheusMetrics();
     registerBugMetrics(guard, metrics);
@@ -177,6 +171,7 @@ async function superviseMember(
           ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plaintextConnections,
           progress: run.progress,
+          dataFormat: run.dataFormat,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),
@@ -197,6 +192,18 @@ async function superviseMember(
   }
 }
 
+function logStart(logger: Logger, config: Config, recipient: PermitRecipient): void {
+  logger.info("starting a member under the operator", {
+    "etcd-version": config.compatibility.version,
+    "kvorum-version": KVORUM_VERSION,
+    "node-version": process.version,
+    "cluster-uid": recipient.clusterUid,
+    "pod-name": recipient.podName,
+    "pod-uid": recipient.podUid,
+    "data-dir": config.dataDir,
+  });
+}
+
 function parsePodSettings(flags: MemberFlags): PodSettings {
   const podName = requireValue(flags.podName ?? process.env["POD_NAME"], "--pod-name", "POD_NAME");
   return {
@@ -210,6 +217,8 @@ function parsePodSettings(flags: MemberFlags): PodSettings {
     listenHost: flags.listenHost,
     tls: parseTlsMode(flags.tls),
     tlsFolder: flags.tlsFolder,
+    // Never `auto`, because a newer image alone must not change the format of a cluster's new volumes.
+    valueFiles: process.env["KVORUM_VALUE_FILES"] === "on" ? "on" : "off",
   };
 }
 

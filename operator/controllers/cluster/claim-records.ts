@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { keyOf } from "../../kube/object-key.ts";
 import { readRecord, recordPatch, type ClaimRecord } from "../../resources/storage/claim-record.ts";
 import { podEtcdRelease } from "../../resources/pod/etcd-release.ts";
+import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
 import { incarnationAfterRestore, incarnationOf } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -33,6 +34,7 @@ export function desiredClaimRecords(
   const record: ClaimRecord = {
     ...settings,
     release,
+    valueFiles: template && podUsesValueFiles(template),
     caDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
     restores,

@@ -20,6 +20,7 @@ import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
+import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
 export type StoredClaim = NonNullable<(typeof claimKind)["objects"]>;
@@ -75,6 +76,7 @@ export function observedStatefulSet(
     templateObserved: observedGeneration >= generation,
     ...(firstOrdinalWithoutCertificate !== undefined && { firstOrdinalWithoutCertificate }),
     ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isForFormerData: true }),
+    ...(template && podUsesValueFiles(template) && { usesValueFiles: true }),
     ...(isOrphaning(set) && { isOrphaning: true }),
   };
 }

@@ -257,6 +257,7 @@ export interface StatefulSet extends MemberLimits {
   readonly templateObserved: boolean;
   /** Whether the template is for data other than the cluster's, because an in-place restore began or was abandoned. */
   readonly isForFormerData?: boolean;
+  readonly usesValueFiles?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
   /** The limits in the desired pod template, if it differs from the current one. */

@@ -19,6 +19,7 @@ import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { restorePod } from "../restore/restore-job.ts";
 import { serverArguments } from "../pod/server-arguments.ts";
+import { usesValueFiles } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
@@ -38,7 +39,7 @@ const RESERVED_MIB = 256;
 /** The inputs of a rehearsal, which is a test restore of a completed backup in a throwaway Job. */
 export interface RehearsalInputs {
   readonly schedule: EtcdBackupSchedule;
-  readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
+  readonly cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">;
   readonly store: EtcdBackupStore;
   readonly backup: EtcdBackup;
   /** The newest revision that the archive in this store can restore. The rehearsal also rebuilds that revision. */
@@ -83,7 +84,8 @@ export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
 function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   const { cluster, store, backup, archive } = inputs;
   const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
-  const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec }, { store, key, sha256 }, platform);
+  const status = { valueFiles: usesValueFiles(cluster) };
+  const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec, status }, { store, key, sha256 }, platform);
   const command = [
     OPERATOR_BINARY,
     "rehearse",

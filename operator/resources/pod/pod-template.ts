@@ -26,6 +26,7 @@ import { userMetadata, withPodMetadata } from "./pod-metadata.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
+import { valueFilesEnvironment } from "./value-files.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
 
@@ -44,6 +45,8 @@ export interface PreservedSettings {
   readonly layout?: SecretLayout;
   /** The etcd release that the members are compatible with. Defaults to 3.6. */
   readonly release?: EtcdRelease;
+  /** Whether the members use value files. Defaults to false. */
+  readonly valueFiles?: boolean;
 }
 
 /**
@@ -92,7 +95,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
     image: memberImage(spec, platform),
     imagePullPolicy: spec.image.pullPolicy,
     command: memberCommand(cluster, platform, preserved),
-    env: POD_ENV,
+    env: [...POD_ENV, ...valueFilesEnvironment(preserved.valueFiles ?? false)],
     ports: [
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },
       { name: "peer", containerPort: PORTS.peer, protocol: "TCP" },

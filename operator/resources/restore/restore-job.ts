@@ -23,6 +23,7 @@ import { memberImage } from "../pod/member-image.ts";
 import { memberResources } from "../pod/member-resources.ts";
 import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
+import { usesValueFiles, valueFilesEnvironment } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
@@ -88,16 +89,20 @@ export function restorePod(
   const fetchedMount = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
   const dataMount = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
   const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
+  const image = access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image;
+  // The members' image may be unable to read value files that another image has written.
+  const hasValueFiles = image === memberImage(spec, platform) && usesValueFiles(cluster);
+  const env = [...(status?.restoring ? [highestRevisionEnv] : []), ...valueFilesEnvironment(hasValueFiles)];
   return {
     ...pod,
     initContainers: pod.containers.map((fetch) => ({ ...fetch, volumeMounts: [...fetch.volumeMounts, fetchedMount] })),
     containers: pod.containers.map((fetch) => ({
       ...fetch,
       name: RESTORE_COMPONENT,
-      image: access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image,
+      image,
       command: restoreCommand(cluster, source),
       ...(memberRequirements && { resources: memberRequirements }),
-      ...(status?.restoring && { env: [...(fetch.env ?? []), highestRevisionEnv] }),
+      ...(env.length > 0 && { env: [...(fetch.env ?? []), ...env] }),
       volumeMounts: [dataMount, { name: "tmp", mountPath: "/tmp" }, { ...fetchedMount, readOnly: true }],
     })),
     volumes: [

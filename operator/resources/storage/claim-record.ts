@@ -14,6 +14,7 @@ export interface ClaimRecord {
   readonly tlsMode: TlsMode | undefined;
   readonly caDigest: string | undefined;
   readonly release: EtcdRelease | undefined;
+  readonly valueFiles: boolean | undefined;
   /** Whether the members get a NetworkPolicy even if the spec lists no clients. */
   readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
@@ -33,6 +34,7 @@ export interface RecordPatch {
 
 /**
  * Merges the records of several claims. If they disagree, the strictest setting and the newest release take precedence.
+ * Value files count as enabled only if all records say so.
  */
 export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
   const annotationValues = (key: string): readonly string[] =>
@@ -42,7 +44,9 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
     annotationValues(ANNOTATIONS.compatibility),
     annotationValues(ANNOTATIONS.restricted),
   ];
+  const recordedClaims = claims.filter(({ metadata }) => metadata.annotations?.[ANNOTATIONS.tlsMode] !== undefined);
   return {
+    valueFiles: recordedClaims.length === 0 ? undefined : recordedClaims.every(hasValueFiles),
     release: NEWEST_FIRST.find((release) => releases.includes(release)),
     isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
     tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
@@ -54,17 +58,24 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
 
 /** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
-  { tlsMode, caDigest, release, isRestricted, autoGrowSize, restores }: ClaimRecord,
+  { tlsMode, caDigest, release, valueFiles, isRestricted, autoGrowSize, restores }: ClaimRecord,
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
     ...(caDigest !== undefined && { [ANNOTATIONS.authorityDigest]: caDigest }),
     ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
+    // A record without this annotation means false, so an upgrade need not patch any claim.
+    ...(valueFiles !== undefined &&
+      valueFiles !== hasValueFiles({ metadata }) && { [ANNOTATIONS.valueFiles]: String(valueFiles) }),
     ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
     ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
     ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
   };
   const isUpToDate = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
   return isUpToDate ? undefined : { metadata: { annotations } };
+}
+
+function hasValueFiles({ metadata }: AnnotatedClaim): boolean {
+  return metadata.annotations?.[ANNOTATIONS.valueFiles] === "true";
 }

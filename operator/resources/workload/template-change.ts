@@ -9,6 +9,7 @@ import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "../storage/volume-size.ts";
+import { usesValueFiles } from "../pod/value-files.ts";
 
 /** The fields of an existing StatefulSet that concern its pod template. */
 export interface ExistingStatefulSet {
@@ -18,7 +19,10 @@ export interface ExistingStatefulSet {
       readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
       readonly spec?: {
         readonly serviceAccountName?: string;
-        readonly containers: readonly { readonly command?: readonly string[] }[];
+        readonly containers: readonly {
+          readonly command?: readonly string[];
+          readonly env?: readonly { readonly name: string }[];
+        }[];
       };
     };
   };
@@ -71,6 +75,7 @@ export function templateChange(
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
+    ...(usesValueFiles(cluster, statefulSet.spec?.template) && { valueFiles: true }),
     ...(serviceAccountName !== undefined && { serviceAccountName }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });

@@ -8,6 +8,7 @@ const SPEC_FIELD_BY_FLAG = {
   "snapshot-count": "spec.server.snapshotCount",
   "auto-compaction-mode": "spec.server.autoCompaction.mode",
   "auto-compaction-retention": "spec.server.autoCompaction.retention",
+  "value-files": "spec.storage.valueFiles",
 } as const;
 
 /**
@@ -73,7 +74,7 @@ export const EXTRA_ARGS = {
     "x-kubernetes-validations": [
       {
         rule: `!(self.name in {${fieldMapEntries}})`,
-        message: "this flag has its own field in spec.server: set that field instead",
+        message: "this flag has its own field in the spec: set that field instead",
         messageExpression: `'--' + self.name + ' has its own field: set ' + {${fieldMapEntries}}[self.name] + ' instead'`,
         fieldPath: ".name",
       },

@@ -73,6 +73,9 @@ const MEMBER = {
     },
     healthy: flag("Whether the member serves a linearizable read."),
     version: text("The Kvorum version that the member runs."),
+    dataFormat: int64(
+      "The format of the running member's data directory: 2 with value files, and 1 without them. Absent if the member's release supports only format 1.",
+    ),
     dbSizeBytes: int64("The size of the member's database in bytes."),
     dbSizeInUseBytes: int64(
       "The size of the member's database in bytes, excluding space that defragmentation would free.",
@@ -141,6 +144,9 @@ export const ETCD_CLUSTER_STATUS = {
     version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
     etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
     storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),
+    valueFiles: flag(
+      "Whether the pod template enables value files. members[].dataFormat shows which members have them.",
+    ),
     endpoints: {
       type: "object",
       description: "The addresses of the cluster.",

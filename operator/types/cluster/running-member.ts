@@ -28,6 +28,8 @@ export interface RunningMember {
   readonly dbSizeQuota?: number;
   /** Absent if the member's release does not report it. */
   readonly space?: MemberSpace;
+  /** The format of the data directory. Absent if the member's release does not report it. */
+  readonly dataFormat?: number;
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;

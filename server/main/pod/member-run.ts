@@ -6,7 +6,7 @@ import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, readFormat, type DataFolder, type DataFormat } from "../../data-dir/data-folder.ts";
 import { makeDurableFolder } from "../../data-dir/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
@@ -98,6 +98,7 @@ export class MemberRun {
   #contents: VolumeContents;
   #phase: Phase;
   #node: Node | undefined;
+  #dataFormat: DataFormat | undefined;
   #isStopping = false;
 
   private constructor(options: MemberRunOptions, folder: DataFolder, lock: DiskLock, contents: VolumeContents) {
@@ -120,6 +121,10 @@ export class MemberRun {
 
   get phase(): Phase {
     return this.#phase;
+  }
+
+  get dataFormat(): DataFormat | undefined {
+    return this.#dataFormat;
   }
 
   /** A number that grows while a starting member or a learner receives or loads a snapshot, or applies entries. */
@@ -248,8 +253,10 @@ export class MemberRun {
       this.#contents = { ...this.#contents, restored: { kind: "absent" }, data: "none" };
     }
     try {
-      this.#node = await startMember(this.#memberOptions(owner));
-      return this.#node;
+      const node = await startMember(this.#memberOptions(owner));
+      this.#node = node;
+      this.#dataFormat = await readFormat(nodeDisk, this.#folder);
+      return node;
     } catch (error) {
       if (error instanceof BootstrapError) return error;
       throw error;

@@ -42,6 +42,8 @@ export interface IdentityResponse extends Pod {
   readonly plainConnections?: number;
   /** A number that grows while a starting member or a learner catches up with its leader. */
   readonly progress?: number | undefined;
+  /** The format of the data directory, once the member has opened it. */
+  readonly dataFormat?: number | undefined;
   readonly space?: SpaceReport | undefined;
 }
 

@@ -77,9 +77,15 @@ function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waitin
 }
 
 /** Classifies a process whose peer port reports that it is running. */
-function runningProcess({ memberId, etcdClusterId, plainConnections, space }: Identity, health: MemberHealth): Process {
+function runningProcess(identity: Identity, health: MemberHealth): Process {
+  const { memberId, etcdClusterId, plainConnections, space, dataFormat } = identity;
   if (health.kind === "Running")
-    return { ...health, ...(plainConnections !== undefined && { plainConnections }), ...(space && { space }) };
+    return {
+      ...health,
+      ...(plainConnections !== undefined && { plainConnections }),
+      ...(space && { space }),
+      ...(dataFormat !== undefined && { dataFormat }),
+    };
   const id = memberId === undefined ? {} : { memberId };
   // The process does not serve clients, or not yet.
   if (health.kind === "Unreachable") return { kind: "Starting", ...id, message: health.message };

@@ -14,6 +14,7 @@ import { observeTemplate } from "../observe/observe-upgrade.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
+import { usesValueFiles } from "../../../resources/pod/value-files.ts";
 
 /**
  * Sets the StatefulSet's replica count, or creates the StatefulSet if it is missing. No other field of an existing one
@@ -62,12 +63,14 @@ function freshSettings(
 ): PreservedSettings {
   const diskBytes = smallestVolumeBytes(cluster, objects);
   const preservedBytes = grownQuotaBytes(cluster, diskBytes);
+  const record = adoptedRecord(cluster, objects);
   return {
     serviceAccountName: objectNames(dependencies, cluster, undefined).account,
     ...(renewsVolumes(cluster) && { quota: { diskBytes } }),
     ...(preservedBytes !== undefined && { quota: { preservedBytes } }),
     tlsMode: nextTls(dependencies, cluster, objects),
     layout: objects.secrets.layout,
-    release: desiredEtcdRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
+    release: desiredEtcdRelease(cluster, undefined, record.release),
+    valueFiles: usesValueFiles(cluster, undefined, record.valueFiles),
   };
 }

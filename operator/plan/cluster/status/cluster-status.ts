@@ -74,6 +74,7 @@ export function clusterStatus(
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
     ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
     ...runningVersions(observation),
+    ...(observation.statefulSet && { valueFiles: observation.statefulSet.usesValueFiles === true }),
     ...(desired.isRestricted && { restricted: true }),
     endpoints: endpointsStatus(cluster, desired),
     tls: {

@@ -101,10 +101,11 @@ function roleOf(observation: Observation, member: Member): NonNullable<MemberSta
 function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
   const process = pod?.process;
   if (process?.kind !== "Running") return {};
-  const { version, dbSize, dbSizeInUse, revision, raftTerm, raftIndex } = process;
+  const { version, dataFormat, dbSize, dbSizeInUse, revision, raftTerm, raftIndex } = process;
   const { volumeFreeBytes = Number.NaN } = process.space ?? {};
   return {
     ...(version !== "" && { version }),
+    ...(dataFormat !== undefined && { dataFormat }),
     dbSizeBytes: dbSize,
     dbSizeInUseBytes: dbSizeInUse,
     ...(Number.isSafeInteger(volumeFreeBytes) && { volumeFreeBytes: roundedUp(volumeFreeBytes) }),

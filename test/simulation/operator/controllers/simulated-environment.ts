@@ -1,4 +1,5 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
+import { podUsesValueFiles } from "../../../../operator/resources/pod/value-files.ts";
 import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
@@ -253,6 +254,7 @@ export class SimulatedEnvironment {
     const clusterUid = flagValue(containers[0]?.command, "cluster-uid");
     if (!disk || claim.status?.phase === "Pending") return undefined;
     if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
+    if (podUsesValueFiles({ spec: { containers } })) disk.dataFormat = 2;
     const release = podEtcdRelease({ spec: { containers } });
     const ip = `${this.#podDetails.network}.${String(Math.floor(++this.#addressCount / 250))}.${String((this.#addressCount % 250) + 1)}`;
     const quotaBytes = Number(flagValue(containers[0]?.command, "quota-backend-bytes"));

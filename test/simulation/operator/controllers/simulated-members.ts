@@ -19,6 +19,8 @@ export interface Disk {
   permit?: Permit;
   /** The member whose data the volume holds. */
   memberId?: HexId;
+  /** The format of the data directory. It rises when a pod that enables value files starts. */
+  dataFormat?: number;
   /** Whether a restore has written data to the volume. */
   isRestored?: boolean;
   /**
@@ -138,6 +140,7 @@ export class SimulatedMembers {
         phase: isMember ? "Running" : "Waiting",
         volume: "Owned",
         ...ids,
+        dataFormat: disk.dataFormat ?? 1,
         space: this.space.report(memberId),
       };
     }
