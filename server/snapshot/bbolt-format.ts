@@ -27,6 +27,9 @@ const NO_FREELIST = 0xffffffffffffffffn;
 const META_BYTES = 80;
 const CHECKSUM_START = 16;
 const CHECKSUM_END = 72;
+/** Kvorum's mark in the unused part of the first meta page: this magic number u32, then `firstRecordPage` u64. */
+const STREAM_MAGIC = 0x6b766f31;
+const STREAM_MARK_START = 512;
 
 /** The contents of a meta page. */
 export interface Meta {
@@ -65,6 +68,33 @@ export function decodeMeta(bytes: Uint8Array): Meta | undefined {
     pages: getUint64(view, 56),
     transaction: getUint64(view, 64),
   };
+}
+
+/**
+ * The layout of a database whose records can be read while it arrives. Its pages are consecutive, apart from unused
+ * pages before the root, which comes last. The leaves of the bucket `key` are in key order.
+ */
+export interface StreamLayout {
+  readonly root: number;
+  readonly pages: number;
+  /** The first page after the buckets that precede the bucket `key`. */
+  readonly firstRecordPage: number;
+}
+
+/** Marks an encoded meta page as that of a database with a `StreamLayout`. bbolt ignores the mark, and never copies it. */
+export function markStreamLayout(metaPage: Uint8Array, firstRecordPage: number): void {
+  const view = new DataView(metaPage.buffer, metaPage.byteOffset);
+  view.setUint32(STREAM_MARK_START, STREAM_MAGIC, true);
+  setUint64(view, STREAM_MARK_START + 4, firstRecordPage);
+}
+
+/** Decodes the layout from a database's first page. Returns undefined if the page is invalid or has no mark. */
+export function decodeStreamLayout(metaPage: Uint8Array): StreamLayout | undefined {
+  const meta = decodeMeta(metaPage);
+  if (meta?.pageBytes !== PAGE_BYTES || metaPage.length < PAGE_BYTES) return undefined;
+  const view = new DataView(metaPage.buffer, metaPage.byteOffset);
+  if (view.getUint32(STREAM_MARK_START, true) !== STREAM_MAGIC) return undefined;
+  return { root: meta.root, pages: meta.pages, firstRecordPage: getUint64(view, STREAM_MARK_START + 4) };
 }
 
 /** The header of a page. */

@@ -229,7 +229,7 @@ export class BboltReader {
 }
 
 /** A logical page, including its overflow pages. */
-class Page {
+export class Page {
   readonly flags: number;
   readonly count: number;
   readonly #bytes: Uint8Array;

@@ -5,6 +5,7 @@ import {
   BUCKET_HEADER_BYTES,
   ELEMENT_BYTES,
   encodeMeta,
+  markStreamLayout,
   MAX_ELEMENTS,
   PAGE_BYTES,
   PAGE_HEADER_BYTES,
@@ -30,6 +31,8 @@ export interface DatabaseLayout {
    * this size.
    */
   readonly minRecordLeafBytes?: number;
+  /** See `StreamLayout`. It is absent if the database has no bucket `key`. */
+  readonly firstRecordPage?: number | undefined;
 }
 
 /**
@@ -119,9 +122,11 @@ export class BboltWriter {
 }
 
 /** Encodes the two meta pages. */
-export function encodeMetas({ root, pages }: DatabaseLayout): Uint8Array {
+export function encodeMetas({ root, pages, firstRecordPage }: DatabaseLayout): Uint8Array {
   const meta = { pageBytes: PAGE_BYTES, root, pages };
-  return concatBytes([encodeMeta(0, { ...meta, transaction: 2 }), encodeMeta(1, { ...meta, transaction: 1 })]);
+  const firstPage = encodeMeta(0, { ...meta, transaction: 2 });
+  if (firstRecordPage !== undefined) markStreamLayout(firstPage, firstRecordPage);
+  return concatBytes([firstPage, encodeMeta(1, { ...meta, transaction: 1 })]);
 }
 
 /** An element of a leaf (key, value and flags) or of a branch (a child and its first key). */

@@ -23,7 +23,8 @@ export async function layOutDatabase(
   const rows = new RowSequence(buckets, writer, minRecordLeafBytes);
   for await (const batch of batches) rows.add(batch);
   rows.finish();
-  return { ...writer.finish(), ...(minRecordLeafBytes > 0 && { minRecordLeafBytes }) };
+  const { firstRecordPage } = rows;
+  return { ...writer.finish(), firstRecordPage, ...(minRecordLeafBytes > 0 && { minRecordLeafBytes }) };
 }
 
 /** Returns the size of a database. */
@@ -73,6 +74,7 @@ class RowSequence {
   readonly #writer: BboltWriter;
   readonly #minRecordLeafBytes: number;
   #startedBucketCount = 0;
+  firstRecordPage: number | undefined;
 
   constructor(names: readonly string[], writer: BboltWriter, minRecordLeafBytes = 0) {
     this.#minRecordLeafBytes = minRecordLeafBytes;
@@ -97,6 +99,7 @@ class RowSequence {
       const next = this.#names[this.#startedBucketCount++];
       assert(next !== undefined, `bucket ${name} is listed and arrives in order`);
       this.#writer.beginBucket(next, next === "key" ? this.#minRecordLeafBytes : 0);
+      if (next === "key") this.firstRecordPage = this.#writer.nextPage;
     }
   }
 }

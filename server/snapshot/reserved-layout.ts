@@ -31,10 +31,11 @@ export class LayoutOverflowError extends Error {}
  * bound. No branch points to the unused pages, so bbolt treats them as free. bbolt splits a large leaf when it first
  * modifies that leaf.
  */
-export function reservedLayout({ root, pages }: DatabaseLayout, { rows, bytes }: RecordTotals): DatabaseLayout {
+export function reservedLayout(layout: DatabaseLayout, { rows, bytes }: RecordTotals): DatabaseLayout {
+  const { root, pages } = layout;
   const elementBytes = bytes + rows * ELEMENT_BYTES;
   const leaves = Math.min(rows, Math.ceil(elementBytes / (MIN_LEAF_BYTES - PAGE_HEADER_BYTES)));
   const leafPages = Math.ceil((elementBytes + leaves * PAGE_HEADER_BYTES) / PAGE_BYTES) + leaves;
   const reserved = leafPages + Math.ceil(leaves / LEAVES_PER_BRANCH) + SPARE_PAGES;
-  return { root: root + reserved, pages: pages + reserved, minRecordLeafBytes: MIN_LEAF_BYTES };
+  return { ...layout, root: root + reserved, pages: pages + reserved, minRecordLeafBytes: MIN_LEAF_BYTES };
 }

@@ -132,11 +132,8 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
 }
 
 async function openLoggedStore(folder: string, options: DiskStoreOptions): Promise<Store> {
-  const logs = {
-    write: progressLog(toolLogger, "importing snapshot"),
-    scan: progressLog(toolLogger, "checking restored data"),
-  };
-  return meteredStore(await openDiskStore(folder, options), (operation, bytes) => logs[operation](bytes));
+  const log = progressLog(toolLogger, "importing snapshot");
+  return meteredStore(await openDiskStore(folder, options), (_, bytes) => log(bytes));
 }
 
 /** Logs the members of the new cluster, as etcd does. */

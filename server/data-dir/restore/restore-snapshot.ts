@@ -4,12 +4,14 @@ import { equalBytes } from "../../base/bytes.ts";
 import { hexId, type Index, type Term } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
 import type { ValueFilesMode } from "../../base/value-files-mode.ts";
+import { runToCompletion } from "../../base/slices.ts";
 import { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, META, splitBucketKey } from "../../backend/buckets.ts";
-import type { Store, StoreOperation } from "../../backend/store.ts";
+import type { Store } from "../../backend/store.ts";
 import { memberJson } from "../../cluster/member-json.ts";
 import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
 import type { Disk, DiskFile } from "../../ports/disk.ts";
+import { fileMethods } from "../../ports/file-methods.ts";
 import type { ConfState } from "../../proto/raft-message.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
 import { hasTrailer, readDatabase, trailerHashes, type SnapshotRow } from "../../snapshot/snapshot-file.ts";
@@ -19,8 +21,8 @@ import { newClusterIdentity, type BootstrapState, type InitialCluster } from "..
 import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "../data-folder.ts";
 import { chooseFormat, openInFormat, type OpenStore } from "../data-format.ts";
 import { isMembershipBucket, OriginHasher } from "../safeguards/data-origin.ts";
-import { importDatabase, positionRows } from "../store/import-database.ts";
-import { loadStore } from "../store/load-store.ts";
+import { importDatabase, positionRows, type AddedRow } from "../store/import-database.ts";
+import { ImportLoader } from "../store/import-loader.ts";
 import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
 import { downgradeVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";
@@ -36,6 +38,10 @@ import { encodeWalMetadata } from "../wal-survey.ts";
 
 /** The number of bytes to read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
+/** A longer read waits for the hash check, because a damaged page may claim a size that exceeds the memory. */
+const MAX_UNCHECKED_READ_BYTES = 16 * 1024 * 1024;
+/** The hash of a file up to this size is checked first, because that takes less time than creating a store. */
+const SMALL_FILE_BYTES = 4 * 1024 * 1024;
 
 /** The destination of a restore, and the cluster that it creates. */
 export interface RestoreTarget {
@@ -58,15 +64,16 @@ export interface RestoreOptions extends RestoreTarget {
   readonly skipHashCheck: boolean;
 }
 
+type RowConsumer = (rows: AsyncIterable<readonly SnapshotRow[]>) => Promise<void>;
+
 /** The data that a restore reads. */
 interface RestoreSource {
   readonly path: string;
-  /** Rejects if the source is incomplete or damaged. */
-  readonly check: () => Promise<void>;
-  readonly rows: () => AsyncIterable<readonly SnapshotRow[]>;
+  /** Passes the rows to `consume`. Rejects if the source is incomplete or damaged, or else if `consume` rejects. */
+  readonly read: (consume: RowConsumer) => Promise<void>;
 }
 
-/** The reason why a snapshot was not restored, with etcdutl's message. Nothing has been written. */
+/** The reason why a snapshot was not restored, with etcdutl's message. No file is left behind. */
 export class RestoreError extends Error {
   override readonly name = "RestoreError";
 }
@@ -77,8 +84,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   try {
     await restore(options, {
       path: options.file,
-      check: () => checkSnapshotFile(database, options.skipHashCheck),
-      rows: () => readDatabase(database),
+      read: (consume) =>
+        options.skipHashCheck ? readSnapshotFile(database, consume) : readAndCheckHash(database, consume),
     });
   } finally {
     await database.close();
@@ -87,7 +94,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
 
 /** Restores from a stopped member's store. It needs no hash check, because LevelDB has its own checksums. */
 export async function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
-  await restore(options, { path, check: async () => {}, rows: () => readStore(store) });
+  await restore(options, { path, read: (consume) => consume(readStore(store)) });
 }
 
 async function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
@@ -133,19 +140,34 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasSepa
   }
 }
 
-/** Verifies the file's hash, unless that check is skipped, and checks that the file has the meta bucket. */
-async function checkSnapshotFile(database: DiskFile, skipHashCheck: boolean): Promise<void> {
-  if (!skipHashCheck) {
-    if (!hasTrailer(await database.size())) {
-      throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
-    }
-    const { expected, actual } = await trailerHashes(database);
-    if (!equalBytes(expected, actual)) {
-      throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
-    }
-  }
+/**
+ * Reads the rows while it verifies the file's hash. A wrong hash stops the reading, and takes precedence over any other
+ * error, because the damage may have caused that error.
+ */
+async function readAndCheckHash(database: DiskFile, consume: RowConsumer): Promise<void> {
+  const size = await database.size();
+  if (!hasTrailer(size)) throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
+  const checked = checkHash(database);
+  if (size <= SMALL_FILE_BYTES) await checked;
+  let hasFailed = false;
+  checked.catch(() => (hasFailed = true));
+  const read: DiskFile["read"] = async (position, length, into) => {
+    if (hasFailed || length > MAX_UNCHECKED_READ_BYTES) await checked;
+    return database.read(position, length, into);
+  };
+  await readSnapshotFile({ ...fileMethods(database), read }, consume).finally(() => checked);
+}
+
+async function checkHash(database: DiskFile): Promise<void> {
+  const { expected, actual } = await trailerHashes(database);
+  if (equalBytes(expected, actual)) return;
+  throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
+}
+
+/** Reads the rows of a file, which must have the meta bucket. */
+async function readSnapshotFile(database: DiskFile, consume: RowConsumer): Promise<void> {
   const reader = await BboltReader.open(database);
-  for await (const rows of reader.rows("meta")) if (rows.length > 0) return;
+  for await (const rows of reader.rows("meta")) if (rows.length > 0) return consume(readDatabase(database));
   throw new SnapshotError("the meta bucket is missing", database.path);
 }
 
@@ -163,11 +185,12 @@ async function buildDataDirectory(options: RestoreTarget, source: RestoreSource)
     await prepareDataFolder(disk, temporaryFolder);
     const staging = { ...options, folder: temporaryFolder };
     await chooseFormat(staging);
-    await source.check();
     const identity = newClusterIdentity(options.cluster);
     const origin = new OriginHasher(options.bumpRevision);
     const store = storeFolder(temporaryFolder, 0);
-    await makeStore(staging, { ...source, rows: () => origin.hashRows(source.rows()) }, store, identity);
+    await source.read((rows) =>
+      makeStore(staging, { path: source.path, rows: origin.hashRows(rows) }, store, identity),
+    );
     const logIdentity = newLogIdentity(identity, options.random, origin.origin());
     await writeStoreIdentity(disk, store, {
       ...logIdentity,
@@ -197,14 +220,18 @@ async function buildDataDirectory(options: RestoreTarget, source: RestoreSource)
 
 async function makeStore(
   options: RestoreTarget,
-  source: RestoreSource,
+  source: { readonly path: string; readonly rows: AsyncIterable<readonly SnapshotRow[]> },
   path: string,
   identity: BootstrapState,
 ): Promise<void> {
+  const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
+  const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
+  const loader = new ImportLoader(machine);
   const store = await openInFormat(options, path);
   try {
     let lastRevision = 0;
-    await importDatabase(source.rows(), store, {
+    await importDatabase(source.rows, store, {
+      loader,
       change: downgradeVersionRow,
       visit: ({ bucket, key }) => {
         if (bucket === "key") lastRevision = decodeRevision(key)?.main ?? lastRevision;
@@ -216,7 +243,7 @@ async function makeStore(
         ...(options.bumpRevision > 0 ? bumpRows(lastRevision + options.bumpRevision) : []),
       ],
     });
-    await verifyStoreLoads(store, identity, source.path);
+    verifyStateLoads(loader, source.path);
   } finally {
     await store.close();
   }
@@ -231,14 +258,12 @@ function initialPosition(identity: BootstrapState): {
 }
 
 /**
- * Loads the store as a starting member would, so that bad data fails the restore instead of the member's first start. A
- * file whose hash was not checked may contain anything.
+ * Completes the state as a starting member would, so that bad data fails the restore instead of the member's first
+ * start. A file whose hash was not checked may contain anything.
  */
-async function verifyStoreLoads(store: Store, identity: BootstrapState, file: string): Promise<void> {
+function verifyStateLoads(loader: ImportLoader, file: string): void {
   try {
-    const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
-    const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
-    await loadStore(store, machine);
+    runToCompletion(loader.finish());
   } catch (error) {
     const reason = messageOf(error);
     throw Object.assign(new SnapshotError(`a member cannot start from it: ${reason}`, file), { cause: error });
@@ -260,7 +285,7 @@ async function makeWal(disk: Disk, folder: string, identity: BootstrapState): Pr
   }
 }
 
-function memberRows({ peers }: BootstrapState): readonly StoreOperation[] {
+function memberRows({ peers }: BootstrapState): readonly AddedRow[] {
   return peers.map((member) => ({
     key: bucketKey("members", ascii(hexId(member.id))),
     value: new TextEncoder().encode(memberJson({ ...member, replaces: undefined })),
@@ -275,7 +300,7 @@ function initialConfState({ peers }: BootstrapState): ConfState {
  * Returns the rows that bump the revision. An empty record makes `revision` the latest one. A scheduled compaction,
  * which runs at startup, makes all earlier revisions unreadable.
  */
-function bumpRows(revision: number): readonly StoreOperation[] {
+function bumpRows(revision: number): readonly AddedRow[] {
   const row = encodeRevision(revision, 0, false);
   return [
     { key: bucketKey("key", row), value: new Uint8Array() },

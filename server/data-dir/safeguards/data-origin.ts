@@ -28,11 +28,11 @@ export class OriginHasher {
 
   async *hashRows(chunks: AsyncIterable<readonly SnapshotRow[]>): AsyncGenerator<readonly SnapshotRow[]> {
     for await (const rows of chunks) {
-      const parts = rows.filter(isData).flatMap(({ bucket, key, value }) => {
-        const header = `${bucket} ${String(key.length)} ${String(value.length)}\n`;
-        return [Buffer.from(header), key, value];
-      });
-      this.#hash.update(Buffer.concat(parts));
+      for (const { bucket, key, value } of rows.filter(isData))
+        this.#hash
+          .update(`${bucket} ${String(key.length)} ${String(value.length)}\n`)
+          .update(key)
+          .update(value);
       yield rows;
     }
   }

@@ -4,9 +4,15 @@ import type { Store, StoreOperation } from "../../backend/store.ts";
 import { uint64Bytes } from "../../backend/uint64.ts";
 import type { SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import type { ImportLoader } from "./import-loader.ts";
 
 /** The size at which a batch of rows is written to the store. A batch may exceed it. */
 const BATCH_BYTES = 1024 * 1024;
+
+/** A row that an import adds to those of the snapshot. */
+export interface AddedRow extends StoreOperation {
+  readonly value: Uint8Array;
+}
 
 /** Hooks that filter and transform the rows of an import. */
 export interface ImportPlan {
@@ -15,7 +21,9 @@ export interface ImportPlan {
   /** Transforms a row. By default, rows are unchanged. */
   readonly change?: (row: SnapshotRow) => SnapshotRow;
   /** Returns rows to write after the last imported one. They overwrite rows with the same keys. */
-  readonly finish: () => readonly StoreOperation[];
+  readonly finish: () => readonly AddedRow[];
+  /** Receives every row that is written. */
+  readonly loader?: ImportLoader | undefined;
   /** Wraps the last write, which syncs the whole import, so that the caller can time it. */
   readonly sync?: (write: () => Promise<void>) => Promise<void>;
 }
@@ -33,7 +41,9 @@ export async function importDatabase(
     for (const sourceRow of rows) {
       const row = plan.change?.(sourceRow) ?? sourceRow;
       if (!isBucket(row.bucket) || !plan.visit(row)) continue;
-      batch.push({ key: bucketKey(row.bucket, row.key), value: row.value });
+      const key = bucketKey(row.bucket, row.key);
+      batch.push({ key, value: row.value });
+      plan.loader?.loadRow(key, row.value);
       bytes += row.key.length + row.value.length;
     }
     if (bytes < BATCH_BYTES) continue;
@@ -45,13 +55,16 @@ export async function importDatabase(
     bytes = 0;
   }
   await pendingWrite;
-  batch.push(...plan.finish());
+  for (const row of plan.finish()) {
+    batch.push(row);
+    plan.loader?.loadRow(row.key, row.value);
+  }
   const writeLastBatch = (): Promise<void> => store.write(batch, { sync: true });
   await (plan.sync?.(writeLastBatch) ?? writeLastBatch());
 }
 
 /** Returns the rows of the meta bucket that record a state's log position and Raft configuration. */
-export function positionRows({ index, term, confState }: SnapshotMetadata): readonly StoreOperation[] {
+export function positionRows({ index, term, confState }: SnapshotMetadata): readonly AddedRow[] {
   return [
     { key: bucketKey("meta", META.consistentIndex), value: uint64Bytes(index) },
     { key: bucketKey("meta", META.term), value: uint64Bytes(term) },

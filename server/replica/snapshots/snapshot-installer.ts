@@ -13,7 +13,9 @@ import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
 import { storeFolder, type DataFolder } from "../../data-dir/data-folder.ts";
 import { warnOfUnreadableNames } from "../../data-dir/store/warn-of-unreadable-names.ts";
-import { drainDatabase } from "../../snapshot/drain-database.ts";
+import type { RowBatches } from "../../snapshot/database-stream.ts";
+import { incomingDatabase } from "../../snapshot/incoming-database.ts";
+import { ImportLoader } from "../../data-dir/store/import-loader.ts";
 import { importDatabase, positionRows } from "../../data-dir/store/import-database.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import { writeStoreIdentity, type LogIdentity } from "../../data-dir/safeguards/identity-marker.ts";
@@ -23,6 +25,9 @@ import type { Replica } from "../../data-dir/replica.ts";
 import { meteredStore } from "../../data-dir/store/metered-store.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { progressLog } from "../../ports/progress-log.ts";
+
+/** An import lets other work run after about this many bytes of rows. */
+const SLICE_BYTES = 128 * 1024;
 
 export interface SnapshotInstallerOptions {
   readonly disk: Disk;
@@ -51,6 +56,11 @@ export class SnapshotInstaller {
    * snapshot until the snapshot is installed.
    */
   readonly #acceptedFolders = new Map<Index, string>();
+  /**
+   * The state that was loaded during the last import. Only one is kept, because each holds a whole key index. Any other
+   * received store is loaded from disk.
+   */
+  #loaded: { readonly folder: string; readonly loader: ImportLoader } | undefined;
   #nextFileNumber = 0;
 
   constructor(options: SnapshotInstallerOptions) {
@@ -71,13 +81,12 @@ export class SnapshotInstaller {
     const newFolder = join(folder.snapshots, `store-${name}`);
     this.#stats.catchUp.snapshots++;
     try {
-      await receiveFile(disk, file, body, this.#trackProgress("saving database snapshot"));
-      await this.#importSnapshot(newFolder, file, metadata, onProgress);
+      await this.#importSnapshot(newFolder, file, metadata, this.#trackBody(body), onProgress);
       stop();
       logger.info("received and saved database snapshot", { "snapshot-index": metadata.index });
       return newFolder;
     } catch (error) {
-      await disk.remove(newFolder);
+      await this.discard(newFolder);
       if (error instanceof DiskError && error.isFull) {
         const advice =
           "not enough disk space for the leader's snapshot; this member cannot catch up until you free up disk space";
@@ -96,6 +105,7 @@ export class SnapshotInstaller {
 
   /** Deletes a received store whose snapshot Raft did not accept. */
   async discard(newFolder: string): Promise<void> {
+    if (this.#loaded?.folder === newFolder) this.#loaded = undefined;
     await this.#options.disk.remove(newFolder);
   }
 
@@ -116,7 +126,7 @@ export class SnapshotInstaller {
    * leaves the old store. A crash after it leaves the new one, and `recover` then updates the WAL.
    */
   async install(snapshot: Snapshot, replica: Replica): Promise<void> {
-    const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
+    const { disk, folder, openStore, logger, onFailure } = this.#options;
     const { index, confState } = snapshot.metadata;
     const newFolder = this.#acceptedFolders.get(index);
     assert(newFolder !== undefined, "the body of a snapshot is received before Raft accepts its message");
@@ -127,10 +137,7 @@ export class SnapshotInstaller {
     await disk.syncFolder(folder.member);
     const old = { store: replica.store, folder: replica.storeFolder };
     const store = await openStore(targetFolder);
-    const machine = new StateMachine(options);
-    const onLoaded = this.#trackProgress("loading database snapshot");
-    const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
-    await loadStore(metered, machine, (work) => workQueue.run(work));
+    const machine = await this.#loadState(newFolder, store);
     warnOfUnreadableNames(machine, logger);
     // The snapshot includes this member's NOSPACE alarm, but does not record that the key index's memory limit caused
     // it. Carry that flag over from the old state.
@@ -145,6 +152,22 @@ export class SnapshotInstaller {
     replica.confState = confState;
     this.#closeAndDeleteStore(old.store, old.folder).catch(onFailure);
     logger.info("applied snapshot", { "snapshot-index": index, "current-revision": machine.mvcc.currentRevision });
+  }
+
+  /** Returns the state of the store that was received into `newFolder`. */
+  async #loadState(newFolder: string, store: Store): Promise<StateMachine> {
+    const { machine: options, workQueue } = this.#options;
+    const loaded = this.#loaded;
+    if (loaded?.folder === newFolder) {
+      this.#loaded = undefined;
+      await workQueue.run(loaded.loader.finish());
+      return loaded.loader.machine;
+    }
+    const machine = new StateMachine(options);
+    const onLoaded = this.#trackProgress("loading database snapshot");
+    const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
+    await loadStore(metered, machine, (work) => workQueue.run(work));
+    return machine;
   }
 
   /** Closes and deletes the old store, once the reads that are still using it have finished. */
@@ -164,22 +187,53 @@ export class SnapshotInstaller {
     };
   }
 
+  async *#trackBody(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const onReceived = this.#trackProgress("saving database snapshot");
+    for await (const chunk of body) {
+      onReceived(chunk.length);
+      yield chunk;
+    }
+  }
+
+  /** Yields the same rows, and lets other work run between slices of them. */
+  async *#inSlices(batches: RowBatches): RowBatches {
+    let bytes = 0;
+    for await (const rows of batches) {
+      yield rows;
+      for (const { key, value } of rows) bytes += key.length + value.length;
+      if (bytes < SLICE_BYTES) continue;
+      bytes = 0;
+      await this.#options.workQueue.next();
+    }
+  }
+
+  /**
+   * Builds the new store. The temporary file is not synced, because it is discarded if the member crashes before the
+   * store is complete.
+   */
   async #importSnapshot(
     newFolder: string,
-    file: string,
+    path: string,
     metadata: SnapshotMetadata,
+    body: AsyncIterable<Uint8Array>,
     onProgress?: () => void,
   ): Promise<void> {
-    const { disk, folder, openStore, logIdentity } = this.#options;
-    const onImported = this.#trackProgress("importing database snapshot");
-    const store = meteredStore(await openStore(newFolder), (_, bytes) => {
-      onImported(bytes);
-      onProgress?.();
-    });
-    const database = await disk.open(file, "existing");
+    const { disk, folder, openStore, logIdentity, machine } = this.#options;
     let index = metadata.index;
+    await disk.remove(path);
+    const file = await disk.open(path, "create");
+    let store: Store | undefined;
     try {
-      await importDatabase(drainDatabase(database), store, {
+      const database = await incomingDatabase(body, file);
+      const loader = database.isInOrder ? new ImportLoader(new StateMachine(machine)) : undefined;
+      this.#loaded = loader && { folder: newFolder, loader };
+      const onImported = this.#trackProgress("importing database snapshot");
+      store = meteredStore(await openStore(newFolder), (_, bytes) => {
+        onImported(bytes);
+        onProgress?.();
+      });
+      await importDatabase(this.#inSlices(database.rows()), store, {
+        loader,
         visit: ({ bucket, key, value }) => {
           if (bucket === "meta" && equalBytes(key, META.consistentIndex)) index = Math.max(index, readUint64(value));
           return true;
@@ -190,33 +244,9 @@ export class SnapshotInstaller {
         sync: (write) => this.#stats.timed(this.#stats.disk.receivedSyncSeconds, write),
       });
     } finally {
-      await database.close();
-      await store.close();
+      await file.close();
+      await store?.close();
     }
     await writeStoreIdentity(disk, newFolder, { ...logIdentity, bornAt: index, walFolder: folder.wal });
-  }
-}
-
-/**
- * Writes the snapshot to a temporary file. The file is not synced, because it is only the input for the new store. If
- * the member crashes before that store is complete, the file is discarded.
- */
-async function receiveFile(
-  disk: Disk,
-  path: string,
-  body: AsyncIterable<Uint8Array>,
-  onWritten: (bytes: number) => void,
-): Promise<void> {
-  await disk.remove(path);
-  const file = await disk.open(path, "create");
-  try {
-    let position = 0;
-    for await (const chunk of body) {
-      await file.write([chunk], position);
-      position += chunk.length;
-      onWritten(chunk.length);
-    }
-  } finally {
-    await file.close();
   }
 }

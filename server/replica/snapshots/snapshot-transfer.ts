@@ -92,7 +92,16 @@ export class SnapshotTransfer implements Pick<
   }
 
   keepSnapshot(index: number, store: string): void {
-    this.#options.state.installer.accept(index, store);
+    const { state, onFailure } = this.#options;
+    state.installer.accept(index, store);
+    // If Raft never installs the snapshot, its store and its key index must not remain. The wait fails at shutdown.
+    state.applied
+      .waitFor(index)
+      .then(
+        () => state.installer.discardObsolete(index),
+        () => undefined,
+      )
+      .catch(onFailure);
   }
 
   dropSnapshot(store: string): Promise<void> {

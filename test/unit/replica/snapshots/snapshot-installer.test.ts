@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import type { Store } from "../../../../server/backend/store.ts";
 import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
@@ -126,6 +126,15 @@ describe("a received snapshot", () => {
       `store-${index.toString(16).padStart(16, "0")}`,
     ]);
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
+  });
+
+  test("installing a snapshot reads nothing from the new store", async () => {
+    const newFolder = await installer.receive(metadata(), body());
+    installer.accept(index, newFolder);
+    const scan = vi.spyOn(closed[0] as Store, "scan");
+    await install();
+    expect(replica.store).toBe(closed[0]);
+    expect(scan).not.toHaveBeenCalled();
   });
 
   test.each([true, false])(
