@@ -11,6 +11,7 @@ import { ceiling } from "./ceiling.ts";
 import { cold } from "./cold/cold.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
 import { growth } from "./growth/growth.ts";
+import { large } from "./large/large.ts";
 import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
 import { otherExperiments } from "./other-figures.ts";
 import { exitStatus } from "./production/command.ts";
@@ -22,6 +23,7 @@ const HELP = `npm run bench -- [options]
 npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
 npm run bench -- steady [options]       Kubernetes traffic at a fixed rate, beside etcd 3.7; see its --help
 npm run bench -- cold [options]         a store that is larger than the memory, beside etcd 3.7; see its --help
+npm run bench -- large [options]        a large store under steady traffic and a memory limit; see its --help
 npm run bench -- growth [options]       how costs grow with keys, bytes, leases, watchers and members; see its --help
 
 Runs etcd's load generator against etcd and Kvorum in alternation, with fresh clusters in each round. It measures puts
@@ -43,6 +45,7 @@ Fails when a figure misses its target relative to etcd (test/bench/floors.ts, te
 if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
 if (process.argv[2] === "steady") process.exit(await exitStatus(steady(process.argv.slice(3))));
 if (process.argv[2] === "cold") process.exit(await exitStatus(cold(process.argv.slice(3))));
+if (process.argv[2] === "large") process.exit(await exitStatus(large(process.argv.slice(3))));
 if (process.argv[2] === "growth") process.exit(await exitStatus(growth(process.argv.slice(3))));
 
 const { values } = parseArgs({

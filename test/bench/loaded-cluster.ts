@@ -1,10 +1,10 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import type { ClientTls } from "../support/etcd-client.ts";
-import { freePorts } from "../support/free-ports.ts";
-import { processCpuSeconds, processMemory } from "../support/process-stats.ts";
+import { processMemory } from "../support/process-stats.ts";
 import type { ServerBinary } from "../support/server-binary.ts";
 import { benchmark, LIST, RANGE_KEY, VALUE_BYTES, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
+import { separateHttpPortFlags } from "./production/contender.ts";
+import { meanCpuSeconds, waitUntilIdle, type IdleWait } from "./production/settle.ts";
 
 /**
  * How clients connect: in plaintext, with mutual TLS, or with mutual TLS and etcd's HTTP API on a separate port. The
@@ -27,10 +27,8 @@ export interface Loads {
   readonly runs: readonly BenchmarkRun[];
 }
 
-/** The members count as idle when they average less than a tenth of a core each over this period. */
-const IDLE_WINDOW_MS = 100;
-/** The number of idle checks after which the benchmark continues anyway. */
-const MAX_IDLE_CHECKS = 30;
+/** The wait after each run. If the members stay busy, the benchmark continues anyway. */
+const AFTER_RUN: IdleWait = { windowMs: 100, timeoutMs: 3000 };
 
 /** A fresh cluster that has been warmed up for its runs. */
 export class LoadedCluster implements AsyncDisposable {
@@ -50,7 +48,7 @@ export class LoadedCluster implements AsyncDisposable {
     certificate: ClientTls,
   ): Promise<LoadedCluster> {
     const tls = access === "open" ? undefined : certificate;
-    const flags = access === "TLS, own HTTP port" && !binary.isKvorum ? await separateHttpPortFlags() : [];
+    const flags = access === "TLS, own HTTP port" ? separateHttpPortFlags(binary) : [];
     const cluster = await Cluster.create({ binary, size, ...(tls && { tls }), flags });
     const loaded = new LoadedCluster(cluster, tls);
     try {
@@ -71,11 +69,12 @@ export class LoadedCluster implements AsyncDisposable {
    */
   async measure(run: BenchmarkRun): Promise<Measurement> {
     const { members, endpointsFlag } = this.#cluster;
-    const cpuSecondsBefore = cpuSeconds(this.#cluster);
+    const cpuSecondsBefore = meanCpuSeconds(members);
     const result = await benchmark(endpointsFlag, run, this.#tls);
     const rss = members.reduce((sum, { pid }) => sum + processMemory(pid).rss, 0) / members.length;
-    await waitUntilIdle(this.#cluster);
-    return { ...result, rss, cpuMicros: ((cpuSeconds(this.#cluster) - cpuSecondsBefore) * 1e6) / run.total };
+    await waitUntilIdle(members, AFTER_RUN);
+    const cpuSeconds = (meanCpuSeconds(members) - cpuSecondsBefore) * members.length;
+    return { ...result, rss, cpuMicros: (cpuSeconds * 1e6) / run.total };
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -101,27 +100,10 @@ function warmUpRuns(runs: readonly BenchmarkRun[], total: number): readonly Benc
   ];
 }
 
-async function waitUntilIdle(cluster: Cluster): Promise<void> {
-  for (let attempt = 0; attempt < MAX_IDLE_CHECKS; attempt++) {
-    const cpuSecondsBefore = cpuSeconds(cluster);
-    await sleep(IDLE_WINDOW_MS);
-    if ((cpuSeconds(cluster) - cpuSecondsBefore) * 1000 < (cluster.members.length * IDLE_WINDOW_MS) / 10) return;
-  }
-}
-
 async function prepare(cluster: Cluster, runs: readonly BenchmarkRun[]): Promise<void> {
   const { client } = cluster.member(0);
   await client.put(RANGE_KEY, "v".repeat(VALUE_BYTES));
   if (!runs.some(({ operation }) => operation === "list")) return;
   const value = "v".repeat(LIST.valueBytes);
   for (let i = 0; i < LIST.keys; i++) await client.put(`${LIST.from}${String(i).padStart(5, "0")}`, value);
-}
-
-async function separateHttpPortFlags(): Promise<readonly string[]> {
-  const [port = 0] = await freePorts(1);
-  return ["--listen-client-http-urls", `https://127.0.0.1:${String(port)}`];
-}
-
-function cpuSeconds({ members }: Cluster): number {
-  return members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
 }

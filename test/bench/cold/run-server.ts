@@ -37,7 +37,8 @@ export async function* runServer(
   await supervise(`key count, ${server.label}`, [member], () => checkKeyCount(member, driver));
 }
 
-async function measureColdStart(member: ClusterMember, driver: Driver): Promise<Figures> {
+/** Restarts the member, and adds the MiB that the device has read until the first response. */
+export async function measureColdStart(member: ClusterMember, driver: Driver): Promise<Figures> {
   const before = deviceBytes().read;
   const figures = await measureRestart(member, driver);
   return { ...figures, readMib: (deviceBytes().read - before) / 1024 ** 2 };

@@ -54,7 +54,8 @@ export async function compare(comparison: Comparison): Promise<void> {
 
   const servers = contenders.map(({ label }) => label);
   const tables = [markdownTable(["", ""], setup), comparisonTable(samples, servers, layout)];
-  const text = `${[`# ${comparison.title}: Kvorum beside etcd 3.7`, ...tables].join("\n\n")}\n`;
+  const hasEtcd = contenders.some(({ binary }) => !binary.isKvorum);
+  const text = `${[`# ${comparison.title}${hasEtcd ? ": Kvorum beside etcd 3.7" : ""}`, ...tables].join("\n\n")}\n`;
   console.log(`\n${text}`);
   if (out === undefined) return;
   const path = join(out, comparison.fileName);

@@ -68,3 +68,8 @@ export function scratchFolder(cleanUp: AsyncDisposableStack): string {
 export function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): readonly string[] {
   return memoryLimitMib === undefined ? [] : cleanUp.use(new MemoryCgroup(memoryLimitMib)).wrapper;
 }
+
+/** Returns the flags that give etcd's HTTP API another port. Under TLS, etcd then serves gRPC much faster. */
+export function separateHttpPortFlags({ isKvorum }: ServerBinary): readonly string[] {
+  return isKvorum ? [] : ["--listen-client-http-urls=https://127.0.0.1:0"];
+}

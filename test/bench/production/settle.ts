@@ -2,19 +2,33 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterMember } from "../../support/cluster.ts";
 import { processCpuSeconds } from "../../support/process-stats.ts";
 
-const IDLE_WINDOW_MS = 1000;
 /** The share of a core below which a member counts as idle. */
 const IDLE_CPU_SHARE = 0.1;
-const MAX_IDLE_CHECKS = 300;
+const AFTER_FILL: IdleWait = { windowMs: 1000, timeoutMs: 300_000 };
+
+export interface IdleWait {
+  /** The period over which the members must be idle. */
+  readonly windowMs: number;
+  readonly timeoutMs: number;
+}
 
 /** Waits until the members have finished the background work of a fill. Rejects if they stay busy. */
 export async function settle(members: readonly ClusterMember[]): Promise<void> {
-  for (let check = 0; check < MAX_IDLE_CHECKS; check++) {
+  if (await waitUntilIdle(members, AFTER_FILL)) return;
+  throw new Error(`the members are still busy ${String(AFTER_FILL.timeoutMs / 1000)} s after the fill`);
+}
+
+/** Waits until the members are idle on average. Returns false if they stay busy until the timeout. */
+export async function waitUntilIdle(
+  members: readonly ClusterMember[],
+  { windowMs, timeoutMs }: IdleWait,
+): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += windowMs) {
     const before = meanCpuSeconds(members);
-    await sleep(IDLE_WINDOW_MS);
-    if ((meanCpuSeconds(members) - before) * 1000 < IDLE_CPU_SHARE * IDLE_WINDOW_MS) return;
+    await sleep(windowMs);
+    if ((meanCpuSeconds(members) - before) * 1000 < IDLE_CPU_SHARE * windowMs) return true;
   }
-  throw new Error(`the members are still busy ${String((MAX_IDLE_CHECKS * IDLE_WINDOW_MS) / 1000)} s after the fill`);
+  return false;
 }
 
 /** Returns the mean of the CPU times that the members have used since they started. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { TestCA } from "../../support/certificates.ts";
 import type { ClientTls } from "../../support/etcd-client.ts";
 import type { StepResult } from "../production/comparison.ts";
-import { scratchFolder, startCluster, type Contender } from "../production/contender.ts";
+import { scratchFolder, separateHttpPortFlags, startCluster, type Contender } from "../production/contender.ts";
 import { driverFor, type Figures } from "../production/driver.ts";
 import type { Histogram } from "../production/histogram.ts";
 import { settle } from "../production/settle.ts";
@@ -13,17 +13,20 @@ import type { Options } from "./options.ts";
 import { Relays } from "./relays.ts";
 import { UsageMeter } from "./usage-meter.ts";
 
-const API_SERVERS = 3;
+export const API_SERVERS = 3;
 const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
 /** Upper estimates for the objects of `driver/resources.go`. A pod's bytes include its share of a node and a lease. */
 const BYTES_PER_POD = 7500;
 const BYTES_PER_UPDATE = 3500;
-/** Under TLS, etcd serves gRPC much faster if its HTTP API has another port. */
-const SEPARATE_HTTP_PORT = "--listen-client-http-urls=https://127.0.0.1:0";
 
 /** Estimates the bytes that one member stores if it never reclaims any. */
 export function storeBytes({ rate }: SteadyCase, { pods, seconds, warmUpSeconds }: Options): number {
-  return pods * BYTES_PER_POD + rate * (warmUpSeconds + seconds) * BYTES_PER_UPDATE;
+  return steadyStoreBytes(pods, rate * (warmUpSeconds + seconds));
+}
+
+/** Estimates the bytes of the steady load's objects after a number of updates. */
+export function steadyStoreBytes(pods: number, updates: number): number {
+  return pods * BYTES_PER_POD + updates * BYTES_PER_UPDATE;
 }
 
 /** Starts and fills a cluster, measures it under the steady load, and removes it. */
@@ -44,7 +47,7 @@ export async function* runCase(
     ...(tls && { tls }),
     ...(relays && { advertisedPeerPort: (_index: number, peerPort: number) => relays.start(peerPort) }),
   };
-  const serverFlags = tls && !server.binary.isKvorum ? [SEPARATE_HTTP_PORT, ...server.flags] : server.flags;
+  const serverFlags = tls ? [...separateHttpPortFlags(server.binary), ...server.flags] : server.flags;
   const { members, endpoints, folder } = await startCluster({ ...server, flags: serverFlags }, layout, cleanUp);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
   const histogramFile = join(scratch, "histograms.json");

@@ -39,8 +39,10 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"key-watchers":   amongWatchers(keyWatch),
 	"range-watchers": amongWatchers(rangeWatch),
 
-	"steady-fill": (*store).steadyFill,
-	"steady":      (*store).steady,
+	"steady-fill":  (*store).steadyFill,
+	"steady-count": (*store).steadyCount,
+	"steady":       (*store).steady,
+	"compact-idle": (*store).compactIdle,
 }
 
 // localSteps need no connection to a member.
@@ -72,6 +74,11 @@ func main() {
 	flag.IntVar(&s.rate, "rate", 0, "updates per second of the steady load")
 	flag.DurationVar(&s.warmUp, "warm-up", 0, "how long the steady load runs before it is measured")
 	flag.DurationVar(&s.compactEvery, "compact-every", 0, "time between the compactions of the steady load")
+	flag.DurationVar(&s.compactFirst, "compact-first", 0, "time until the first compaction; 0 means compact-every")
+	flag.DurationVar(&s.compactLag, "compact-lag", 0, "age of the revision to which the steady load compacts; 0 means compact-every")
+	flag.IntVar(&s.largeKeys, "large-keys", 0, "large objects that the store holds beside those of the steady load")
+	flag.IntVar(&s.largeValueBytes, "large-value-bytes", 0, "size of each large object")
+	flag.IntVar(&s.largeRate, "large-rate", 0, "updates of large objects per second")
 	flag.StringVar(&s.listen, "listen", "", "the relay's address")
 	flag.StringVar(&s.target, "target", "", "the address to which the relay forwards")
 	flag.StringVar(&s.echo, "echo", "", "the address at which the relay returns what it receives")

@@ -31,7 +31,8 @@ type resource struct {
 }
 
 // resources are the objects of the steady load. The store's key count is the number of pods.
-type resources struct{ leases, pods, nodes, events *resource }
+// The large objects are neither watched nor listed, and most runs have none.
+type resources struct{ leases, pods, nodes, events, large *resource }
 
 func (s *store) resources() resources {
 	newResource := func(prefix string, keys, valueBytes int) *resource {
@@ -48,12 +49,21 @@ func (s *store) resources() resources {
 		pods:   pods,
 		nodes:  newResource("/registry/minions/", nodes, 12_000),
 		events: newResource("/registry/events/default/", 0, 800),
+		large:  newResource("/registry/configmaps/", s.largeKeys, s.largeValueBytes),
 	}
 }
 
-// watched returns the resources that an API server watches. They are also those that exist before the load.
+// watched returns the resources that an API server watches.
 func (r resources) watched() []*resource {
 	return []*resource{r.leases, r.pods, r.nodes}
+}
+
+// filled returns the resources that exist before the load.
+func (r resources) filled() []*resource {
+	if r.large.keys == 0 {
+		return r.watched()
+	}
+	return append([]*resource{r.large}, r.watched()...)
 }
 
 // forUpdate returns the resource of an update. Of 20 updates, 10 go to leases, 7 to pods, 1 to nodes and 2 to events.
@@ -71,12 +81,29 @@ func (r resources) forUpdate(number int) *resource {
 }
 
 func (s *store) steadyFill(ctx context.Context) (figures, error) {
-	for _, each := range s.resources().watched() {
+	for _, each := range s.resources().filled() {
 		if _, err := each.fillKeys(ctx, each.key); err != nil {
 			return nil, err
 		}
 	}
 	return figures{}, nil
+}
+
+// steadyCount checks that the store has all keys of the fill. It reports their number and the current revision.
+func (s *store) steadyCount(ctx context.Context) (figures, error) {
+	result := figures{}
+	for _, each := range s.resources().filled() {
+		response, err := s.connection(0).Get(ctx, each.prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err != nil {
+			return nil, err
+		}
+		if response.Count != int64(each.keys) {
+			return nil, fmt.Errorf("%s has %d keys, expected %d", each.prefix, response.Count, each.keys)
+		}
+		result["keys"] += float64(response.Count)
+		result["revision"] = float64(response.Header.Revision)
+	}
+	return result, nil
 }
 
 // update reads an object, and puts it if its revision is unchanged. After a conflict it retries, as kube-apiserver does.

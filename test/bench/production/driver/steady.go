@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 const listsPerSecond = 1
 
 type steadySettings struct {
-	rate                 int
-	warmUp, compactEvery time.Duration
+	rate, largeRate, largeKeys, largeValueBytes    int
+	warmUp, compactEvery, compactFirst, compactLag time.Duration
 }
 
 // steadyLoad is Kubernetes traffic at a fixed rate. Each of the store's connections acts as one API server.
@@ -35,12 +36,12 @@ type steadyLoad struct {
 
 // period holds the samples of the warm-up, or of the measured time after it.
 type period struct {
-	updates, watchDelays, lists, startDelays, roundTrips latencies
-	valueBytes, compactions                              atomic.Int64
+	updates, largeUpdates, watchDelays, lists, startDelays, roundTrips latencies
+	valueBytes, compactions                                            atomic.Int64
 }
 
 // steady warms up and then measures. It reports a phase at the start and at the end of the measured time, so that the
-// caller can read the members' counters. It writes the histograms for the pooled percentiles to the file.
+// caller can read the members' counters. It writes the histograms for the pooled percentiles to the file, if any.
 func (s *store) steady(ctx context.Context) (figures, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -89,7 +90,7 @@ func (l *steadyLoad) startBackground(ctx context.Context) error {
 			go func() { l.fail(fmt.Errorf("a watcher of %s failed: %w", each.prefix, watcher.receive(record))) }()
 		}
 	}
-	go func() { l.fail(fmt.Errorf("a compaction failed: %w", l.compactRegularly(ctx, revision))) }()
+	go func() { l.fail(fmt.Errorf("a compaction failed: %w", l.compactRegularly(ctx))) }()
 	if l.echo != "" {
 		record := func(sent time.Time) { l.period.Load().roundTrips.add(time.Since(sent)) }
 		go func() { l.fail(fmt.Errorf("the relay's probe failed: %w", l.probeRelay(ctx, record))) }()
@@ -99,19 +100,24 @@ func (l *steadyLoad) startBackground(ctx context.Context) error {
 
 // run sends updates and lists, and waits for their watch events. It returns the time until the last update ended.
 func (l *steadyLoad) run(ctx context.Context, duration time.Duration) (time.Duration, error) {
-	listed := make(chan struct{})
-	go func() {
-		defer close(listed)
-		if err := atFixedRate(ctx, listsPerSecond, duration, l.listOnce); err != nil {
-			l.fail(fmt.Errorf("a list failed: %w", err))
-		}
-	}()
+	var sideLoads sync.WaitGroup
+	startSideLoad := func(name string, perSecond int, run scheduled) {
+		sideLoads.Add(1)
+		go func() {
+			defer sideLoads.Done()
+			if err := atFixedRate(ctx, perSecond, duration, run); err != nil {
+				l.fail(fmt.Errorf("%s failed: %w", name, err))
+			}
+		}()
+	}
+	startSideLoad("a list", listsPerSecond, l.listOnce)
+	startSideLoad("an update of a large object", l.largeRate, l.updateLargeOnce)
 	start := time.Now()
 	if err := atFixedRate(ctx, l.rate, duration, l.updateOnce); err != nil {
 		l.fail(fmt.Errorf("an update failed: %w", err))
 	}
 	elapsed := max(duration, time.Since(start))
-	<-listed
+	sideLoads.Wait()
 	if err := context.Cause(ctx); err != nil {
 		return 0, err
 	}
@@ -137,29 +143,39 @@ func (l *steadyLoad) updateOnce(ctx context.Context, number int, due time.Time) 
 	return err
 }
 
+func (l *steadyLoad) updateLargeOnce(ctx context.Context, number int, due time.Time) error {
+	samples, r := l.period.Load(), l.objects.large
+	err := r.update(ctx, l.connection(number), r.key(rand.IntN(r.keys)), due)
+	samples.largeUpdates.add(time.Since(due))
+	samples.valueBytes.Add(int64(r.valueBytes))
+	return err
+}
+
 func (l *steadyLoad) listOnce(ctx context.Context, number int, due time.Time) error {
 	err := l.list(ctx, l.connection(number))
 	l.period.Load().lists.add(time.Since(due))
 	return err
 }
 
-// compactRegularly compacts to the revision of one interval before, as kube-apiserver does.
-func (l *steadyLoad) compactRegularly(ctx context.Context, previous int64) error {
+// compactRegularly compacts to an earlier revision. By default it is that of one interval before, as in kube-apiserver.
+func (l *steadyLoad) compactRegularly(ctx context.Context) error {
 	var compacted int64
-	for range time.Tick(l.compactEvery) {
-		current, err := l.currentRevision(ctx)
+	lag := cmp.Or(l.compactLag, l.compactEvery)
+	for due := time.Now().Add(cmp.Or(l.compactFirst, l.compactEvery)); ; due = due.Add(l.compactEvery) {
+		time.Sleep(time.Until(due.Add(-lag)))
+		revision, err := l.currentRevision(ctx)
 		if err != nil {
 			return err
 		}
-		if previous > compacted {
-			if _, err := l.connection(0).Compact(ctx, previous); err != nil {
+		time.Sleep(time.Until(due))
+		if revision > compacted {
+			if _, err := l.connection(0).Compact(ctx, revision); err != nil {
 				return err
 			}
 			l.period.Load().compactions.Add(1)
 		}
-		compacted, previous = previous, current
+		compacted = revision
 	}
-	return nil
 }
 
 func (l *steadyLoad) currentRevision(ctx context.Context) (int64, error) {
@@ -177,6 +193,7 @@ func (p *period) figures(elapsed time.Duration) figures {
 		"compactions": float64(p.compactions.Load()),
 	}
 	p.updates.summarizeInto(result, "update")
+	p.largeUpdates.summarizeInto(result, "largeUpdate")
 	p.watchDelays.summarizeInto(result, "watch")
 	p.lists.summarizeInto(result, "list")
 	p.startDelays.summarizeInto(result, "startDelay")
@@ -185,6 +202,9 @@ func (p *period) figures(elapsed time.Duration) figures {
 }
 
 func (p *period) saveHistograms(file string) error {
+	if file == "" {
+		return nil
+	}
 	text, err := json.Marshal(map[string]map[string]int{
 		"updateP99Ms": p.updates.histogram(),
 		"watchP99Ms":  p.watchDelays.histogram(),

@@ -1,0 +1,33 @@
+import { compare } from "../production/comparison.ts";
+import { diskShortage } from "../production/disk.ts";
+import { largeLayout } from "./layout.ts";
+import { parseOptions, SMALL_VALUE_BYTES } from "./options.ts";
+import { diskBytes, runStore } from "./run-store.ts";
+
+/** Runs `npm run bench -- large`. */
+export async function large(args: readonly string[]): Promise<void> {
+  const options = parseOptions(args);
+  const { store, pods, memoryLimitMib, seconds, rate, largeRate, compactEverySeconds } = options;
+  const shortage = diskShortage(diskBytes(options));
+  if (shortage !== undefined) throw new Error(`the run ${shortage}. Lower --gb, or use another TMPDIR`);
+  await compare({
+    ...options,
+    title: "A large store that is in use",
+    args: ["large", ...args],
+    workload: [
+      ["Store", `${store.keys.toLocaleString("en-US")} values, and ${pods.toLocaleString("en-US")} pods`],
+      ["Memory limit", `${String(memoryLimitMib)} MiB from the restart on, with an empty page cache`],
+      [
+        "Load",
+        `${String(seconds)} s with ${String(rate)} steady updates and ${String(largeRate)} updates of large values ` +
+          `per second, compacted every ${String(compactEverySeconds)} s`,
+      ],
+    ],
+    layout: largeLayout(options),
+    rounds: 1,
+    runs: [SMALL_VALUE_BYTES, store.valueBytes].map((valueBytes) => ({
+      name: `values of ${String(valueBytes)} bytes`,
+      run: (server, driverProgram) => runStore({ ...options, valueBytes, server, driverProgram }),
+    })),
+  });
+}
