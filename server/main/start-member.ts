@@ -9,7 +9,12 @@ import { memberClock, nodeClock } from "../host/node-clock.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { watchFolders } from "../host/disk/folder-watch.ts";
-import { diskWithReserve, ReservedSpace, releaseReservedSpace } from "../host/disk/reserved-space.ts";
+import {
+  diskWithReserve,
+  ReservedSpace,
+  releaseReservedSpace,
+  storeWithFreeSpaceCheck,
+} from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
 import { dataFolder, type DataFolder } from "../data-dir/data-folder.ts";
@@ -111,8 +116,10 @@ export async function startMember({
       random: cryptoRandom,
       sameUrls,
       // A store that is being built from a received snapshot must not use the reserved space.
-      openStore: (path, { writesValueFiles }) =>
-        openDiskStore(path, { writesValueFiles, member: path.startsWith(folder.snapshots) ? undefined : storeOptions }),
+      openStore: async (path, options) =>
+        path.startsWith(folder.snapshots)
+          ? storeWithFreeSpaceCheck(await openDiskStore(path, options), path)
+          : openDiskStore(path, { ...options, member: storeOptions }),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may

@@ -103,6 +103,7 @@ export function makeStateComponents(
       disk,
       folder,
       openStore: (path) => openInFormat(dependencies, path),
+      reclaim: (bytes) => replica.store.reclaim(bytes),
       logIdentity: recovered.logIdentity,
       machine,
       workQueue,

@@ -5,6 +5,7 @@ import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { checkDefragmentOnFullDisk } from "./full-disk/defragment.ts";
+import { checkInstallAtFullQuota, DEFAULT_QUOTA_BYTES } from "./full-disk/install-at-full-quota.ts";
 import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";
 import { checkRestartOnFullDisk } from "./full-disk/restart-on-full-disk.ts";
 import { checkSnapshotsOnFullDisk } from "./full-disk/stream-snapshots.ts";
@@ -14,10 +15,11 @@ const HELP = `npm run suite -- full-disk [options]
 Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. A member that can
 write neither log nor store, alone or as one of three, exits with one clear log line and exit code 1, also when it is restarted on the
 full disk. It starts once there is free space, and no acknowledged write is lost. A lack of space must not stop a member for a leader's
-snapshot that does not fit, for snapshots that it sends to followers and clients, or for a defragmentation.
+snapshot that does not fit, for snapshots that it sends to followers and clients, or for a defragmentation. A member with a full
+quota and garbage installs a snapshot on the operator's default volume.
 
   --server NAME   ${SERVER_HELP}
-  --only PART     "alone", "three", "again", "snapshot", "streams" or "defragment"
+  --only PART     "alone", "three", "again", "snapshot", "streams", "quota" or "defragment"
   --keep          keep data and logs
 `;
 
@@ -54,6 +56,10 @@ await verdicts.conclude(async () => {
     again: () => withCluster(1, [], (cluster) => checkRestartOnFullDisk(cluster, verdicts)),
     snapshot: checkOversizedSnapshot,
     streams: () => withCluster(3, SHORT_LOG, (cluster) => checkSnapshotsOnFullDisk(cluster, verdicts)),
+    quota: () =>
+      withCluster(3, [...SHORT_LOG, `--quota-backend-bytes=${String(DEFAULT_QUOTA_BYTES)}`], (cluster) =>
+        checkInstallAtFullQuota(cluster, verdicts),
+      ),
     defragment: () => withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts)),
   };
   for (const [name, run] of Object.entries(parts)) if ((values.only ?? name) === name) await run();

@@ -1,3 +1,4 @@
+import { storeMethods } from "../../backend/store-methods.ts";
 import type { Store, StoreScan } from "../../backend/store.ts";
 
 /** A callback that receives the total size of the values in one write, or in one batch of a scan. */
@@ -6,18 +7,13 @@ export type StoreMeter = (operation: "write" | "scan", bytes: number) => void;
 /** Wraps a store to report the progress of an import or a load. */
 export function meteredStore(store: Store, meter: StoreMeter): Store {
   return {
+    ...storeMethods(store),
     async write(operations, options) {
       await store.write(operations, options);
       const bytes = operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       meter("write", bytes);
     },
     scan: (...range) => meteredScan(store.scan(...range), meter),
-    getMany: (keys) => store.getMany(keys),
-    compact: (range) => store.compact(range),
-    reclaim: (bytes) => store.reclaim(bytes),
-    hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
-    sizeOnDisk: () => store.sizeOnDisk(),
-    close: () => store.close(),
   };
 }
 

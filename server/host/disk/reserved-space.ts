@@ -1,4 +1,6 @@
 import { dirname, join } from "node:path";
+import { storeMethods } from "../../backend/store-methods.ts";
+import type { Store } from "../../backend/store.ts";
 import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
@@ -166,11 +168,29 @@ function fileWithFreeSpaceCheck(file: DiskFile): DiskFile {
   return {
     ...fileMethods(file),
     async write(buffers, position) {
-      if ((await freeBytes(dirname(file.path))) < MIN_FREE_BYTES)
-        throw new DiskError("write", file.path, noSpaceError());
+      await checkFreeSpace(file.path);
       await file.write(buffers, position);
     },
   };
+}
+
+/** Wraps the store that is built from an incoming snapshot, for the same purpose as `fileWithFreeSpaceCheck`. */
+export function storeWithFreeSpaceCheck(store: Store, folder: string): Store {
+  return {
+    ...storeMethods(store),
+    async write(operations, options) {
+      await checkFreeSpace(
+        folder,
+        operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+      );
+      await store.write(operations, options);
+    },
+  };
+}
+
+/** Throws unless an optional write of this size leaves `MIN_FREE_BYTES` on the disk. */
+async function checkFreeSpace(path: string, bytes = 0): Promise<void> {
+  if ((await freeBytes(dirname(path))) < MIN_FREE_BYTES + bytes) throw new DiskError("write", path, noSpaceError());
 }
 
 function fileWithReserve(file: DiskFile, reservedSpace: Pick<ReservedSpace, "release">): DiskFile {

@@ -14,7 +14,7 @@ import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
 import { storeFolder, type DataFolder } from "../../data-dir/data-folder.ts";
 import { warnOfUnreadableNames } from "../../data-dir/store/warn-of-unreadable-names.ts";
 import type { RowBatches } from "../../snapshot/database-stream.ts";
-import { incomingDatabase } from "../../snapshot/incoming-database.ts";
+import { incomingDatabase, type IncomingDatabase } from "../../snapshot/incoming-database.ts";
 import { ImportLoader } from "../../data-dir/store/import-loader.ts";
 import { importDatabase, positionRows } from "../../data-dir/store/import-database.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
@@ -25,6 +25,7 @@ import type { Replica } from "../../data-dir/replica.ts";
 import { meteredStore } from "../../data-dir/store/metered-store.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { progressLog } from "../../ports/progress-log.ts";
+import { reclaimAhead } from "./reclaim-ahead.ts";
 
 /** An import lets other work run after about this many bytes of rows. */
 const SLICE_BYTES = 128 * 1024;
@@ -33,6 +34,8 @@ export interface SnapshotInstallerOptions {
   readonly disk: Disk;
   readonly folder: DataFolder;
   readonly openStore: (folder: string) => Promise<Store>;
+  /** Calls `Store.reclaim` on the current store. */
+  readonly reclaim: (bytes: number) => Promise<void>;
   /** Identifies the log that the new store will belong to. */
   readonly logIdentity: LogIdentity;
   readonly machine: StateMachineOptions;
@@ -195,6 +198,19 @@ export class SnapshotInstaller {
     }
   }
 
+  /**
+   * Makes space for a snapshot. A failure does not stop the transfer, because the store may just have been closed. A
+   * damaged store reports its failure itself.
+   */
+  async #reclaim(bytes: number): Promise<void> {
+    try {
+      await this.#options.reclaim(bytes);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#options.logger.warn("failed to collect garbage for an incoming snapshot", { error: error.message });
+    }
+  }
+
   /** Yields the same rows, and lets other work run between slices of them. */
   async *#inSlices(batches: RowBatches): RowBatches {
     let bytes = 0;
@@ -222,9 +238,14 @@ export class SnapshotInstaller {
     let index = metadata.index;
     await disk.remove(path);
     const file = await disk.open(path, "create");
+    let database: IncomingDatabase | undefined;
     let store: Store | undefined;
     try {
-      const database = await incomingDatabase(body, file);
+      const reclaim = (bytes: number): Promise<void> => this.#reclaim(bytes);
+      database = await incomingDatabase(
+        reclaimAhead(body, () => database, reclaim),
+        file,
+      );
       const loader = database.isInOrder ? new ImportLoader(new StateMachine(machine)) : undefined;
       this.#loaded = loader && { folder: newFolder, loader };
       const onImported = this.#trackProgress("importing database snapshot");

@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
@@ -12,6 +12,8 @@ import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapsh
 import { goldenFile } from "../../support/golden.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
+import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
+import { appendTrailer, writeDatabase } from "../../support/write-database.ts";
 
 const GOLDENS = ["empty", "keys100", "compacted", "auth", "tree3"];
 const VARIANTS = 120;
@@ -101,4 +103,34 @@ test("snapshot status and restore report a truncated file in one line, with exit
     });
   }
   expect(readdirSync(folder)).toEqual(["damaged.db"]);
+});
+
+test("a file that is imported during its hash check reports any damage as a wrong hash, and leaves no files behind", async () => {
+  const folder = tempFolder();
+  const file = join(folder, "large.db");
+  const puts = Array.from({ length: 100 }, (_, i) => putRow(i + 2, `key${String(i)}`, new Uint8Array(60_000)));
+  await writeDatabase(nodeDisk, file, ETCD_BUCKETS, () => slicesOf([...puts, ...metaRows()]));
+  await appendTrailer(nodeDisk, file);
+  const original = readFileSync(file);
+  const restore = (): Promise<void> =>
+    restoreSnapshot({
+      random: cryptoRandom,
+      folder: dataFolder(join(folder, "data"), undefined),
+      hasSeparateWalFolder: false,
+      disk: nodeDisk,
+      openStore: openDiskStore,
+      file,
+      cluster: CLUSTER,
+      bumpRevision: 0,
+      skipHashCheck: false,
+    });
+  // The offsets lie in a page header, in a value, and in the header of the root.
+  for (const offset of [8192, 20_000, original.length - 32 - 4096]) {
+    writeFileSync(file, original.with(offset, 0xff));
+    await expect(restore()).rejects.toThrow("expected sha256");
+    expect(readdirSync(folder)).toEqual(["large.db"]);
+  }
+  writeFileSync(file, original);
+  await restore();
+  expect(readdirSync(join(folder, "data"))).toEqual(["member"]);
 });

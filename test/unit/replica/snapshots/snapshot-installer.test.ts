@@ -96,6 +96,7 @@ describe("a received snapshot", () => {
       folder,
       logger,
       openStore: stores.open,
+      reclaim: (bytes) => replica.store.reclaim(bytes),
       logIdentity: { selfId: 1n, clusterId: 2n, logId: 3n },
       machine: MACHINE_OPTIONS,
       workQueue: options.workQueue,

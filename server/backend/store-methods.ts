@@ -1,0 +1,15 @@
+import type { Store } from "./store.ts";
+
+/** Returns a store's methods as a plain object, so that a wrapper can spread it and override some of them. */
+export function storeMethods(store: Store): Store {
+  return {
+    getMany: (keys) => store.getMany(keys),
+    write: (operations, options) => store.write(operations, options),
+    scan: (range, options) => store.scan(range, options),
+    compact: (range) => store.compact(range),
+    reclaim: (bytes) => store.reclaim(bytes),
+    hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
+    sizeOnDisk: () => store.sizeOnDisk(),
+    close: () => store.close(),
+  };
+}
