@@ -4,17 +4,12 @@ import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
 import { verifyBootstrap } from "../config/cluster/verify-bootstrap.ts";
 import { resolveAddress } from "../host/resolve-address.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
-import { openDiskStore } from "../host/store/open-store.ts";
+import { memberStoreOpener } from "../host/store/open-store.ts";
 import { memberClock, nodeClock } from "../host/node-clock.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { watchFolders } from "../host/disk/folder-watch.ts";
-import {
-  diskWithReserve,
-  ReservedSpace,
-  releaseReservedSpace,
-  storeWithFreeSpaceCheck,
-} from "../host/disk/reserved-space.ts";
+import { diskWithReserve, ReservedSpace, releaseReservedSpace } from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
 import { dataFolder, type DataFolder } from "../data-dir/data-folder.ts";
@@ -115,11 +110,7 @@ export async function startMember({
       onFatal,
       random: cryptoRandom,
       sameUrls,
-      // A store that is being built from a received snapshot must not use the reserved space.
-      openStore: async (path, options) =>
-        path.startsWith(folder.snapshots)
-          ? storeWithFreeSpaceCheck(await openDiskStore(path, options), path)
-          : openDiskStore(path, { ...options, member: storeOptions }),
+      openStore: memberStoreOpener(folder.snapshots, storeOptions),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may

@@ -3,7 +3,7 @@ import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.
 import { openValueFileStore } from "../../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { diskWithReserve } from "../disk/reserved-space.ts";
+import { diskWithReserve, storeWithFreeSpaceCheck } from "../disk/reserved-space.ts";
 import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
 import { NodeRangeReader } from "./node-range-reader.ts";
 
@@ -27,4 +27,18 @@ export async function openDiskStore(
     writesValueFiles,
     onFailure: member?.onUnreadable,
   });
+}
+
+/**
+ * Returns the function that opens a running member's stores. A store that is being built from a received snapshot lies
+ * in `snapshotFolder`, and must neither fill the disk nor use the reserved space.
+ */
+export function memberStoreOpener(
+  snapshotFolder: string,
+  member: MemberStoreOptions,
+): (folder: string, options: Omit<DiskStoreOptions, "member">) => Promise<Store> {
+  return async (folder, options) =>
+    folder.startsWith(snapshotFolder)
+      ? storeWithFreeSpaceCheck(await openDiskStore(folder, options), folder)
+      : openDiskStore(folder, { ...options, member });
 }
