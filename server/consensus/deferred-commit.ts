@@ -22,6 +22,8 @@ export class DeferredCommit {
   readonly #options: DeferredCommitOptions;
   /** An upper bound on the index of the last membership change in the log. */
   #lastConfChangeIndex: Index;
+  /** The time since which a commit index has been waiting, or undefined if none is. */
+  #deferredSinceMs: number | undefined;
   #timer: Timer | undefined;
 
   constructor(options: DeferredCommitOptions, lastIndex: Index) {
@@ -30,6 +32,9 @@ export class DeferredCommit {
   }
 
   onAppend(entries: readonly Entry[]): void {
+    // The WAL writes the waiting commit index with these entries. A separate write would also slow down the next
+    // append, which could not use a single synced write.
+    if (entries.length > 0) this.#deferredSinceMs = undefined;
     for (const { type, index } of entries)
       if (type !== EntryType.Normal) this.#lastConfChangeIndex = Math.max(this.#lastConfChangeIndex, index);
   }
@@ -40,14 +45,25 @@ export class DeferredCommit {
    */
   tryDefer(previousCommit: Index): boolean {
     if (previousCommit < this.#lastConfChangeIndex) return false;
-    this.#timer ??= this.#options.clock.after(DEFER_MS, () => this.flush());
+    const { clock } = this.#options;
+    this.#deferredSinceMs ??= clock.monotonicMs();
+    this.#timer ??= clock.after(DEFER_MS, this.#onTimer);
     return true;
   }
 
   flush(): void {
-    if (!this.#timer) return;
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#timer = undefined;
+    if (this.#deferredSinceMs === undefined) return;
+    this.#deferredSinceMs = undefined;
     this.#options.wal.append({ entries: [], sync: false }).catch(this.#options.onFailure);
   }
+
+  /** The timer may belong to an earlier commit index, because restarting it for every append would cost more. */
+  readonly #onTimer = (): void => {
+    const { clock } = this.#options;
+    const remainingMs = (this.#deferredSinceMs ?? -Infinity) + DEFER_MS - clock.monotonicMs();
+    if (remainingMs >= 1) this.#timer = clock.after(Math.floor(remainingMs), this.#onTimer);
+    else this.flush();
+  };
 }
