@@ -21,8 +21,9 @@ const GROWTH_DECAY = 7 / 8;
  * There are two generations. A record that is used moves to the young generation. When the young generation is full, it
  * replaces the old generation, which is dropped. This is nearly as good as LRU, and needs no list.
  *
- * The cache starts small, and grows by the size of each record that a read had to fetch. Writes alone never make it
- * grow, and it shrinks again under a write-only workload.
+ * The cache starts small, and grows by the size of each record that a read had to fetch. Each write cancels as much of
+ * that growth in the current generation, because an update usually fetches the record that it then replaces, and no
+ * later read needs that record. The cache shrinks again under a write-only workload.
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
@@ -31,6 +32,8 @@ export class ValueCache {
   #old: Generation;
   /** The number of bytes that cache misses have added to the size of a generation. */
   #growthBytes = 0;
+  /** The part of that growth that comes from the current generation. */
+  #recentGrowthBytes = 0;
   #hasMissed = false;
   /** The number of generations that have begun since the last read. */
   #unreadGenerations = Infinity;
@@ -65,13 +68,20 @@ export class ValueCache {
   /** Adds a copy of a record that a read had to fetch, and lets the cache grow by the record's size. */
   setFetched(main: Revision, sub: number, record: Uint8Array): void {
     this.#hasMissed = true;
-    this.#growthBytes = Math.min(this.#maxGenerationBytes, this.#growthBytes + record.length + ENTRY_OVERHEAD_BYTES);
+    this.#grow(Math.min(record.length + ENTRY_OVERHEAD_BYTES, this.#maxGenerationBytes - this.#growthBytes));
     this.#addCopy(main, sub, record);
   }
 
   /** Adds a record that has just been written. */
   set(main: Revision, sub: number, record: Uint8Array): void {
+    if (this.#recentGrowthBytes > 0)
+      this.#grow(-Math.min(record.length + ENTRY_OVERHEAD_BYTES, this.#recentGrowthBytes));
     if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, record);
+  }
+
+  #grow(bytes: number): void {
+    this.#growthBytes += bytes;
+    this.#recentGrowthBytes += bytes;
   }
 
   /**
@@ -105,6 +115,7 @@ export class ValueCache {
   #rotate(): void {
     if (!this.#hasMissed) this.#growthBytes *= GROWTH_DECAY;
     this.#hasMissed = false;
+    this.#recentGrowthBytes = 0;
     this.#unreadGenerations++;
     this.#old = this.#young;
     this.#young = new Generation(this.#maxGenerationBytes);

@@ -94,6 +94,15 @@ test("a large cache grows only through read misses", () => {
   expect(cache.bytes).toBeLessThanOrEqual(16 * MIB);
 });
 
+test("updates that fetch the records that they replace do not grow the cache", () => {
+  const cache = new ValueCache(512 * MIB);
+  for (let main = 1; main <= 50_000; main++) {
+    if (!cache.get(main, 0)) cache.setFetched(main, 0, KIB_RECORD);
+    cache.set(100_000 + main, 0, KIB_RECORD);
+  }
+  expect(cache.bytes).toBeLessThanOrEqual(17 * MIB);
+});
+
 test("misses never grow the cache beyond its limit", () => {
   const cache = new ValueCache(24 * MIB);
   let peak = 0;
