@@ -18,11 +18,8 @@ import type { SocketAccounts } from "./socket-accounts.ts";
  * connections.
  */
 const MAX_EVENTS_PER_ITERATION = 64;
-/**
- * How long a ping's ACK may wait, so that it can share a write with a response. grpc-go pings after every response to
- * size its windows, and immediate ACKs would make up half of all writes.
- */
-export const PING_ACK_DELAY_MS = 20;
+/** How long a ping's ACK may be delayed (see `Connection.hasDelayedPingAck`). */
+export const PING_ACK_DELAY_MS = 50;
 /** How long a client has to disconnect after its last response. Closing immediately could discard its unread data. */
 const LINGER_MS = 1000;
 /** How long a client has to read that last response. */
@@ -58,7 +55,7 @@ export class Http2Session<Owner> implements ScheduledConnection {
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
   #isFlushScheduled = false;
-  #isDelayedFlushScheduled = false;
+  #isPingAckScheduled = false;
   /** Whether input remains that `advance` has not processed. */
   #hasPendingInput = false;
   /** Whether the connection is queued behind other connections to process its input. */
@@ -152,9 +149,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
       if (hasPendingInput) this.socket.pause();
       else this.socket.resume();
     }
-    if ((hasPendingInput && !isQueued) || this.#connection.isFinished) this.flushSoon();
-    else if (this.#connection.canDelayOutput) this.#flushLater();
-    else if (this.#connection.hasOutput) this.flushSoon();
+    if (this.#connection.hasDelayedPingAck) this.#schedulePingAck();
+    if ((hasPendingInput && !isQueued) || this.#connection.isFinished || this.#connection.hasOutput) this.flushSoon();
   }
 
   /**
@@ -170,18 +166,16 @@ export class Http2Session<Owner> implements ScheduledConnection {
     return true;
   }
 
-  /**
-   * Schedules a delayed flush for a ping ACK. Usually a response flushes the ACK earlier. The timer is not canceled in
-   * that case, because canceling it costs as much as letting it fire.
-   */
-  #flushLater(): void {
-    if (this.#isDelayedFlushScheduled) return;
-    this.#isDelayedFlushScheduled = true;
-    after(PING_ACK_DELAY_MS, this.#onFlushTimer, { keepsAlive: false });
+  /** The timer is not canceled if the ACK is sent earlier, because canceling it costs as much as letting it fire. */
+  #schedulePingAck(): void {
+    if (this.#isPingAckScheduled) return;
+    this.#isPingAckScheduled = true;
+    after(PING_ACK_DELAY_MS, this.#onPingAckDue, { keepsAlive: false });
   }
 
-  readonly #onFlushTimer = (): void => {
-    this.#isDelayedFlushScheduled = false;
+  readonly #onPingAckDue = (): void => {
+    this.#isPingAckScheduled = false;
+    this.#connection.releasePingAck();
     if (this.#connection.hasOutput) this.flushSoon();
   };
 

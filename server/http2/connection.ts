@@ -8,7 +8,6 @@ import {
   MAX_FRAME_BYTES,
   DEFAULT_WINDOW_BYTES,
   Flag,
-  FRAME_HEADER_BYTES,
   FrameType,
   MAX_WINDOW_BYTES,
   PREFACE,
@@ -68,8 +67,6 @@ const MAX_HANDSHAKE_TICKS = 120;
 /** How many seconds a client has to acknowledge a graceful shutdown. grpc-go uses the same timeout. */
 const DRAIN_TICKS = 5;
 
-const PING_FRAME_BYTES = FRAME_HEADER_BYTES + 8;
-
 const EMPTY = new Uint8Array(0);
 const KEEPALIVE_PING_DATA = new Uint8Array(8);
 const DRAIN_PING_DATA = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
@@ -100,7 +97,8 @@ export class Connection<Owner> {
   #headerBlock: HeaderBlock | undefined;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
   #remainingDrainTicks: number | undefined;
-  #hasUnsentPingAck = false;
+  /** The payload of the ping whose ACK is being delayed. */
+  #delayedPing: Uint8Array | undefined;
   #isRefusingNewStreams = false;
   #isClosed = false;
   /** The number of events that the current `advance` call has handled. A large header list counts as several events. */
@@ -169,14 +167,20 @@ export class Connection<Owner> {
   }
 
   /**
-   * Whether the only pending output is one ping ACK and a request is open. The ACK can then be delayed and sent
-   * together with the response.
+   * Whether the ACK of a ping is being delayed. The owner must then call `releasePingAck` after a short time.
+   *
+   * grpc-go measures the bandwidth with a ping whenever it receives data and has no ping outstanding. A prompt ACK
+   * therefore causes a ping for nearly every response. The ACK is delayed only while a request is open, and not while
+   * response data is queued, because the client may then need the measurement to enlarge its windows.
    */
-  get canDelayOutput(): boolean {
-    const { streams } = this;
-    return (
-      this.#hasUnsentPingAck && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady
-    );
+  get hasDelayedPingAck(): boolean {
+    return this.#delayedPing !== undefined;
+  }
+
+  /** Adds the delayed ACK to the output, if there is one. */
+  releasePingAck(): void {
+    if (this.#delayedPing && !this.#isClosed) this.#output.frame(FrameType.PING, Flag.ACK, 0, this.#delayedPing);
+    this.#delayedPing = undefined;
   }
 
   /**
@@ -184,8 +188,8 @@ export class Connection<Owner> {
    * output.
    */
   takeOutput(): readonly Uint8Array[] {
+    if (this.streams.sender.queuedBytes > 0) this.releasePingAck();
     this.streams.sender.pump();
-    this.#hasUnsentPingAck = false;
     return this.#output.take();
   }
 
@@ -439,10 +443,13 @@ export class Connection<Owner> {
       if (this.#remainingDrainTicks !== undefined && equalBytes(pingData, DRAIN_PING_DATA)) this.#refuseNewStreams();
       return;
     }
-    this.#output.frame(FrameType.PING, Flag.ACK, 0, pingData);
-    this.#hasUnsentPingAck = true;
-    if (this.#pingEnforcer.recordPing(this.#nowMs, this.streams.size > 0, this.streams.activityCount))
-      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
+    const { size, activityCount, sender } = this.streams;
+    const isExcessive = this.#pingEnforcer.recordPing(this.#nowMs, size > 0, activityCount);
+    const canDelay = size > 0 && sender.queuedBytes === 0 && !this.#delayedPing && !isExcessive;
+    this.releasePingAck();
+    if (canDelay) this.#delayedPing = pingData.slice();
+    else this.#output.frame(FrameType.PING, Flag.ACK, 0, pingData);
+    if (isExcessive) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }
 
   #requireStreamAndLength(bytes: number): void {

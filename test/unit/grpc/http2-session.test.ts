@@ -55,12 +55,12 @@ function busySession() {
   return { writes, receive, respond };
 }
 
-test("sends a ping acknowledgment and a response in one write", () => {
+test("a response does not wait for a delayed ping acknowledgment, which follows it", () => {
   const { writes, receive, respond } = busySession();
   receive(PING);
   respond();
   vi.advanceTimersByTime(2 * PING_ACK_DELAY_MS);
-  expect(writes).toEqual([PING.length + RESPONSE_BYTES]);
+  expect(writes).toEqual([RESPONSE_BYTES, PING.length]);
 });
 
 test("a pending request delays a ping acknowledgment only briefly", () => {

@@ -383,7 +383,7 @@ test("closes the connection if the client pings too often, unless the server sen
     client.receive(ping);
   }
   client.nowMs += 5000;
-  client.receive(ping, ping);
+  client.receive(ping, ping).connection.releasePingAck();
   client.sent();
   expect(client.receive(ping, ping).sent()).toEqual([
     "PING 0 ack",
@@ -439,23 +439,22 @@ test("a body does not retain the other frames that arrived in the same chunk", (
   expect(bufferSizes).toEqual([4096]);
 });
 
-test("only a single ping acknowledgment may be delayed to wait for a response", () => {
+test("delays one ping acknowledgment while a request is open, also past response data", () => {
   const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
   const client = establishedConnection();
-  const canWaitAfter = (...frames: readonly Uint8Array[]): boolean => {
-    const { canDelayOutput } = client.receive(...frames).connection;
-    client.sent();
-    return canDelayOutput;
-  };
-  expect(canWaitAfter(ping)).toBe(false);
-  expect(canWaitAfter(completeRequest(1), ping)).toBe(true);
-  expect(canWaitAfter(ping, ping)).toBe(false);
-  expect(canWaitAfter(ping, setting(4, 1000))).toBe(false);
-  // The server's own ping has the same length as an acknowledgment.
-  for (let second = 0; second < 60; second++) client.connection.tick();
-  expect(client.connection.canDelayOutput).toBe(false);
-  expect(client.sent()).toEqual(["PING 0"]);
-  client.connection.streams.send(client.streams.get(1)!, new Uint8Array(2000));
-  client.sent();
-  expect(canWaitAfter(ping, frame(FRAME.window, 0, 1, uint32(1000)))).toBe(false);
+  expect(client.receive(ping).sent()).toEqual(["PING 0 ack"]);
+  expect(client.receive(completeRequest(1), ping).sent()).toEqual([]);
+  client.connection.streams.send(client.streams.get(1)!, text("event"));
+  expect(client.sent()).toHaveLength(1);
+  client.connection.releasePingAck();
+  expect(client.sent()).toEqual(["PING 0 ack"]);
+  expect(client.receive(ping, ping).sent()).toEqual(["PING 0 ack", "PING 0 ack"]);
+});
+
+test("acknowledges pings immediately while response data waits for the client's window", () => {
+  const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
+  const client = establishedConnection().receive(completeRequest(1), ping);
+  client.connection.streams.send(client.streams.get(1)!, new Uint8Array(100_000));
+  expect(client.sent()).toContain("PING 0 ack");
+  expect(client.receive(ping).sent()).toEqual(["PING 0 ack"]);
 });
