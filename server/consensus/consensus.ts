@@ -161,7 +161,8 @@ export class Consensus implements Log {
 
   readIndex(context: Uint8Array): void {
     this.#raft.readIndex(context);
-    this.#loop.schedule();
+    // The caller has already waited for this iteration's other reads, so scheduling would add a whole iteration.
+    this.#loop.runNow();
   }
 
   async proposeConfChange(change: ConfChange | ConfChangeV2): Promise<ProposalResult> {

@@ -62,7 +62,7 @@ export interface Log {
   wake(): void;
   /**
    * Requests the index that must be applied before a read is linearizable. The result arrives through
-   * `LogClient.onReadState`.
+   * `LogClient.onReadState`, possibly during the call. Call it only from a separate event-loop callback.
    */
   readIndex(context: Uint8Array): void;
   /**
