@@ -18,7 +18,7 @@ export interface StoreRange {
  * ScanAbortedError, which must not crash the member.
  */
 export interface StoreScan {
-  /** Returns the next rows, about `byteLimit` bytes of them. An empty array means that the range has ended. */
+  /** Returns the next rows, up to about `byteLimit` bytes of them. An empty array means that the range has ended. */
   next(byteLimit: number): Promise<readonly StoreRow[]>;
   /**
    * Moves the scan to a key in the range, or to the first row if `from` is omitted. The scan still sees the data as it

@@ -24,7 +24,7 @@ import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type WriteTargets } from "./write-txn.ts";
 
 /** The number of keys visited per time slice in `buildKeepSet`. */
-const SLICE_KEYS = 5000;
+const SLICE_KEYS = 1000;
 /**
  * The limit on keys visited and rows dropped per time slice of a compaction. Those rows are deleted from memory in the
  * same event-loop iteration.

@@ -7,6 +7,12 @@ import { callLeveldown } from "./leveldown-database.ts";
 import { RECORD_RANGE, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
+/**
+ * A slice also ends once it has this many rows, which is the most that leveldown reads in one call. A slice of pointers
+ * or other small rows would otherwise block the event loop for 20 ms, and its rows would reach V8's old generation.
+ */
+const SLICE_ROWS = 1000;
+
 export interface ScanOptions {
   readonly folder: string;
   readonly range: StoreRange;
@@ -160,7 +166,7 @@ function readRows(
     if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, { rows, isComplete: true });
     rows.push([plainBytes(key), plainBytes(value)]);
     const remainingBytes = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
-    if (remainingBytes <= 0) return done(null, { rows, isComplete: false });
+    if (remainingBytes <= 0 || rows.length >= SLICE_ROWS) return done(null, { rows, isComplete: false });
     readRows(iterator, rows, remainingBytes, done);
   });
 }

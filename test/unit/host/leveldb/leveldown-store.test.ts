@@ -69,6 +69,19 @@ test("a slice ends at its byte limit, and an empty slice ends the scan", async (
   await store.close();
 });
 
+test("a slice of small rows ends long before its byte limit, so that it does not block the event loop", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const rows = Array.from({ length: 2500 }, (_, i) => put(`k${String(i)}`, "x"));
+  await store.write(rows, { sync: true });
+  const scan = store.scan({ from: text("k"), to: text("l") });
+  const lengths: number[] = [];
+  while (lengths.at(-1) !== 0) lengths.push((await scan.next(1_000_000)).length);
+  // leveldown reads the first row of an iterator by itself.
+  expect(lengths).toEqual([1001, 1000, 499, 0]);
+  await scan.close();
+  await store.close();
+});
+
 test("writes are applied in the order of their calls and survive closing", async () => {
   const folder = join(tempFolder(), "db");
   const store = await openLeveldownStore(folder);
