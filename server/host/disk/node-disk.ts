@@ -9,9 +9,12 @@ const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
 /** POSIX's IOV_MAX. A write with more buffers is split into several calls. */
 const MAX_BUFFERS_PER_CALL = 1024;
-/** `allocate` writes zeros in steps of this size, and syncs every few steps so that no single sync takes long. */
+/**
+ * `allocate` writes zeros in steps of this size. It syncs every few steps, because a WAL sync can wait for all zeros
+ * that are being synced.
+ */
 const ZERO_STEP_BYTES = 1024 * 1024;
-const ZERO_STEPS_PER_SYNC = 8;
+const ZERO_STEPS_PER_SYNC = 2;
 
 /**
  * Whether synced writes use O_DSYNC. Only Linux qualifies, because on other systems O_DSYNC guarantees less than
