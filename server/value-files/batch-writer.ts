@@ -124,7 +124,7 @@ export class BatchWriter {
   }
 
   #pointTo(key: Uint8Array, pointer: ValuePointer): StoreOperation {
-    this.#table.addPointer(pointer);
+    this.#table.addPointer(key, pointer);
     return { key, value: encodePointer(pointer) };
   }
 

@@ -3,8 +3,11 @@ import type { RowStore, StoreOperation } from "../backend/store.ts";
 import { readUint32, writeUint32 } from "../backend/uint32.ts";
 import type { ValuePointer } from "../backend/value-pointer.ts";
 import { assert, must } from "../base/assert.ts";
+import { compareBytes } from "../base/bytes.ts";
 
 const LOAD_BYTES = 256 * 1024;
+/** The length of the two numbers with which the value of a row begins. */
+const COUNTS_BYTES = 8;
 
 /** The accounting of one value file. */
 export interface ValueFile {
@@ -12,12 +15,14 @@ export interface ValueFile {
   readonly sizeBytes: number;
   /** The total length of the records in this file that rows point to. The rest of the file is garbage. */
   readonly liveBytes: number;
+  /** The lowest key of any row that has pointed to this file. */
+  readonly firstKey: Uint8Array | undefined;
 }
 
 /**
- * The list of a store's value files. Each file has a row, whose key is the prefix and the file's number, and whose value
- * is the file's size and live bytes. All three are big-endian 32-bit numbers. The rows are written in the same batch as
- * the pointers that they count, so the two always agree after a crash.
+ * The list of a store's value files. Each file has a row, whose key is the prefix and the file's number. Its value is
+ * the file's size, live bytes and first key. The numbers are big-endian and 32 bits wide. The rows are written in the
+ * same batch as the pointers that they count, so the two always agree after a crash.
  */
 export class FileTable {
   readonly #files = new Map<number, ValueFile>();
@@ -32,7 +37,10 @@ export class FileTable {
     const scan = rows.scan({ from: Uint8Array.of(VALUE_FILES_PREFIX), to: Uint8Array.of(VALUE_FILES_PREFIX + 1) });
     try {
       for (let batch = await scan.next(LOAD_BYTES); batch.length > 0; batch = await scan.next(LOAD_BYTES)) {
-        for (const [key, value] of batch) table.#add(readUint32(key, 1), readUint32(value, 0), readUint32(value, 4));
+        for (const [key, value] of batch) {
+          const firstKey = value.length > COUNTS_BYTES ? value.subarray(COUNTS_BYTES) : undefined;
+          table.#add(readUint32(key, 1), readUint32(value, 0), readUint32(value, 4), firstKey);
+        }
       }
     } finally {
       await scan.close();
@@ -68,8 +76,8 @@ export class FileTable {
     this.#add(file, bytes, 0);
   }
 
-  addPointer({ file, length }: ValuePointer): void {
-    this.#add(file, 0, length);
+  addPointer(key: Uint8Array, { file, length }: ValuePointer): void {
+    this.#add(file, 0, length, key);
   }
 
   removePointer({ file, length }: ValuePointer): void {
@@ -90,12 +98,14 @@ export class FileTable {
     return operations;
   }
 
-  #add(number: number, sizeBytes: number, liveBytes: number): void {
+  #add(number: number, sizeBytes: number, liveBytes: number, key?: Uint8Array): void {
     const file = this.#files.get(number);
+    const isFirstKey = key !== undefined && (!file?.firstKey || compareBytes(key, file.firstKey) < 0);
     this.#files.set(number, {
       number,
       sizeBytes: (file?.sizeBytes ?? 0) + sizeBytes,
       liveBytes: (file?.liveBytes ?? 0) + liveBytes,
+      firstKey: isFirstKey ? new Uint8Array(key) : file?.firstKey,
     });
     this.#sizeBytes += sizeBytes;
     this.#liveBytes += liveBytes;
@@ -108,8 +118,9 @@ function rowOperation(number: number, file: ValueFile | undefined): StoreOperati
   const key = Uint8Array.of(VALUE_FILES_PREFIX, 0, 0, 0, 0);
   writeUint32(key, 1, number);
   if (!file) return { key, value: undefined };
-  const value = new Uint8Array(8);
+  const value = new Uint8Array(COUNTS_BYTES + (file.firstKey?.length ?? 0));
   writeUint32(value, 0, file.sizeBytes);
   writeUint32(value, 4, file.liveBytes);
+  if (file.firstKey) value.set(file.firstKey, COUNTS_BYTES);
   return { key, value };
 }

@@ -1,17 +1,15 @@
 import type { StoreRange } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
+import { compareBytes } from "../base/bytes.ts";
 import { DiskError, noSpaceError } from "../ports/disk-error.ts";
-import { chooseFiles, garbageLimit } from "./choose-files.ts";
+import { chooseFiles, garbageToCollect, MIN_COLLECTED_SHARE } from "./choose-files.ts";
 import type { FileTable, ValueFile } from "./file-table.ts";
 import { RecordMover, type StoreComponents } from "./record-mover.ts";
 import { valueFilePath } from "./value-file-options.ts";
 
-/** A collection frees at least this fraction of the garbage, so that one pass over the rows serves many files. */
-const MIN_COLLECTED_SHARE = 1 / 4;
-
 /**
- * Frees the space of deleted records in value files. A file without live records is deleted. When the garbage exceeds
- * its limit, the collector moves the live records out of the files with the most garbage, and deletes those files too.
+ * Frees the space of deleted records in value files. A file without live records is deleted. When a collection is
+ * due, the collector moves the live records out of the files with the most garbage, and deletes those files too.
  *
  * A file is deleted only after a synced batch has dropped it from the file table, and after the lookups and scans from
  * before that batch have ended. The collector runs one task at a time.
@@ -43,7 +41,7 @@ export class GarbageCollector {
     if (garbageBytes === 0 || changedBytes < this.#checkedBytes + limits.chunkBytes) return;
     this.#isCheckQueued = true;
     this.#checkedBytes = changedBytes;
-    this.#enqueue(() => this.#collectAboveLimit()).then(
+    this.#enqueue(() => this.#collectIfDue()).then(
       () => {
         this.#isCheckQueued = false;
         this.onWritten();
@@ -60,7 +58,9 @@ export class GarbageCollector {
       const listFiles = this.#snapshotFilesWithGarbage();
       await this.#deleteFiles();
       while (!(await rows.hasFreeSpace(bytes))) {
-        if (!(await this.#collect(listFiles(), bytes - (await options.freeBytes())))) return;
+        const missingBytes = bytes - (await options.freeBytes());
+        const minBytes = this.#table.garbageBytes * MIN_COLLECTED_SHARE;
+        if (!(await this.#collect(listFiles(), Math.max(missingBytes, minBytes)))) return;
       }
     });
   }
@@ -79,10 +79,10 @@ export class GarbageCollector {
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
         const outcome = options.writesValueFiles
-          ? await this.#mover.moveAll(
-              ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
+          ? await this.#mover.moveAll({
+              matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
               maxBytes,
-            )
+            })
           : "complete";
         await rows.compact(range);
         if (outcome === "disk-full" || listFiles().length > 0)
@@ -116,32 +116,33 @@ export class GarbageCollector {
     return () => this.#table.files.filter(({ number }) => numbers.has(number));
   }
 
-  async #collectAboveLimit(): Promise<void> {
+  async #collectIfDue(): Promise<void> {
     const { rows, options } = this.#components;
     await this.#deleteFiles();
-    const freeBytes = await options.freeBytes();
-    const excessBytes = (): number => {
-      const { sizeBytes, garbageBytes } = this.#table;
-      const liveBytes = this.#rowStoreBytes + sizeBytes - garbageBytes;
-      return garbageBytes - garbageLimit(liveBytes, freeBytes, options.limits.minGarbageBytes);
-    };
-    if (excessBytes() <= 0) return;
-    // The row store counts as live data, because a collection's cost grows with the number of rows.
+    const sizes = { freeBytes: await options.freeBytes(), minGarbageBytes: options.limits.minGarbageBytes };
+    const dueBytes = (): number =>
+      garbageToCollect(this.#table.files, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
+    if (dueBytes() === 0) return;
     this.#rowStoreBytes = Math.max(0, (await rows.sizeOnDisk()) - this.#table.sizeBytes);
-    if (excessBytes() > 0) await this.#collect(this.#table.files, excessBytes());
+    await this.#collect(this.#table.files, dueBytes());
   }
 
-  /** Frees about `bytes` of garbage from some of the files. Returns false if the disk is too full to free any. */
+  /** Frees about `bytes` of garbage from some of the files. Returns false if it frees none or the disk fills up. */
   async #collect(files: readonly ValueFile[], bytes: number): Promise<boolean> {
     const { writer, options } = this.#components;
-    if (files.length === 0) return false;
+    if (files.length === 0 || bytes <= 0) return false;
     const spaceBytes = Math.max(0, (await options.freeBytes()) - options.limits.minFreeBytes);
-    const chosen = chooseFiles(files, Math.max(bytes, this.#table.garbageBytes * MIN_COLLECTED_SHARE), spaceBytes);
+    const chosen = chooseFiles(files, bytes, spaceBytes);
     if (chosen.size === 0) return false;
     await writer.seal(chosen);
-    const outcome = await this.#mover.moveAll(
-      ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
-    );
+    const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
+    const outcome = await this.#mover.moveAll({
+      matches: ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
+      from: listChosen()
+        .flatMap(({ firstKey }) => firstKey ?? [])
+        .toSorted(compareBytes)[0],
+      remainingBytes: () => listChosen().reduce((sum, { liveBytes }) => sum + liveBytes, 0),
+    });
     await this.#deleteFiles(outcome === "complete" ? chosen : undefined);
     return outcome === "complete";
   }

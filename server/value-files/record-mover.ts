@@ -31,11 +31,21 @@ export interface StoreComponents {
   readonly scanPins: Pins;
 }
 
+/** The rows whose records one pass moves. */
+export interface MovePass {
+  readonly matches: (row: StoreRow) => boolean;
+  /** A key that no matching row precedes. */
+  readonly from?: Uint8Array | undefined;
+  /** Returns an upper bound on the size of the records that still have to move. The pass ends when it reaches 0. */
+  readonly remainingBytes?: () => number;
+  readonly maxBytes?: number;
+}
+
 export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
 
 /**
  * Moves records to the active value file. Value files do not hold keys, so the mover finds the records in one pass over
- * all rows. That pass reads no garbage, and rewrites the records in the order of their revisions.
+ * the rows. That pass reads no garbage, and rewrites the records in the order of their revisions.
  */
 export class RecordMover {
   readonly #components: StoreComponents;
@@ -48,18 +58,19 @@ export class RecordMover {
   }
 
   /** Moves the records of all matching rows. It ends early if the disk is full, or once it has moved `maxBytes`. */
-  async moveAll(matches: (row: StoreRow) => boolean, maxBytes = Infinity): Promise<MoveOutcome> {
+  async moveAll(pass: MovePass): Promise<MoveOutcome> {
+    const { matches, maxBytes = Infinity, remainingBytes = () => Infinity } = pass;
     const { chunkBytes } = this.#components.options.limits;
     let waiting: readonly StoreRow[] = [];
     let [waitingBytes, movedBytes] = [0, 0];
-    for (let from: Uint8Array | undefined = bucketRange("key").from; from;) {
+    for (let from: Uint8Array | undefined = pass.from ?? bucketRange("key").from; from && remainingBytes() > 0;) {
       const rows = await this.#readRows(from);
       const last = rows.at(-1);
       from = last && concatBytes([last[0], Uint8Array.of(0)]);
       const found = rows.filter(matches);
       waiting = waiting.concat(found);
       waitingBytes += totalBytes(found);
-      while (waitingBytes >= (from ? chunkBytes : 1)) {
+      while (waiting.length > 0 && (!from || waitingBytes >= Math.min(chunkBytes, remainingBytes()))) {
         const chunk = takeRows(waiting, 0, chunkBytes);
         const bytes = totalBytes(chunk);
         if (movedBytes > maxBytes) return "limit-reached";

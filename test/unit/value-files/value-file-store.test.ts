@@ -121,6 +121,20 @@ test("the garbage stays bounded while records are replaced at random", async () 
   expect(machine.failures).toEqual([]);
 });
 
+test("mostly dead files are collected although the garbage is small, without a pass over all rows", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  await put(store, revisionsUpTo(9000));
+  const deleted = revisionsUpTo(4500).filter((revision) => revision > 3500 && revision % 10 !== 0);
+  let scans = 0;
+  machine.beforeIo = (operation) => void (scans += Number(operation === "scan"));
+  await remove(store, deleted);
+  await settle();
+  expect(machine.valueBytes()).toBeLessThan((9000 - 0.9 * deleted.length) * 300);
+  expect(scans).toBe(1);
+  expect(await store.getMany([recordKey(3510), recordKey(4490)])).toEqual([record(3510), record(4490)]);
+});
+
 test("the garbage is collected early when it exceeds the free space", async () => {
   const machine = new StoreMachine();
   machine.capacityBytes = 34_000;
