@@ -6,6 +6,8 @@ import type { SnapshotRow } from "./snapshot-file.ts";
 
 /** Pages are yielded once about this many bytes are buffered. A page with a large value can make a chunk larger. */
 const CHUNK_BYTES = 256 * 1024;
+/** The size to which the reused buffer grows if a batch does not fit into it. */
+const MAX_BLOCK_BYTES = 6 * CHUNK_BYTES;
 
 /** Batches of rows, ordered by bucket and then by key. */
 export type RowBatches = AsyncIterable<readonly SnapshotRow[]>;
@@ -109,7 +111,7 @@ class RowSequence {
  * pressure on the heap.
  */
 class PageBuffer {
-  readonly #firstBlock = new Uint8Array(3 * CHUNK_BYTES);
+  #firstBlock = new Uint8Array(3 * CHUNK_BYTES);
   #blocks: { readonly bytes: Uint8Array; used: number }[] = [{ bytes: this.#firstBlock, used: 0 }];
   length = 0;
 
@@ -128,6 +130,8 @@ class PageBuffer {
   /** Yields all buffered pages, and then resets the buffer to reuse its first block. */
   *drain(): Generator<Uint8Array> {
     for (const { bytes, used } of this.#blocks) if (used > 0) yield bytes.subarray(0, used);
+    if (this.#blocks.length > 1 && this.#firstBlock.length < MAX_BLOCK_BYTES)
+      this.#firstBlock = new Uint8Array(MAX_BLOCK_BYTES);
     this.#blocks = [{ bytes: this.#firstBlock, used: 0 }];
     this.length = 0;
   }

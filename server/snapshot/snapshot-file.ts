@@ -23,8 +23,8 @@ export interface SnapshotRow {
 
 const TRAILER_BYTES = 32;
 const TRAILER_UNIT_BYTES = 512;
-/** Hashing runs on the event loop. A chunk of this size blocks it for well under a millisecond. */
-const HASH_STEP_BYTES = 256 * 1024;
+/** Hashing runs on the event loop. A chunk of this size blocks it for about a millisecond. */
+const HASH_STEP_BYTES = 1024 * 1024;
 /** A row key is the main revision, an underscore and the sub revision. A tombstone's key has one more byte, "t". */
 const REVISION_KEY_BYTES = 17;
 const TOMBSTONE_KEY_BYTES = 18;

@@ -27,8 +27,9 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { progressLog } from "../../ports/progress-log.ts";
 import { reclaimAhead } from "./reclaim-ahead.ts";
 
-/** An import lets other work run after about this many bytes of rows. */
-const SLICE_BYTES = 128 * 1024;
+/** An import lets other work run after this many rows or bytes. */
+const SLICE_ROWS = 500;
+const SLICE_BYTES = 1024 * 1024;
 
 export interface SnapshotInstallerOptions {
   readonly disk: Disk;
@@ -213,12 +214,13 @@ export class SnapshotInstaller {
 
   /** Yields the same rows, and lets other work run between slices of them. */
   async *#inSlices(batches: RowBatches): RowBatches {
-    let bytes = 0;
+    let [count, bytes] = [0, 0];
     for await (const rows of batches) {
       yield rows;
       for (const { key, value } of rows) bytes += key.length + value.length;
-      if (bytes < SLICE_BYTES) continue;
-      bytes = 0;
+      count += rows.length;
+      if (count < SLICE_ROWS && bytes < SLICE_BYTES) continue;
+      [count, bytes] = [0, 0];
       await this.#options.workQueue.next();
     }
   }

@@ -20,6 +20,8 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** The bytes read from the store in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
+/** The slice of large rows in a snapshot for a follower. Clients get no such slices, because each costs memory. */
+const FOLLOWER_SLICE_BYTES = 1024 * 1024;
 
 /** A snapshot of the state at one log position. */
 export interface TakenSnapshot extends SnapshotBody {
@@ -66,7 +68,7 @@ export class SnapshotSource {
   async takeForClient(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
     const releaseSlot = await this.#slots.acquire(reader);
     try {
-      const snapshot = await this.take(isWanted);
+      const snapshot = await this.take(isWanted, SLICE_BYTES);
       return { ...snapshot, release: () => snapshot.release().finally(releaseSlot) };
     } catch (error) {
       releaseSlot();
@@ -75,7 +77,7 @@ export class SnapshotSource {
   }
 
   /** Takes a snapshot of the whole current state. The caller must release it. */
-  async take(isWanted = (): boolean => true): Promise<TakenSnapshot> {
+  async take(isWanted = (): boolean => true, largeSliceBytes = FOLLOWER_SLICE_BYTES): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
     const { replica, flusher, scanPins, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
@@ -103,7 +105,7 @@ export class SnapshotSource {
         position,
         sizeBytes,
         data: v2Store.encode(),
-        read: () => this.#chunks(layout, this.#readRows(scan, isWanted)),
+        read: () => this.#chunks(layout, this.#readRows(scan, isWanted, { largeSliceBytes })),
         release,
       };
     } catch (error) {
@@ -136,16 +138,20 @@ export class SnapshotSource {
       yield leadingRows;
       if (leadingRows.length < rows.length) break;
     }
-    yield* this.#readRows(scan, isWanted, bucketRange("key").to);
+    yield* this.#readRows(scan, isWanted, { from: bucketRange("key").to });
   }
 
   /**
    * Yields the scan's rows, one slice per event-loop iteration. Throws the fault "canceled" once `isWanted` returns
    * false.
    */
-  async *#readRows(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowBatches {
+  async *#readRows(
+    scan: StoreScan,
+    isWanted: () => boolean,
+    { from, largeSliceBytes }: { readonly from?: Uint8Array; readonly largeSliceBytes?: number } = {},
+  ): RowBatches {
     scan.rewind(from);
-    for await (const rows of readAhead(scan, SLICE_BYTES)) {
+    for await (const rows of readAhead(scan, SLICE_BYTES, largeSliceBytes)) {
       if (!isWanted()) throw new DomainError("canceled");
       yield rows.map(snapshotRow);
     }
