@@ -1,3 +1,4 @@
+import type { ChurnMap } from "../base/churn-map.ts";
 import type { Revision } from "../base/ids.ts";
 
 /** Sub revisions below this are combined with their main revision into one number, if the result is a safe integer. */
@@ -9,8 +10,13 @@ const MAX_MAIN = Number.MAX_SAFE_INTEGER / SUBS_PER_MAIN - 1;
  * remaining pairs, such as those of large transactions, use nested maps keyed by the main revision first.
  */
 export class RevisionMap<V> {
-  readonly #byNumber = new Map<number, V>();
+  readonly #byNumber: Map<number, V> | ChurnMap<number, V>;
   readonly #byMain = new Map<Revision, Map<number, V>>();
+
+  /** Pass a `ChurnMap` if the entries are short-lived. */
+  constructor(byNumber: Map<number, V> | ChurnMap<number, V> = new Map<number, V>()) {
+    this.#byNumber = byNumber;
+  }
 
   get(main: Revision, sub: number): V | undefined {
     return fitsInNumber(main, sub) ? this.#byNumber.get(main * SUBS_PER_MAIN + sub) : this.#byMain.get(main)?.get(sub);

@@ -1,4 +1,5 @@
 import { must } from "../../base/assert.ts";
+import { ChurnMap } from "../../base/churn-map.ts";
 import type { Revision } from "../../base/ids.ts";
 import { fetchInBatches, type Fetching } from "../../mvcc/fetching.ts";
 import { RECORD_OVERHEAD_BYTES, type KeyVersion } from "../../mvcc/key-version.ts";
@@ -33,7 +34,7 @@ export class PreviousValues {
   readonly #node: Node;
   readonly #shared: SharedEvents;
   /** The loads in progress, by the revision of their first event. The promises never reject. */
-  readonly #loads = new Map<Revision, Promise<unknown>>();
+  readonly #loads = new ChurnMap<Revision, Promise<unknown>>();
 
   static of(node: Node): PreviousValues {
     let loader = loaders.get(node);

@@ -1,3 +1,4 @@
+import { ChurnMap } from "../../base/churn-map.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
 import { decodeRecord } from "../../mvcc/record-codec.ts";
@@ -26,7 +27,7 @@ export interface SharedEvent {
  */
 export class SharedEvents {
   readonly #clock: LoopClock;
-  readonly #byPreviousRevision = new RevisionMap<SharedEvent>();
+  readonly #byPreviousRevision = new RevisionMap(new ChurnMap<number, SharedEvent>());
   readonly #released = new Fifo<SharedEvent[]>();
 
   constructor(clock: LoopClock) {
