@@ -1,6 +1,6 @@
 import { ChurnMap } from "../../base/churn-map.ts";
 import { Fifo } from "../../base/fifo.ts";
-import type { RevisionKey } from "../../backend/revision.ts";
+import type { KeyVersion } from "../../mvcc/key-version.ts";
 import { decodeRecord } from "../../mvcc/record-codec.ts";
 import { RevisionMap } from "../../mvcc/revision-map.ts";
 import type { LoopClock } from "../../ports/clock.ts";
@@ -35,7 +35,7 @@ export class SharedEvents {
   }
 
   /** Holds the shared form of an event. Returns undefined if there is none, and the previous record must be fetched. */
-  tryHold(event: Event, previous: RevisionKey): SharedEvent | undefined {
+  tryHold(event: Event, previous: KeyVersion): SharedEvent | undefined {
     const shared = this.#byPreviousRevision.get(previous.main, previous.sub);
     // A nested transaction can change a key twice in one revision. Both events then have the same previous value.
     if (!shared || shared.event.kv?.version !== event.kv?.version) return undefined;
@@ -44,7 +44,7 @@ export class SharedEvents {
   }
 
   /** Like `tryHold`, but creates the shared form from the previous record if there is none. */
-  hold(event: Event, previous: RevisionKey, record: Uint8Array): SharedEvent {
+  hold(event: Event, previous: KeyVersion, record: Uint8Array): SharedEvent {
     const existing = this.tryHold(event, previous);
     if (existing) return existing;
     const { main, sub } = previous;
