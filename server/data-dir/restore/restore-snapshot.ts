@@ -155,7 +155,11 @@ async function readAndCheckHash(database: DiskFile, consume: RowConsumer): Promi
     if (hasFailed || length > MAX_UNCHECKED_READ_BYTES) await checked;
     return database.read(position, length, into);
   };
-  await readSnapshotFile({ ...fileMethods(database), read }, consume).finally(() => checked);
+  try {
+    await readSnapshotFile({ ...fileMethods(database), read }, consume);
+  } finally {
+    await checked;
+  }
 }
 
 async function checkHash(database: DiskFile): Promise<void> {

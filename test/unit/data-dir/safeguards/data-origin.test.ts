@@ -1,0 +1,14 @@
+import { expect, test } from "vitest";
+import { OriginHasher } from "../../../../server/data-dir/safeguards/data-origin.ts";
+import { readDatabase } from "../../../../server/snapshot/snapshot-file.ts";
+import { goldenFile } from "../../../support/golden.ts";
+import { SimulatedDisk } from "../../../support/simulated-disk.ts";
+import { gather } from "../../../support/snapshot-rows.ts";
+
+test("a snapshot has the same origin in every release, so that members restored by different releases form a cluster", async () => {
+  const file = await new SimulatedDisk().open("/auth.db", "create");
+  await file.write([goldenFile("snapshots/auth.db")], 0);
+  const hasher = new OriginHasher(0);
+  await gather(hasher.hashRows(readDatabase(file)));
+  expect(hasher.origin()).toBe("73a9283dbb1d885d061a6023a8482c44");
+});
