@@ -148,7 +148,7 @@ export class SnapshotSource {
   async *#readRows(
     scan: StoreScan,
     isWanted: () => boolean,
-    { from, largeSliceBytes }: { readonly from?: Uint8Array; readonly largeSliceBytes?: number } = {},
+    { from, largeSliceBytes }: { readonly from?: Uint8Array | undefined; readonly largeSliceBytes?: number } = {},
   ): RowBatches {
     scan.rewind(from);
     for await (const rows of readAhead(scan, SLICE_BYTES, largeSliceBytes)) {
