@@ -70,7 +70,8 @@ export class RecordMover {
       const found = rows.filter(matches);
       waiting = waiting.concat(found);
       waitingBytes += totalBytes(found);
-      while (waiting.length > 0 && (!from || waitingBytes >= Math.min(chunkBytes, remainingBytes()))) {
+      const minBytes = last ? Math.min(chunkBytes, remainingBytes()) : 0;
+      while (waiting.length > 0 && waitingBytes >= minBytes) {
         const chunk = takeRows(waiting, 0, chunkBytes);
         const bytes = totalBytes(chunk);
         if (movedBytes > maxBytes) return "limit-reached";
