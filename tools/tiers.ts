@@ -105,7 +105,7 @@ const verify: readonly Step[] = [
   { name: "cost", command: suite("cost") },
   { name: "control-plane", command: withRandomSeed(suite("control-plane")) },
   { name: "login-time", command: suite("login-time") },
-  { name: "promises", command: testFiles("test/integration/promises/", "test/package/releases") },
+  { name: "promises", command: testFiles("test/integration/promises/", "test/package/release") },
   { name: "list-times", command: suite("list-times") },
   { name: "backup", command: suite("backup") },
   { name: "archive", command: suite("archive") },

@@ -30,6 +30,11 @@ function run(root: string, program: string, ...args: readonly string[]): string 
   return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
 }
 
+/** Returns the flags with which a build creates a data directory that every release can open. */
+function format1Flags(root: string): readonly string[] {
+  return root === repositoryRoot ? ["--value-files=off"] : [];
+}
+
 /**
  * Starts a member on the folder, and checks that it has the expected contents and accepts writes. Returns the new
  * contents.
@@ -48,7 +53,7 @@ async function startMemberWithSample(
   folder: string,
   ...flags: string[]
 ): Promise<[ClusterMember, unknown]> {
-  const member = await startBuiltMember(root, folder, ...FLAGS, ...flags);
+  const member = await startBuiltMember(root, folder, ...FLAGS, ...format1Flags(root), ...flags);
   await writeSample(member.client, "before");
   return [member, await readContents(member.client)];
 }
@@ -96,7 +101,8 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
     run(reader(), "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
     await expectOpens(reader(), fetched, written);
-    run(writer(), "etcdutl", "snapshot", "restore", join(store, key), `--data-dir=${join(restored, "data")}`);
+    const target = [`--data-dir=${join(restored, "data")}`, ...format1Flags(writer())];
+    run(writer(), "etcdutl", "snapshot", "restore", join(store, key), ...target);
     await expectOpens(reader(), restored, written);
   });
 }

@@ -7,7 +7,7 @@ export interface Release {
   readonly install: "ci" | "install";
   /**
    * Whether a user can roll back to this release. If so, the release must open the data directories that the current
-   * code writes.
+   * code writes in format 1.
    */
   readonly opensCurrentData: boolean;
   /** Whether the release has an archiver, which writes every change of a cluster to a backup store. */
@@ -30,3 +30,6 @@ export const RELEASES: readonly Release[] = [
     hasArchive: true,
   },
 ];
+
+/** The newest release that supports only format 1 of the data directory. */
+export const LAST_FORMAT_1_RELEASE: Release = RELEASES.find(({ name }) => name === "99b85943");
