@@ -57,6 +57,7 @@ import { noPodStarts } from "./scenarios/no-pod-starts.ts";
 import { turnAuthenticationOn } from "./scenarios/turn-authentication-on.ts";
 import { turnTlsOn } from "./scenarios/turn-tls-on.ts";
 import { changeWithPlugin, inspectWithPlugin } from "./scenarios/use-plugin.ts";
+import { upgradeAndRollBack } from "./scenarios/upgrade-and-roll-back.ts";
 import { users } from "./scenarios/users.ts";
 
 /** The scenarios that `npm run test:e2e` runs. They cover the operator's core functions. */
@@ -82,6 +83,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   deleteAllPods,
   rollOut,
   changeRelease,
+  upgradeAndRollBack,
   badImage,
   forbidParallelBackups,
   deleteCluster,

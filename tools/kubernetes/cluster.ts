@@ -28,7 +28,7 @@ export const helmPath = join(binFolder(), "helm");
  */
 export async function loadImage(options: ImageOptions = {}): Promise<string> {
   await importImages(await buildImage(options));
-  return KVORUM_IMAGE;
+  return options.image ?? KVORUM_IMAGE;
 }
 
 /**

@@ -22,13 +22,13 @@ import { requireRootOnLinux } from "./require-root.ts";
 
 /** The image of this checkout. */
 export const KVORUM_IMAGE = "localhost/kvorum:dev";
-const archive = join(imageFolder, "kvorum.tar");
-const idFile = join(imageFolder, "kvorum.id");
 
 /** Options for building the image. */
 export interface ImageOptions {
   /** The build context. Defaults to this checkout. Its files must not change during the build. */
   readonly folder?: string;
+  /** The image's name. Defaults to `KVORUM_IMAGE`. */
+  readonly image?: string;
   readonly log?: (line: string) => void;
 }
 
@@ -39,19 +39,23 @@ export async function buildImage(options: ImageOptions = {}): Promise<string> {
   return withFileLock("images", () => build(options));
 }
 
-async function build({ folder = repositoryRoot, log = console.log }: ImageOptions): Promise<string> {
+async function build({
+  folder = repositoryRoot,
+  image = KVORUM_IMAGE,
+  log = console.log,
+}: ImageOptions): Promise<string> {
   const startMs = performance.now();
   clearLayersOverLimit();
   const base = await baseImage(log);
   const workFolder = mkdtempSync(join(imageFolder, "kvorum-"));
   try {
-    await buildDockerfile(folder, workFolder, [`--build-arg=BASE=${base}`, `--tag=${KVORUM_IMAGE}`]);
-    await writeArchive(workFolder);
+    await buildDockerfile(folder, workFolder, [`--build-arg=BASE=${base}`, `--tag=${image}`]);
+    await writeArchive(image, workFolder);
   } finally {
     rmSync(workFolder, { recursive: true, force: true });
   }
-  log(`built ${KVORUM_IMAGE} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-  return archive;
+  log(`built ${image} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+  return filesOf(image).archive;
 }
 
 /**
@@ -85,15 +89,21 @@ export async function buildDockerfile(
 
 /** Returns the ID of the most recently built image. */
 export function builtImageId(): string {
-  return readFileSync(idFile, "utf8").trim();
+  return readFileSync(filesOf(KVORUM_IMAGE).idFile, "utf8").trim();
 }
 
 /** Writes the archive, unless it already holds this image. */
-async function writeArchive(workFolder: string): Promise<void> {
-  const id = await buildah("images", "--quiet", "--no-trunc", KVORUM_IMAGE);
+async function writeArchive(image: string, workFolder: string): Promise<void> {
+  const { archive, idFile } = filesOf(image);
+  const id = await buildah("images", "--quiet", "--no-trunc", image);
   if (existsSync(archive) && existsSync(idFile) && readFileSync(idFile, "utf8") === id) return;
   const tempPath = join(workFolder, "image.tar");
-  await buildah("push", KVORUM_IMAGE, `docker-archive:${tempPath}:${KVORUM_IMAGE}`);
+  await buildah("push", image, `docker-archive:${tempPath}:${image}`);
   renameSync(tempPath, archive);
   writeFileSync(idFile, id);
+}
+
+function filesOf(image: string): { readonly archive: string; readonly idFile: string } {
+  const name = image === KVORUM_IMAGE ? "kvorum" : image.replaceAll(/\W/g, "-");
+  return { archive: join(imageFolder, `${name}.tar`), idFile: join(imageFolder, `${name}.id`) };
 }

@@ -11,7 +11,6 @@ import type { KubeReader } from "./kube-reader.ts";
 const execFileAsync = promisify(execFile);
 const NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
-const CHART = join(repositoryRoot, "charts/kvorum");
 const HELM_TIMEOUT_MS = 240_000;
 /** 128 plus the signal number 9. */
 const SIGKILL_EXIT_CODE = 137;
@@ -25,16 +24,25 @@ export class OperatorDeployment {
     this.#reader = reader;
   }
 
-  /** Installs or upgrades the chart. The pod annotation forces a restart even if the image name is unchanged. */
-  async install(image: string): Promise<void> {
+  /**
+   * Installs or upgrades the chart of the source tree at `root`. The pod annotation forces a restart even if the image
+   * name is unchanged.
+   */
+  async install(image: string, root = repositoryRoot): Promise<void> {
     const colon = image.lastIndexOf(":");
-    await helm(
+    await upgradeChart(
+      root,
       "--create-namespace",
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=Never`,
       `--set-string=podAnnotations.installed-at=${new Date().toISOString()}`,
       "--set=certManager.enabled=true,watchAllNamespaces=true",
       "--set-json=extraEnv=[]",
     );
+  }
+
+  /** Returns to the previous revision of the Helm release. */
+  rollBack(): Promise<void> {
+    return helm("rollback", RELEASE);
   }
 
   /**
@@ -53,7 +61,7 @@ export class OperatorDeployment {
   }
 
   async #upgradeWithValues(values: string): Promise<void> {
-    await helm("--reuse-values", `--set-json=${values}`);
+    await upgradeChart(repositoryRoot, "--reuse-values", `--set-json=${values}`);
     await waitUntil("only one operator pod remains", async () => (await this.#pods()).length === 1 || undefined, {
       timeoutMs: HELM_TIMEOUT_MS,
       everyMs: 500,
@@ -100,8 +108,12 @@ export class OperatorDeployment {
   }
 }
 
+function upgradeChart(root: string, ...args: readonly string[]): Promise<void> {
+  return helm("upgrade", "--install", RELEASE, join(root, "charts/kvorum"), ...args);
+}
+
 async function helm(...args: readonly string[]): Promise<void> {
-  const commonArgs = ["upgrade", "--install", RELEASE, CHART, `--namespace=${NAMESPACE}`, "--wait", "--timeout=3m"];
+  const commonArgs = [`--namespace=${NAMESPACE}`, "--wait", "--timeout=3m"];
   const environment = { ...process.env, KUBECONFIG: kubeconfigPath };
-  await execFileAsync(helmPath, [...commonArgs, ...args], { env: environment, timeout: HELM_TIMEOUT_MS });
+  await execFileAsync(helmPath, [...args, ...commonArgs], { env: environment, timeout: HELM_TIMEOUT_MS });
 }

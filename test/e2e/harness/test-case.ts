@@ -42,6 +42,11 @@ export class TestCase {
     this.objects = new NamespaceObjects(environment.reader, namespace);
   }
 
+  /** The image of the code under test. */
+  get image(): string {
+    return this.#environment.image;
+  }
+
   /** Whether the run uses `--plain`, which makes clusters default to plaintext connections without authentication. */
   get isPlain(): boolean {
     return this.#environment.isPlain;
