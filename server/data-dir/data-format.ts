@@ -3,9 +3,6 @@ import type { Logger } from "../ports/logger.ts";
 import { DataFormat, readFormat, writeFormat } from "./data-folder.ts";
 import type { RecoveredMember, RecoverOptions } from "./recovered.ts";
 
-/** Opens the store in a folder. A store reads value files in any case, and writes them only if it is asked to. */
-export type OpenStore = (folder: string, options: { readonly writesValueFiles: boolean }) => Promise<Store>;
-
 /** Opens a store of the data directory. Only `member/format` decides whether the store writes value files. */
 export async function openInFormat(
   { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,

@@ -2,6 +2,7 @@ import type { ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
+import type { Store } from "../backend/store.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -9,12 +10,14 @@ import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { FindEarlyPeers, InitialCluster } from "./bootstrap/bootstrap.ts";
 import type { DataFolder } from "./data-folder.ts";
-import type { OpenStore } from "./data-format.ts";
 import type { LogIdentity } from "./safeguards/identity-marker.ts";
 import type { RecoveredLog } from "../ports/log.ts";
 import type { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
+
+/** Opens the store in a folder. A store reads value files in any case, and writes them only if it is asked to. */
+export type OpenStore = (folder: string, options: { readonly writesValueFiles: boolean }) => Promise<Store>;
 
 /** The settings and dependencies for starting a member from its data directory. */
 export interface RecoverOptions {

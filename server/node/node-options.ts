@@ -12,10 +12,9 @@ import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
 import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
 import type { DataFolder } from "../data-dir/data-folder.ts";
-import type { OpenStore } from "../data-dir/data-format.ts";
 import type { NodeStats } from "../replica/node-stats.ts";
 import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
-import type { Recovered } from "../data-dir/recovered.ts";
+import type { OpenStore, Recovered } from "../data-dir/recovered.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
