@@ -22,6 +22,11 @@ export class Fifo<T extends object> {
     this.#items.push(item);
   }
 
+  /** Adds many items with one copy, which is much faster than adding each. */
+  pushAll(items: readonly T[]): void {
+    this.#items = this.#items.concat(items);
+  }
+
   /** Removes and returns the first item, or undefined if the queue is empty. */
   take(): T | undefined {
     const item = this.#items[this.#first];

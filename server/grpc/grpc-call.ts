@@ -192,7 +192,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.#hasSentHeaders = true;
     session.streams.send(this.stream, messagePrefix(length));
     session.streams.send(this.stream, bytes);
-    if (sharedEncoding) for (const part of sharedEncoding.shared) session.streams.send(this.stream, part);
+    if (sharedEncoding) session.streams.sendAll(this.stream, sharedEncoding.shared, length - bytes.length);
     session.flushSoon();
   }
 

@@ -16,6 +16,9 @@ const OUTPUT_BATCH_BYTES = 128 * 1024;
 /** The memory that each queued part of a response body uses in addition to its bytes. */
 const PART_OVERHEAD_BYTES = 200;
 
+/** More parts than this are queued in one step. A watch response can have hundreds of thousands. */
+const MAX_SEPARATE_PARTS = 1000;
+
 const EMPTY = new Uint8Array(0);
 
 /**
@@ -70,9 +73,23 @@ export class DataSender<Owner> {
       return;
     }
     (stream.queuedParts ??= new Fifo()).push(bytes);
-    stream.queuedBytes += bytes.length;
-    this.queuedBytes += bytes.length;
-    this.#addQueueMemory(stream, bytes.length + PART_OVERHEAD_BYTES);
+    this.#onQueued(stream, 1, bytes.length);
+  }
+
+  /** Like `send`, for several parts. None may be empty, and `totalBytes` is their total length. */
+  sendAll(stream: Stream<Owner>, parts: readonly Uint8Array[], totalBytes: number): void {
+    if (parts.length <= MAX_SEPARATE_PARTS) {
+      for (const part of parts) this.send(stream, part);
+      return;
+    }
+    (stream.queuedParts ??= new Fifo()).pushAll(parts);
+    this.#onQueued(stream, parts.length, totalBytes);
+  }
+
+  #onQueued(stream: Stream<Owner>, partCount: number, bytes: number): void {
+    stream.queuedBytes += bytes;
+    this.queuedBytes += bytes;
+    this.#addQueueMemory(stream, bytes + partCount * PART_OVERHEAD_BYTES);
     this.#enqueueIfReady(stream);
   }
 

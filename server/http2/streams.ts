@@ -82,6 +82,11 @@ export class Streams<Owner> {
     this.sender.send(stream, bytes);
   }
 
+  /** Like `send`, for several parts. None may be empty, and `totalBytes` is their total length. */
+  sendAll(stream: Stream<Owner>, parts: readonly Uint8Array[], totalBytes: number): void {
+    if (this.#isOpen(stream)) this.sender.sendAll(stream, parts, totalBytes);
+  }
+
   /** Ends a response, with or without trailers. If `respond` was not called, the trailers are the whole response. */
   end(stream: Stream<Owner>, trailers: readonly HeaderField[]): void {
     if (!this.#isOpen(stream)) return;
