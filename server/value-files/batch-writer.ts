@@ -4,11 +4,13 @@ import { decodePointer, encodePointer, isPointerRow, type ValuePointer } from ".
 import { equalBytes } from "../base/bytes.ts";
 import { DiskError, storeClosedError } from "../ports/disk-error.ts";
 import type { FileTable } from "./file-table.ts";
+import type { PointerCache } from "./pointer-cache.ts";
+import { isPointer, lookUpRows } from "./row-lookup.ts";
 import { ValueAppender } from "./value-appender.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
 
 /** The number of rows that are looked up in one call, so that their results do not block the event loop. */
-const LOOKUP_ROWS = 1000;
+const LOOKUP_ROWS = 500;
 
 /** A row that a collection has read, and the record that the row holds or points to. */
 export interface MovedRecord {
@@ -24,12 +26,14 @@ export interface MovedRecord {
 export class BatchWriter {
   readonly #rows: RowStore;
   readonly #table: FileTable;
+  readonly #pointerCache: PointerCache;
   readonly #options: ValueFileOptions;
   readonly #appender: ValueAppender;
   #lastChange: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(rows: RowStore, table: FileTable, options: ValueFileOptions) {
+  constructor(rows: RowStore, table: FileTable, pointerCache: PointerCache, options: ValueFileOptions) {
+    this.#pointerCache = pointerCache;
     this.#rows = rows;
     this.#table = table;
     this.#options = options;
@@ -132,6 +136,7 @@ export class BatchWriter {
     if (sync) await this.#appender.sync();
     batch.push(...this.#table.takeChanges());
     await this.#rows.write(batch, { sync });
+    this.#pointerCache.onWritten(batch);
   }
 
   /** Returns the pointers in the rows that a batch deletes. A row that is deleted twice counts once. */
@@ -140,12 +145,9 @@ export class BatchWriter {
     const keys = operations.filter(({ key, value }) => !value && key[0] === KEY_PREFIX).map(({ key }) => key);
     const byLocation = new Map<string, ValuePointer>();
     for (let from = 0; from < keys.length; from += LOOKUP_ROWS) {
-      const values = await this.#rows.getMany(keys.slice(from, from + LOOKUP_ROWS));
-      for (const [index, value] of values.entries()) {
-        if (!value || !isPointerRow(keys[from + index] as Uint8Array, value)) continue;
-        const pointer = decodePointer(value);
+      const found = await lookUpRows(this.#rows, this.#pointerCache, keys.slice(from, from + LOOKUP_ROWS));
+      for (const pointer of found.filter(isPointer))
         byLocation.set(`${String(pointer.file)} ${String(pointer.offset)}`, pointer);
-      }
     }
     return byLocation.values();
   }

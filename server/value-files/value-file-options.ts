@@ -17,6 +17,8 @@ export interface ValueFileLimits {
   readonly chunkBytes: number;
   /** The free space that a collection leaves on the disk. */
   readonly minFreeBytes: number;
+  /** The capacity of the pointer cache. A pointer takes 28 bytes. */
+  readonly cachedPointers: number;
 }
 
 export const DEFAULT_VALUE_FILE_LIMITS: ValueFileLimits = {
@@ -26,6 +28,7 @@ export const DEFAULT_VALUE_FILE_LIMITS: ValueFileLimits = {
   minGarbageBytes: 64 * MIB,
   chunkBytes: MIB,
   minFreeBytes: 4 * MIB,
+  cachedPointers: 256 * 1024,
 };
 
 /** The settings and dependencies of a store's value files. */

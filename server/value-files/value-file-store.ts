@@ -1,11 +1,12 @@
 import type { RowStore, ScanOptions, Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
-import { decodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
 import { Pins } from "../base/pins.ts";
 import { BatchWriter } from "./batch-writer.ts";
 import { FileTable } from "./file-table.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
+import { PointerCache } from "./pointer-cache.ts";
 import type { StoreComponents } from "./record-mover.ts";
 import { recoverValueFiles } from "./recover-value-files.ts";
+import { isPointer, lookUpRows } from "./row-lookup.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
 import { LOOKUP_GAP_BYTES, ValueReader } from "./value-reader.ts";
 import { ValueScan } from "./value-scan.ts";
@@ -34,12 +35,14 @@ export async function openValueFileStore(rows: RowStore, options: ValueFileOptio
 class ValueFileStore implements Store {
   readonly #components: StoreComponents;
   readonly #collector: GarbageCollector;
+  readonly #pointerCache: PointerCache;
 
   constructor(rows: RowStore, table: FileTable, options: ValueFileOptions) {
+    this.#pointerCache = new PointerCache(options.limits.cachedPointers);
     this.#components = {
       options,
       rows,
-      writer: new BatchWriter(rows, table, options),
+      writer: new BatchWriter(rows, table, this.#pointerCache, options),
       reader: new ValueReader(options),
       lookupPins: new Pins(),
       scanPins: new Pins(),
@@ -51,14 +54,11 @@ class ValueFileStore implements Store {
     const { rows, reader, lookupPins } = this.#components;
     const unpin = lookupPins.pin();
     try {
-      const values = await rows.getMany(keys);
-      const isPointer = (value: Uint8Array | undefined, index: number): value is Uint8Array =>
-        value !== undefined && isPointerRow(keys[index] as Uint8Array, value);
-      const pointers: readonly ValuePointer[] = values.filter(isPointer).map(decodePointer);
-      if (pointers.length === 0) return values;
-      const records = await reader.read(pointers, LOOKUP_GAP_BYTES);
+      const found = await lookUpRows(rows, this.#pointerCache, keys);
+      const pointers = found.filter(isPointer);
+      const records = pointers.length > 0 ? await reader.read(pointers, LOOKUP_GAP_BYTES) : [];
       let next = 0;
-      return values.map((value, index) => (isPointer(value, index) ? records[next++] : value));
+      return found.map((row) => (isPointer(row) ? records[next++] : row));
     } finally {
       unpin();
     }

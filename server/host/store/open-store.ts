@@ -5,7 +5,11 @@ import { freeBytes } from "../disk/free-space.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { diskWithReserve, storeWithFreeSpaceCheck } from "../disk/reserved-space.ts";
 import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
+import { machineMemoryBytes } from "../machine-memory.ts";
 import { NodeRangeReader } from "./node-range-reader.ts";
+
+/** The pointer cache has one slot for this many bytes of memory, so it takes less than 1% of a small limit. */
+const MEMORY_PER_POINTER = 4096;
 
 export interface DiskStoreOptions {
   /** Whether large records go to value files. The data directory must have a format that allows them. */
@@ -18,12 +22,13 @@ export async function openDiskStore(
   folder: string,
   { writesValueFiles = false, member }: DiskStoreOptions = {},
 ): Promise<Store> {
+  const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
   return openValueFileStore(await openLeveldownStore(folder, member), {
     folder,
     disk: member ? diskWithReserve(nodeDisk, member.reservedSpace) : nodeDisk,
     rangeReader: new NodeRangeReader({ usesThread: member !== undefined }),
     freeBytes: () => freeBytes(folder),
-    limits: DEFAULT_VALUE_FILE_LIMITS,
+    limits: { ...DEFAULT_VALUE_FILE_LIMITS, cachedPointers },
     writesValueFiles,
     onFailure: member?.onUnreadable,
   });

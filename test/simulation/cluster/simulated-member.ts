@@ -30,6 +30,7 @@ const VALUE_FILE_LIMITS: ValueFileLimits = {
   minGarbageBytes: 0,
   chunkBytes: 500,
   minFreeBytes: 0,
+  cachedPointers: 16,
 };
 
 /** Deliberate bugs that a correct member never has. A checker must detect each of them. */

@@ -18,6 +18,7 @@ export const LIMITS: ValueFileLimits = {
   minGarbageBytes: 0,
   chunkBytes: 1000,
   minFreeBytes: 0,
+  cachedPointers: 16,
 };
 
 /** A simulated disk with one store that has value files. */

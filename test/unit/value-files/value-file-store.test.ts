@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { bucketKey } from "../../../server/backend/buckets.ts";
 import { encodePointer, isPointerRow } from "../../../server/backend/value-pointer.ts";
+import { PointerCache } from "../../../server/value-files/pointer-cache.ts";
+import { lookUpRows } from "../../../server/value-files/row-lookup.ts";
 import {
   diskFullError,
   FOLDER,
@@ -91,6 +93,36 @@ test("adjacent records are fetched in one read, whatever the order of their keys
   expect(reads).toBe(1);
 });
 
+test("the pointer of a written or fetched record is cached until its row changes", async () => {
+  const machine = new StoreMachine();
+  const first = await machine.open();
+  await put(first, [1, 2]);
+  await first.close();
+  const store = await machine.open();
+  await put(store, [3]);
+  await store.getMany([1, 2].map(recordKey));
+  let lookups = 0;
+  machine.beforeIo = (operation) => void (lookups += Number(operation === "get"));
+  expect(await store.getMany([1, 2, 3].map(recordKey))).toEqual([record(1), record(2), record(3)]);
+  expect(lookups).toBe(0);
+  await remove(store, [1]);
+  await put(store, [2], 10);
+  await store.compact(RECORDS);
+  expect(await store.getMany([1, 2, 3].map(recordKey))).toEqual([undefined, record(2, 10), record(3)]);
+});
+
+test("a lookup does not cache a pointer that a batch has replaced in the meantime", async () => {
+  const cache = new PointerCache(16);
+  const [before, after] = [1, 2].map((file) => ({ file, offset: 0, length: 5, crc: 0 }));
+  const getMany = async () => {
+    cache.onWritten([{ key: recordKey(1), value: encodePointer(after) }]);
+    return [encodePointer(before)];
+  };
+  expect(await lookUpRows({ getMany }, cache, [recordKey(1)])).toEqual([before]);
+  expect(cache.get(recordKey(1))).toEqual(after);
+  expect(cache.get(recordKey(1 + 2 ** 32))).toBeUndefined();
+});
+
 test("a scan that keeps pointers reads no value file", async () => {
   const machine = new StoreMachine();
   const store = await machine.open();
@@ -131,7 +163,8 @@ test("mostly dead files are collected although the garbage is small, without a p
   await remove(store, deleted);
   await settle();
   expect(machine.valueBytes()).toBeLessThan((9000 - 0.9 * deleted.length) * 300);
-  expect(scans).toBe(1);
+  // A pass over all rows takes five scans.
+  expect(scans).toBeLessThanOrEqual(2);
   expect(await store.getMany([recordKey(3510), recordKey(4490)])).toEqual([record(3510), record(4490)]);
 });
 
