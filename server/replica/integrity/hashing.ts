@@ -17,6 +17,9 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 /** The bytes hashed in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
 
+/** Receives the number of rows in a slice. The next slice waits for the promise that it returns. */
+type AfterSlice = (rows: number) => Promise<void> | undefined;
+
 export interface HashingOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
@@ -91,15 +94,20 @@ export class Hashing {
    * Computes the hash of a compaction like `hashKv`, but from the checksums in the pointers to value files. Its cost
    * therefore depends on the number of rows. It finds members that have diverged, but not damaged value files.
    */
-  compactionHash(point: HashPoint): Promise<HashKvResult | undefined> {
-    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true });
+  compactionHash(point: HashPoint, afterSlice?: AfterSlice): Promise<HashKvResult | undefined> {
+    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, afterSlice);
   }
 
   /**
    * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
    * being deleted. Returns undefined if a snapshot has replaced the store. Fails with `compacted`.
    */
-  async #hashAt(point: HashPoint, context: RequestContext, options: ScanOptions): Promise<HashKvResult | undefined> {
+  async #hashAt(
+    point: HashPoint,
+    context: RequestContext,
+    options: ScanOptions,
+    afterSlice?: AfterSlice,
+  ): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
     const keep = await workQueue.run(machine.mvcc.buildKeepSet(point));
@@ -109,11 +117,12 @@ export class Hashing {
     return retryAbortedScan(async () => {
       if (replica.machine !== machine) return undefined;
       const hash = new HashKv({ ...point, keep });
-      await this.#scanRows(replica.store.scan({ from, to }, options), context, (storeKey, value) => {
+      const onRow = (storeKey: Uint8Array, value: Uint8Array): void => {
         const { key } = splitBucketKey(storeKey);
         if (options.keepsPointers && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
         else hash.row(key, value);
-      });
+      };
+      await this.#scanRows(replica.store.scan({ from, to }, options), context, onRow, afterSlice);
       return hash.result();
     });
   }
@@ -140,12 +149,14 @@ export class Hashing {
     scan: StoreScan,
     context: RequestContext,
     onRow: (storeKey: Uint8Array, value: Uint8Array) => void,
+    afterSlice?: AfterSlice,
   ): Promise<void> {
     const unpin = this.#options.scanPins.pin();
     try {
       for await (const rows of readAhead(scan, SLICE_BYTES)) {
         if (context.isCancelled) throw new DomainError("canceled");
         for (const [key, value] of rows) onRow(key, value);
+        await afterSlice?.(rows.length);
       }
     } finally {
       await scan.close();

@@ -17,6 +17,13 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
  */
 const MAX_BYTES_DELETED_DURING_SCANS = 16 * 1024 * 1024;
 
+/**
+ * A slice of the hash with this many rows takes milliseconds, so the compaction pauses after it. A request needs several
+ * event-loop iterations, and would otherwise wait for a slice in each of them.
+ */
+const LONG_SLICE_ROWS = 500;
+const HASH_PAUSE_MS = 10;
+
 export interface CompactorOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
@@ -120,6 +127,10 @@ export class Compactor {
     return true;
   }
 
+  #pauseAfterHashing(rows: number): Promise<void> | undefined {
+    return rows >= LONG_SLICE_ROWS ? pause(this.#options.clock, HASH_PAUSE_MS) : undefined;
+  }
+
   async #compact(job: CompactionJob): Promise<void> {
     const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
@@ -132,7 +143,9 @@ export class Compactor {
     // Once this hash is stored, HashKV at exactly this revision returns it. The hash is computed with the previous
     // compaction's revision.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
-    const hash = job.isResumed ? undefined : await this.#options.hashing.compactionHash(point);
+    const hash = job.isResumed
+      ? undefined
+      : await this.#options.hashing.compactionHash(point, (rows) => this.#pauseAfterHashing(rows));
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);
     this.#options.hashing.onCompactionHashed();
     let deletedRows = 0;
