@@ -130,7 +130,7 @@ export const MEMBER_OPTIONS = [
     kind: "duration",
     default: "0s",
     status: "works",
-    help: "Maximum time before applied writes are flushed to the store. 0 means 100ms. The value is kept between 1ms and 10s.",
+    help: "Maximum time before applied writes are flushed to the store. 0 means 500ms. The value is kept between 1ms and 10s.",
   },
   {
     name: "backend-batch-limit",

@@ -14,11 +14,12 @@ export interface FlushLimits {
 }
 
 /**
- * The default limits. The interval is the same as etcd's. The batches are kept small because LevelDB copies a batch on
- * the event loop. That takes about 2 ms per MiB of small rows, and more than a microsecond per row.
+ * The default limits. The interval is longer than etcd's 100 ms, because a flush syncs both a value file and LevelDB. The
+ * batches are kept small because LevelDB copies a batch on the event loop. That takes about 2 ms per MiB of small rows,
+ * and more than a microsecond per row.
  */
 export const DEFAULT_FLUSH_LIMITS: FlushLimits = {
-  intervalMs: 100,
+  intervalMs: 500,
   rows: 2000,
   bytes: 512 * 1024,
   maxBufferedBytes: 8 * 1024 * 1024,

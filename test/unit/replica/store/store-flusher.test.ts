@@ -42,7 +42,7 @@ describe("the store flusher", () => {
     testMachine.put("b", "2");
     flusher.onApplied();
     expect(writes).toHaveLength(0);
-    clock.advance(100);
+    clock.advance(500);
     await nextIteration();
     expect(writes).toHaveLength(1);
     expect(writes[0]?.sync).toBe(true);
@@ -104,7 +104,7 @@ describe("the store flusher", () => {
   );
 
   test("keeps configured limits within the safe bounds", () => {
-    expect(flushLimits(0, 0)).toMatchObject({ intervalMs: 100, rows: 2000, bytes: 512 * 1024 });
+    expect(flushLimits(0, 0)).toMatchObject({ intervalMs: 500, rows: 2000, bytes: 512 * 1024 });
     expect(flushLimits(-5, -1)).toEqual(flushLimits(0, 0));
     expect(flushLimits(0.001, 1)).toMatchObject({ intervalMs: 1, rows: 1 });
     expect(flushLimits(3_600_000, 1e9)).toMatchObject({ intervalMs: 10_000, rows: 100_000, bytes: 16 * 1024 * 1024 });
@@ -148,7 +148,7 @@ describe("the store flusher", () => {
     store.write = () => Promise.reject(diskFullError);
     testMachine.put("a", "1");
     flusher.onApplied();
-    clock.advance(100);
+    clock.advance(500);
     await nextIteration();
     expect(failures).toEqual([diskFullError]);
     expect(flusher.flushedRevision).toBe(0);
