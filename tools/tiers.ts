@@ -83,6 +83,10 @@ const verify: readonly Step[] = [
   { name: "sim", command: suite("sim", "--seeds", "2000") },
   { name: "robustness", command: suite("robustness", "--rounds", "3") },
   { name: "crash", command: withRandomSeed(suite("crash", "--kills", "200")) },
+  {
+    name: "crash-large-values",
+    command: withRandomSeed(suite("crash", "--kills", "60", "--rate", "200", "--large-values")),
+  },
   { name: "standstills", command: withRandomSeed(suite("standstills")) },
   { name: "membership", command: suite("membership") },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },

@@ -7,6 +7,7 @@ import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { checkLonePut } from "./lone-put.ts";
+import { ValueChurn } from "./value-churn.ts";
 
 const HELP = `npm run suite -- crash [options]
 
@@ -18,6 +19,7 @@ synced between a lone put and its reply (needs strace).
   --rate N        writes per second (default 500)
   --seed N        selects which members are killed and when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
+  --large-values  write values that go to value files, and keep their garbage collection busy. Needs about 30 kills
   --tls           members generate certificates for clients and peers
   --keep          keep data and logs
 `;
@@ -25,6 +27,7 @@ synced between a lone put and its reply (needs strace).
 const { values, binary } = harnessArguments(HELP, {
   kills: { type: "string", default: "200" },
   rate: { type: "string", default: "500" },
+  "large-values": { type: "boolean", default: false },
   tls: { type: "boolean", default: false },
 });
 
@@ -48,24 +51,34 @@ async function crash(kills: number, perSecond: number, seed: number): Promise<vo
       endpoints: () => cluster.members.map((member) => member.client),
       perSecond,
       prefix: "crash",
-      valueBytes: 256,
+      valueBytes: values["large-values"] ? 2500 : 256,
     });
+    const churn = values["large-values"] ? new ValueChurn(cluster) : undefined;
+    churn?.load.start();
     load.start();
     await load.progress(RECOVERY_TIMEOUT_MS);
-    await killAndRestart(cluster, load, kills, random);
-    await load.stop();
+    await killAndRestart(cluster, load, kills, random, churn);
+    await Promise.all([load.stop(), churn?.load.stop()]);
     hasPassed = await checkData(cluster, load, perSecond);
+    if (churn && !(await churn.check(verdicts))) hasPassed = false;
   } finally {
     await cluster.destroy(values.keep || !hasPassed);
   }
 }
 
-async function killAndRestart(cluster: Cluster, load: WriteLoad, kills: number, random: Random): Promise<void> {
+async function killAndRestart(
+  cluster: Cluster,
+  load: WriteLoad,
+  kills: number,
+  random: Random,
+  churn: ValueChurn | undefined,
+): Promise<void> {
   const rounds = { one: 0, two: 0, all: 0 };
   const recoveriesMs: number[] = [];
   let leadersKilled = 0;
   let round = 0;
   for (let killed = 0; killed < kills;) {
+    await churn?.beginRound(round);
     await sleep(100 + random.below(700));
     const victims = await chooseVictims(cluster, random, Math.min(victimCount(round++), kills - killed));
     if (victims.leader) leadersKilled++;
