@@ -43,7 +43,7 @@ export function chooseFiles(files: readonly ValueFile[], garbageBytes: number, s
   let [freed, copied] = [0, 0];
   for (const { number, liveBytes, sizeBytes } of candidates) {
     if (freed >= garbageBytes) break;
-    // Further files leave half of the space to the writes that arrive during the collection.
+    // Only a single file may need more than half of the space.
     if (copied + liveBytes > (chosen.size === 0 ? spaceBytes : spaceBytes / 2)) continue;
     chosen.add(number);
     freed += sizeBytes - liveBytes;

@@ -8,6 +8,12 @@ import { RecordMover, type StoreComponents } from "./record-mover.ts";
 import { valueFilePath } from "./value-file-options.ts";
 
 /**
+ * The share of the free space that a collection may take unless a defragmentation has requested it. The rest is for the
+ * writes that arrive before the collection deletes its files.
+ */
+const BACKGROUND_SPACE_SHARE = 1 / 2;
+
+/**
  * Frees the space of deleted records in value files. A file without live records is deleted. When a collection is
  * due, the collector moves the live records out of the files with the most garbage, and deletes those files too.
  *
@@ -20,6 +26,9 @@ export class GarbageCollector {
   readonly #mover: RecordMover;
   #lastTask: Promise<unknown> = Promise.resolve();
   #lastRemoval: Promise<void> = Promise.resolve();
+  /** The removals that wait for open scans. */
+  readonly #deferredRemovals = new Set<Promise<void>>();
+  readonly #stopped = Promise.withResolvers<void>();
   #isCheckQueued = false;
   /** The file table's `changedBytes` at the last check. */
   #checkedBytes = -Infinity;
@@ -60,7 +69,7 @@ export class GarbageCollector {
       while (!(await rows.hasFreeSpace(bytes))) {
         const missingBytes = bytes - (await options.freeBytes());
         const minBytes = this.#table.garbageBytes * MIN_COLLECTED_SHARE;
-        if (!(await this.#collect(listFiles(), Math.max(missingBytes, minBytes)))) return;
+        if (!(await this.#collect(listFiles(), Math.max(missingBytes, minBytes), BACKGROUND_SPACE_SHARE))) return;
       }
     });
   }
@@ -74,7 +83,7 @@ export class GarbageCollector {
     return this.#enqueue(async () => {
       const listFiles = this.#snapshotFilesWithGarbage();
       await this.#deleteFiles();
-      while (await this.#collect(listFiles(), Infinity));
+      while (await this.#collect(listFiles(), Infinity, 1));
       // A moved record keeps its space in the row store until the compaction, so the two alternate.
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
@@ -95,6 +104,7 @@ export class GarbageCollector {
   /** Ends the running task. A file that an open scan still holds stays on the disk until the next start. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#stopped.resolve();
     this.#mover.stop();
     await this.#lastTask;
     await this.#lastRemoval;
@@ -119,20 +129,29 @@ export class GarbageCollector {
   async #collectIfDue(): Promise<void> {
     const { rows, options } = this.#components;
     await this.#deleteFiles();
+    // While a scan holds dropped files, a collection would take more space and free none.
+    if (this.#deferredRemovals.size > 0) return;
     const sizes = { freeBytes: await options.freeBytes(), minGarbageBytes: options.limits.minGarbageBytes };
     const dueBytes = (): number =>
       garbageToCollect(this.#table.files, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
     if (dueBytes() === 0) return;
     this.#rowStoreBytes = Math.max(0, (await rows.sizeOnDisk()) - this.#table.sizeBytes);
-    await this.#collect(this.#table.files, dueBytes());
+    await this.#collect(this.#table.files, dueBytes(), BACKGROUND_SPACE_SHARE);
   }
 
-  /** Frees about `bytes` of garbage from some of the files. Returns false if it frees none or the disk fills up. */
-  async #collect(files: readonly ValueFile[], bytes: number): Promise<boolean> {
+  /**
+   * Frees about `bytes` of garbage from some of the files. Their live records may take `spaceShare` of the free space.
+   * Returns false if it frees none or the disk fills up.
+   */
+  async #collect(files: readonly ValueFile[], bytes: number, spaceShare: number): Promise<boolean> {
     const { writer, options } = this.#components;
     if (files.length === 0 || bytes <= 0) return false;
-    const spaceBytes = Math.max(0, (await options.freeBytes()) - options.limits.minFreeBytes);
-    const chosen = chooseFiles(files, bytes, spaceBytes);
+    const choose = async (): Promise<ReadonlySet<number>> =>
+      chooseFiles(files, bytes, spaceShare * Math.max(0, (await options.freeBytes()) - options.limits.minFreeBytes));
+    // If the space is short, get that of earlier collections back first.
+    if (this.#deferredRemovals.size > 0 && (await choose()).size < chooseFiles(files, bytes, Infinity).size)
+      await Promise.race([Promise.all(this.#deferredRemovals), this.#stopped.promise]);
+    const chosen = await choose();
     if (chosen.size === 0) return false;
     await writer.seal(chosen);
     const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
@@ -156,7 +175,9 @@ export class GarbageCollector {
     const removed = Promise.all([lookupPins.waitForExistingPins(), scanPins.waitForExistingPins()]).then(
       () => (this.#lastRemoval = this.#lastRemoval.then(() => this.#removeFiles(dropped))),
     );
-    if (!isScanOpen) await removed;
+    if (!isScanOpen) return removed;
+    this.#deferredRemovals.add(removed);
+    void removed.then(() => this.#deferredRemovals.delete(removed));
   }
 
   /** Never rejects. The next start removes any file that is left. */

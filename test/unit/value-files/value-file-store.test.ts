@@ -201,6 +201,26 @@ test("a file stays until the scans from before its collection have ended", async
   expect(machine.valueBytes()).toBe(25 * 300);
 });
 
+test.each([
+  ["the collector", (store) => put(store, [101], 10)],
+  ["a defragmentation", (store) => store.compact(RECORDS)],
+])("%s does not fill the disk while a scan keeps the collected files", async (_, start) => {
+  const { machine, store: first } = await fragmentedStore();
+  await first.close();
+  machine.capacityBytes = machine.valueBytes() + 4000;
+  const store = await machine.open();
+  const scan = store.scan(RECORDS);
+  const started = start(store);
+  await settle();
+  expect(machine.capacityBytes - machine.valueBytes()).toBeGreaterThanOrEqual(2000);
+  await scan.close();
+  await started;
+  await settle();
+  await put(store, [102], 1000);
+  await settle();
+  expect(machine.valueBytes()).toBeLessThan(20_000);
+});
+
 test("a file stays until the lookups from before its collection have ended", async () => {
   const { machine, store } = await fragmentedStore();
   const opening = Promise.withResolvers<void>();
