@@ -18,7 +18,10 @@ export interface StoreRange {
  * ScanAbortedError, which must not crash the member.
  */
 export interface StoreScan {
-  /** Returns the next rows, up to about `byteLimit` bytes of them. An empty array means that the range has ended. */
+  /**
+   * Returns the next rows, up to about `byteLimit` bytes of them. An empty array means that the range has ended. Copy a
+   * value before keeping it, because it may be a view of a much larger buffer.
+   */
   next(byteLimit: number): Promise<readonly StoreRow[]>;
   /**
    * Moves the scan to a key in the range, or to the first row if `from` is omitted. The scan still sees the data as it

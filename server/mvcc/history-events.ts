@@ -118,14 +118,18 @@ export class HistoryEvents<Reader extends HistoryReader> {
   }
 
   #addEvent(record: Uint8Array, deletedAt: Revision | undefined): void {
-    const kv = decodeRecord(record);
-    const event: Event =
-      deletedAt === undefined ? { $typeName: "mvccpb.Event", type: EventType.PUT, kv } : deleteEvent(kv.key, deletedAt);
-    const name = byteString(kv.key);
+    const event = decodeEvent(record, deletedAt);
+    const name = byteString(must(event.kv).key);
+    let keptEvent: Event | undefined;
     const entriesBefore = this.#listEntries;
     for (const group of this.#groups) {
       if (!isWithin(group.range, name) || !passesFilter(group.target, event)) continue;
-      group.events.push(event);
+      // A record from a value file is a view of the scan's whole read, which a queued event must not keep in memory.
+      keptEvent ??=
+        deletedAt === undefined && record.length < record.buffer.byteLength
+          ? decodeEvent(new Uint8Array(record), deletedAt)
+          : event;
+      group.events.push(keptEvent);
       this.#groupsWithEvents.add(group);
       this.#listEntries++;
     }
@@ -155,4 +159,11 @@ function groupReaders<Reader extends HistoryReader>(readers: readonly Reader[]):
     else groups.set(name, { target: reader, range: keyRange(key, rangeEnd), readers: [reader], events: [] });
   }
   return [...groups.values()];
+}
+
+function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined): Event {
+  const kv = decodeRecord(record);
+  return deletedAt === undefined
+    ? { $typeName: "mvccpb.Event", type: EventType.PUT, kv }
+    : deleteEvent(kv.key, deletedAt);
 }

@@ -3,8 +3,8 @@ import { crc32c } from "../base/crc32c.ts";
 import { DAMAGE_ADVICE, DiskError } from "../ports/disk-error.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 
-/** A lookup merges two reads that are at most a page apart, which costs the disk nothing. */
-export const LOOKUP_GAP_BYTES = 4096;
+/** A lookup merges only reads that nearly touch, because its caller may keep the records and with them the gaps. */
+export const LOOKUP_GAP_BYTES = 512;
 /** A scan also reads over several dead records, because a disk is much faster at a few large reads. */
 export const SCAN_GAP_BYTES = 32 * 1024;
 
