@@ -73,13 +73,15 @@ export class BboltReader {
     return names;
   }
 
-  /** Yields the rows of a bucket in batches. Yields nothing if the bucket does not exist. */
-  async *rows(name: string): AsyncGenerator<readonly BboltRow[]> {
+  /**
+   * Yields the rows of a bucket in batches, except those in `skippedLeaves`. Yields nothing if the bucket does not exist.
+   */
+  async *rows(name: string, skippedLeaves?: ReadonlySet<number>): AsyncGenerator<readonly BboltRow[]> {
     for await (const bucket of this.#buckets())
       if (bucket.name === name) {
         let rows: BboltRow[] = [];
         let bytes = 0;
-        for await (const leaf of this.#bucketLeaves(bucket.value)) {
+        for await (const leaf of this.#bucketLeaves(bucket.value, skippedLeaves)) {
           this.#addRows(leaf, rows);
           bytes += leaf.sizeBytes;
           if (bytes < BATCH_BYTES) continue;
@@ -142,10 +144,10 @@ export class BboltReader {
       }
   }
 
-  #bucketLeaves(value: Uint8Array): AsyncGenerator<Page> {
+  #bucketLeaves(value: Uint8Array, skipped?: ReadonlySet<number>): AsyncGenerator<Page> {
     const view = new DataView(value.buffer, value.byteOffset);
     const root = getUint64(view, 0);
-    return root === 0 ? this.#inlineLeaf(value.subarray(BUCKET_HEADER_BYTES)) : this.#leaves(root);
+    return root === 0 ? this.#inlineLeaf(value.subarray(BUCKET_HEADER_BYTES)) : this.#leaves(root, skipped);
   }
 
   /** Yields the only leaf of a small bucket, which is stored inline in the bucket's value. */
@@ -163,7 +165,8 @@ export class BboltReader {
   }
 
   /** Yields all leaves below a page from left to right, and checks that their keys are in ascending order. */
-  async *#leaves(root: number): AsyncGenerator<Page> {
+  async *#leaves(root: number, skipped?: ReadonlySet<number>): AsyncGenerator<Page> {
+    if (skipped?.has(root) === true) return;
     const path: { page: Page; next: number }[] = [{ page: await this.#readPage(root), next: 0 }];
     let last: Uint8Array | undefined;
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
@@ -172,6 +175,7 @@ export class BboltReader {
         yield top.page;
         path.pop();
       } else if (top.next === top.page.count) path.pop();
+      else if (skipped?.has(top.page.child(top.next)) === true) top.next++;
       else if (path.length === MAX_DEPTH) throw this.#formatError("the tree is too deep");
       else path.push({ page: await this.#readPage(top.page.child(top.next++)), next: 0 });
     }

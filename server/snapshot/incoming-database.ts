@@ -59,6 +59,7 @@ async function* saveAndDrain(reader: ChunkReader, file: DiskFile, start: number)
 /** Yields the records first, and then the other buckets in order. The file has holes where the records would be. */
 async function* streamRows(reader: ChunkReader, file: DiskFile, layout: StreamLayout): RowBatches {
   const formatError = (reason: string): SnapshotError => new SnapshotError(reason, file.path);
+  const recordLeaves = new Set<number>();
   let lastKey: Uint8Array | undefined;
   for await (const { id, bytes } of usedPages(reader, layout, formatError)) {
     const records = id < layout.firstRecordPage ? [] : recordsOf(new Page(bytes, formatError));
@@ -66,14 +67,17 @@ async function* streamRows(reader: ChunkReader, file: DiskFile, layout: StreamLa
       if (lastKey && compareBytes(lastKey, key) >= 0) throw formatError("keys are out of order");
       lastKey = key;
     }
+    if (records.length > 0) recordLeaves.add(id);
     if (records.length > 0) yield records;
     else await file.write([bytes], id * PAGE_BYTES);
   }
   const database = await BboltReader.open(file);
   for (const bucket of await database.buckets()) {
-    // A few records are stored inline in the root, and have no leaf of their own.
-    if (bucket === "key" && lastKey) continue;
-    for await (const rows of database.rows(bucket)) yield rows.map(([key, value]) => ({ bucket, key, value }));
+    for await (const rows of database.rows(bucket, recordLeaves)) {
+      // A few records are stored inline in the root. Otherwise, any leaf that remains in their bucket is damaged.
+      if (bucket === "key" && recordLeaves.size > 0) throw formatError("a leaf of the bucket key holds no records");
+      yield rows.map(([key, value]) => ({ bucket, key, value }));
+    }
   }
 }
 

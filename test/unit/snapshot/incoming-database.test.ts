@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
+import { encodeRevision } from "../../../server/backend/revision.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import { fileMethods } from "../../../server/ports/file-methods.ts";
-import { PAGE_BYTES } from "../../../server/snapshot/bbolt-format.ts";
+import { decodeStreamLayout, PAGE_BYTES } from "../../../server/snapshot/bbolt-format.ts";
 import { layOutDatabase } from "../../../server/snapshot/database-stream.ts";
 import { incomingDatabase } from "../../../server/snapshot/incoming-database.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
@@ -47,6 +48,13 @@ async function receive(bytes: Uint8Array) {
   return { ...database, rows, writtenBytes };
 }
 
+function firstRecordKeyOffset(bytes: Uint8Array): number {
+  return Buffer.from(bytes).indexOf(
+    encodeRevision(2, 0, false),
+    decodeStreamLayout(bytes).firstRecordPage * PAGE_BYTES,
+  );
+}
+
 function asText(rows: readonly SnapshotRow[]): readonly string[] {
   return rows
     .toSorted((a, b) => a.bucket.localeCompare(b.bucket))
@@ -82,8 +90,9 @@ test.each<[string, (bytes: Uint8Array) => Uint8Array]>([
   ["the database is truncated", (bytes) => bytes.subarray(0, -1)],
   ["more data follows the last page", (bytes) => Buffer.concat([bytes, Uint8Array.of(0)])],
   ["follows an unused page", (bytes) => bytes.fill(0, 2 * PAGE_BYTES, 3 * PAGE_BYTES)],
+  ["holds no records", (bytes) => bytes.with(firstRecordKeyOffset(bytes) + 8, 0)],
   ["page 2 has ID 9", (bytes) => bytes.with(2 * PAGE_BYTES, 9)],
   ["extends beyond the end", (bytes) => bytes.with(2 * PAGE_BYTES + 15, 9)],
 ])("a damaged database is refused: %s", async (reason, damage) => {
-  await expect(receive(damage(await encode(rowsWith(100), layOutByTotals)))).rejects.toThrow(reason);
+  await expect(receive(damage(await encode(rowsWith(300), layOutByTotals)))).rejects.toThrow(reason);
 });
