@@ -16,6 +16,12 @@ const SLICE_EVENTS = 512;
  * once it has reached this size.
  */
 const GROUP_BYTES = 2 * 1024 * 1024;
+/**
+ * A load within both limits does not wait for another watcher's load. That load may be much larger, and a compaction in
+ * the meantime would drop the previous values.
+ */
+const SMALL_LOAD_EVENTS = 16;
+const SMALL_LOAD_BYTES = 64 * 1024;
 
 /** Events with their previous values. */
 export interface EventGroup {
@@ -59,13 +65,20 @@ export class PreviousValues {
     const revision = Number(events[from]?.kv?.modRevision);
     // Another watcher of this revision probably fetches the same values, so wait for it and share them.
     const otherLoad = this.#loads.get(revision);
-    if (otherLoad) return otherLoad.then(() => this.#read(events, tryReserve, from));
+    if (otherLoad && !this.#isSmall(events, from)) return otherLoad.then(() => this.#read(events, tryReserve, from));
     const result = this.#read(events, tryReserve, from);
     if (result instanceof Promise) {
       const forget = (): boolean => this.#loads.delete(revision);
       this.#loads.set(revision, result.then(forget, forget));
     }
     return result;
+  }
+
+  #isSmall(events: readonly Event[], from: number): boolean {
+    if (events.length - from > SMALL_LOAD_EVENTS) return false;
+    const { mvcc } = this.#node.machine;
+    const sizes = events.slice(from).map((event) => previousVersion(mvcc, event)?.rowBytes ?? 0);
+    return sizes.reduce((sum, size) => sum + size, 0) <= SMALL_LOAD_BYTES;
   }
 
   #read(

@@ -80,11 +80,18 @@ test("watchers of overlapping ranges share an event until the iteration in which
   expect(load(readEvents()).events[1]).not.toBe(first.events[1]);
 });
 
-test("a watcher waits for another watcher's fetch of the same revision, and shares its result", async () => {
-  const { load, readEvents, reads } = memberWith(["key"], ["before", "after"], { isSlow: true });
+test("a watcher waits for another watcher's fetch of a large previous value, and shares its result", async () => {
+  const { load, readEvents, reads } = memberWith(["key"], ["v".repeat(70_000), "after"], { isSlow: true });
   const [first, second] = await Promise.all([load(readEvents()), load(readEvents())].map(async (group) => group));
   expect(second?.events[0]).toBe(first?.events[0]);
   expect(reads.mostAtOnce).toBe(1);
+});
+
+test("a watcher with little to load does not wait for another watcher of the revision, but shares its events", async () => {
+  const { load, readEvents, reads } = memberWith(["key"], ["before", "after"], { isSlow: true });
+  const [first, second] = await Promise.all([load(readEvents()), load(readEvents())].map(async (group) => group));
+  expect(second?.events[0]).toBe(first?.events[0]);
+  expect(reads.mostAtOnce).toBe(2);
 });
 
 test("a put and a deletion of one key in one revision stay separate events with the same previous value", () => {
