@@ -66,9 +66,11 @@ export class MemberPublisher {
    */
   #poll(): void {
     if (this.#isStopped || this.#isApplied) return;
-    if (!this.#matchedAtStart && this.#attributesMatch()) return this.#onApplied();
     const { clock, leadership } = this.#options;
-    const isOverdue = leadership.leader !== NO_NODE && ++this.#pollsWithLeader > this.#retryAfterPolls;
+    const hasLeader = leadership.leader !== NO_NODE;
+    // Without a leader, a match can only come from an earlier start's entry, which the member has replayed from its WAL.
+    if (hasLeader && !this.#matchedAtStart && this.#attributesMatch()) return this.#onApplied();
+    const isOverdue = hasLeader && ++this.#pollsWithLeader > this.#retryAfterPolls;
     if (isOverdue) this.#retryAfterPolls *= 2;
     if (isOverdue || this.#pendingProposals === 0) this.#publish();
     clock.after(POLL_MS, () => this.#poll());

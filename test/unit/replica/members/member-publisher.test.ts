@@ -33,6 +33,7 @@ const settle = (): Promise<unknown> => new Promise(setImmediate);
 
 test("a new member is published as soon as a received snapshot contains its attributes", async () => {
   const { clock, state, isPublished } = setUp(undefined);
+  state.leader = 3n;
   // These are attributes as recorded at bootstrap. A member that was discovered through DNS has a different name, and
   // its client URLs are unknown.
   for (const initialAttributes of [undefined, { name: "0", clientUrls: [] }, { name: "m1", clientUrls: [] }]) {
@@ -45,6 +46,14 @@ test("a new member is published as soon as a received snapshot contains its attr
   clock.advance(100);
   await settle();
   expect(isPublished).toHaveBeenCalled();
+});
+
+test("a member that replays its own attributes from the WAL is not published before it has a leader", async () => {
+  const { clock, state, isPublished } = setUp(undefined);
+  state.attributes = OWN_ATTRIBUTES;
+  clock.advance(1000);
+  await settle();
+  expect(isPublished).not.toHaveBeenCalled();
 });
 
 test("a restarted member is published only once its new proposal has succeeded", async () => {
