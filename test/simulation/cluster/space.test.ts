@@ -148,7 +148,8 @@ test.each(CASES)(
     for (const [index, step] of [...recoverySteps, ...recoverySteps].entries()) {
       await step();
       if (step !== recoverySteps.at(-1) && (index < recoverySteps.length || random.below(2) === 0)) continue;
-      await cluster.advance(100);
+      // This is long enough for an immediate flush to the tiny value files, and far shorter than the flush interval.
+      await cluster.advance(1000);
       const before = observe();
       if (random.below(2) === 0) cluster.members[0]!.kill();
       else cluster.members[0]!.cutPower();
