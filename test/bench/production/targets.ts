@@ -23,6 +23,7 @@ const NO_WORSE_THAN_ETCD: RatiosBySize = [1, 1, 1];
 
 /** Returns the target for one measured value of a step, or undefined if the value has no target at this store size. */
 export function findTarget(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
+  if (size.valueBytes === 4096 && size.keys === 100_000) return targetAt4Kib(step, figure);
   const column = sizeColumn(size);
   const ratio = column === undefined ? undefined : targetRatios(step, figure)?.[column];
   return ratio === undefined ? undefined : { bound: figure === "warmPerSecond" ? "at least" : "at most", ratio };
@@ -30,6 +31,11 @@ export function findTarget(step: string, figure: string, size: Omit<Workload, "s
 
 export function isMet({ bound, ratio }: Target, measured: number): boolean {
   return bound === "at least" ? measured >= ratio : measured <= ratio;
+}
+
+function targetAt4Kib(step: string, figure: string): Target | undefined {
+  if (figure !== "warmPerSecond" || !(step in WARM_THROUGHPUT_TARGETS)) return undefined;
+  return { bound: "at least", ratio: step === FILL ? 1 : 1.2 };
 }
 
 function targetRatios(step: string, figure: string): RatiosBySize | undefined {

@@ -40,6 +40,7 @@ test.each([
   [100_000, 1024, [1, 1.5, 1.2, 1.2, 1.3, 1.2]],
   [1_000_000, 1024, [1.2, 1.5, 1.3, 1.6, 2]],
   [1_000_000, 10_240, [1, 1, 1, 1, 1]],
+  [100_000, 4096, [1, 1.2, 1.2, 1.2, 1.2, 1.2]],
   [2000, 1024, []],
 ])("the steps have the expected targets for %i keys of %i bytes", (keys, valueBytes, expected) => {
   const ratios = STEPS.flatMap(({ name }) => findTarget(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
