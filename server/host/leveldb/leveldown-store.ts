@@ -265,7 +265,9 @@ class LeveldownStore implements RowStore {
     await this.#reopening;
     await this.#snapshotsReleased;
     // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.
-    if (this.#memberOptions && !(await this.#memberOptions.reservedSpace.ensureReserved()))
+    // The reserve holds no inodes, and a file system that is short of them reports no free bytes.
+    const reservedSpace = this.#memberOptions?.reservedSpace;
+    if (reservedSpace && (!(await reservedSpace.ensureReserved()) || (await freeBytes(this.#folder)) === 0))
       throw new DiskError("compact", this.#folder, noSpaceError());
     if (this.#isClosed) throw storeClosedError("compact", this.#folder);
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
