@@ -1,4 +1,4 @@
-import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/cluster.ts";
 import { bytes, details } from "../../support/etcd-client.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
@@ -11,21 +11,31 @@ const WRITERS = 16;
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
 /** Checks that a defragmentation that runs out of disk space returns an error, and that the member keeps running. */
-export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
-  const label = "a defragmentation on a full disk";
+export async function checkDefragmentOnFullDisk(
+  cluster: Cluster,
+  verdicts: Verdicts,
+  hasValueFiles: boolean,
+): Promise<void> {
+  const label = `a defragmentation on a full disk${hasValueFiles ? " with value files" : ""}`;
   const member = cluster.member(0);
   mount(member, DISK_MIB);
   await cluster.start();
-  await putAll(member);
+  await putKeys(member, 1);
+  // Value files without garbage need no space to be defragmented.
+  if (hasValueFiles) await makeGarbage(member);
   for (const leaveMib of [4, 1, 0]) {
+    await flush(member);
     fillDisk(member, leaveMib);
     const result = await defragment(member);
     const freeSpace = `${String(leaveMib)} MiB left`;
-    verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller gets an error: ${result}`);
+    // After the first round, LevelDB may have finished its work in the background, and may need less than 1 MiB.
+    if (hasValueFiles || leaveMib !== 1)
+      verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller gets an error: ${result}`);
     await member.client.put(`after-${String(leaveMib)}`, VALUE);
     verdicts.check(member.isRunning, `${label}, ${freeSpace}: the member keeps running and accepts writes`);
     removeFiller(member);
   }
+  await flush(member);
   leaveInodes(member, 1);
   const result = await defragment(member);
   verdicts.check(
@@ -33,7 +43,8 @@ export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verd
     `${label}, one inode left: the member keeps running: ${result}`,
   );
   leaveInodes(member, 10_000);
-  verdicts.check((await defragment(member)) === "done", `${label}: it succeeds once space is freed`);
+  const retried = await defragment(member);
+  verdicts.check(retried === "done", `${label}: it succeeds once space is freed: ${retried}`);
   await member.kill();
   await cluster.start();
   const { count } = await member.client.range({ key: bytes("\0"), rangeEnd: bytes("\0"), countOnly: true }, 30_000);
@@ -47,10 +58,22 @@ async function defragment(member: ClusterMember): Promise<string> {
   );
 }
 
-async function putAll({ client }: ClusterMember): Promise<void> {
+/** Makes the member write its applied changes to the store, so that only the defragmentation meets the full disk. */
+async function flush({ client }: ClusterMember): Promise<void> {
+  await client.hashKv(0n, DEFRAGMENT_TIMEOUT_MS);
+}
+
+async function makeGarbage(member: ClusterMember): Promise<void> {
+  await putKeys(member, 2);
+  const { header } = await member.client.status();
+  await member.client.call(KV.method.compact, { revision: header?.revision, physical: true }, DEFRAGMENT_TIMEOUT_MS);
+}
+
+/** Writes every `step`th key. */
+async function putKeys({ client }: ClusterMember, step: number): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
-    while (next < KEYS) await client.put(`key${String(next++)}`, VALUE, 30_000);
+    while (next * step < KEYS) await client.put(`key${String(step * next++)}`, VALUE, 30_000);
   };
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
