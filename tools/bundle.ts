@@ -84,6 +84,7 @@ const SERVER: Program = {
     etcdutl: "server/cli/etcdutl-main",
     kvorum: "server/cli/kvorum-main",
     "compiled-program": "server/host/v8/compiled-program",
+    "decode-policy-worker": "server/main/policy/decode-policy-worker",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
     "read-thread-worker": "server/host/store/read-thread-worker",

@@ -24,6 +24,7 @@ import { decodeRange } from "../proto/range-codec.ts";
 import { bindService, type BoundMethod } from "../rpc/service.ts";
 import { IdGenerator } from "../base/id-generator.ts";
 import type { Node } from "../node/node.ts";
+import type { ActivePolicy } from "../policy/active-policy.ts";
 import type { PasswordHasher } from "../ports/password-hasher.ts";
 import { Access, type TokenScheme } from "./access.ts";
 import { authService } from "./admin/auth-service.ts";
@@ -58,12 +59,12 @@ export interface ServiceAuth {
 }
 
 /** Returns the methods of every service that a member offers to clients. */
-export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceAuth): readonly BoundMethod[] {
+export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceAuth, policy?: ActivePolicy): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
   const ids = new IdGenerator(node.selfId, node.clock.unixMs());
   const serving = new ServingState();
-  const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps });
+  const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps }, policy);
   const lease = leaseService(node, access, () => ids.next());
   return requireLeader(node, [
     ...bindService(KV, kv, {

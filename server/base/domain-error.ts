@@ -14,6 +14,8 @@ export type Fault =
   | "compacted"
   | "future-revision"
   | "no-space"
+  /** A write would exceed a quota of the policy file. */
+  | "quota-exceeded"
   | "lease-not-found"
   | "lease-exist"
   | "lease-ttl-too-large"

@@ -27,6 +27,7 @@ import {
 } from "./member-flags.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
+import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { identityResponse } from "../main/pod/phase.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
@@ -142,6 +143,7 @@ async function superviseMember(
     const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await createServiceAuth(config, logger);
     const tracer = await createTracer(config, logger);
+    const policy = await MemberPolicy.load(config, logger);
     await peerServer.listen();
     await clientPort.listen(clientServer);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
@@ -157,6 +159,7 @@ async function superviseMember(
       logger,
       metrics,
       tracer,
+      policy,
       ...ports,
       guard,
       onFatal,

@@ -108,6 +108,7 @@ function membershipSection(settings: Settings, peerUrls: readonly ServerUrl[], m
 function limitsSection(settings: Settings) {
   return {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
+    policyFile: settings.get("policy-file") || undefined,
     valueFiles: settings.get("value-files") as ValueFilesMode,
     valueCacheBytes: settings.get("value-cache-bytes"),
     backendBatchIntervalMs: settings.get("backend-batch-interval"),

@@ -85,6 +85,8 @@ export interface Config {
    * limit.
    */
   readonly quotaBackendBytes: number;
+  /** The file with the tenants' limits and the audit rules. */
+  readonly policyFile: string | undefined;
   readonly valueFiles: ValueFilesMode;
   /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;

@@ -12,14 +12,21 @@ import type { Tracer } from "../ports/tracer.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { maxMessageBytes } from "./listeners/client-port.ts";
+import type { MemberPolicy } from "./policy/member-policy.ts";
 import { slowCallFields } from "./slow-requests.ts";
+
+/** The parts of a member's process that its gRPC methods use. */
+export interface MethodDependencies {
+  readonly auth: ServiceAuth;
+  readonly tracer: Tracer | undefined;
+  readonly policy: MemberPolicy | undefined;
+}
 
 /** Returns all gRPC methods of a member, with tracing if there is a tracer. */
 export function nodeMethods(
   node: Node,
   config: Config,
-  auth: ServiceAuth,
-  tracer: Tracer | undefined,
+  { auth, tracer, policy }: MethodDependencies,
 ): readonly BoundMethod[] {
   const limits = {
     maxTxnOps: config.maxTxnOps,
@@ -27,7 +34,7 @@ export function nodeMethods(
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  const methods = clientServices(node, limits, auth);
+  const methods = clientServices(node, limits, auth, policy?.active);
   return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
 }
 

@@ -15,6 +15,7 @@ import { PeerServer } from "./listeners/peer-server.ts";
 import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
+import { MemberPolicy } from "./policy/member-policy.ts";
 import { startFields } from "./start-fields.ts";
 import { resolveDataFolder, startMember } from "./start-member.ts";
 import { setUpTls } from "./listeners/tls.ts";
@@ -38,6 +39,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await createServiceAuth(config, logger);
     const tracer = await createTracer(config, logger);
+    const policy = await MemberPolicy.load(config, logger);
     // Bind before touching the disk, so that a port in use does not leave a half-initialized data directory behind.
     await peerServer.listen();
     await clientPort.listen(clientServer);
@@ -56,7 +58,8 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     clientPort.startProbes(http.probes);
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await node.published;
-    const methods = nodeMethods(node, config, auth, tracer);
+    await policy?.start(node, metrics, onFatal);
+    const methods = nodeMethods(node, config, { auth, tracer, policy });
     const observers = callObservers(methods, metrics, { config, logger });
     http.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),

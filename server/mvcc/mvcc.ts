@@ -21,7 +21,7 @@ import type { RevisionKey } from "../backend/revision.ts";
 import { TreeIndex } from "./tree-index.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
-import { WriteTxn, type WriteTargets } from "./write-txn.ts";
+import { WriteTxn, type KeyObserver, type WriteTargets } from "./write-txn.ts";
 
 /** The number of keys visited per time slice in `buildKeepSet`. */
 const SLICE_KEYS = 1000;
@@ -65,6 +65,7 @@ export class Mvcc implements RangeView, RecordCache {
   readonly #doorkeeper = new Doorkeeper();
   readonly #hashes = new CompactionHashes();
   readonly #stats: MvccStats;
+  readonly #observers: KeyObserver[] = [];
   readonly #targets: WriteTargets;
   readonly compatibility: Compatibility;
   readonly index = new TreeIndex();
@@ -85,7 +86,7 @@ export class Mvcc implements RangeView, RecordCache {
     this.#sizes = sizes;
     this.#cache = new ValueCache(cacheBytes, cacheShare);
     this.#stats = stats;
-    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, stats };
+    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, stats, observers: this.#observers };
   }
 
   get currentRevision(): Revision {
@@ -202,6 +203,14 @@ export class Mvcc implements RangeView, RecordCache {
       countRange: () => {
         this.countRange();
       },
+    };
+  }
+
+  /** Reports every later change of the index to an observer, until the returned function is called. */
+  observeKeys(observer: KeyObserver): () => void {
+    this.#observers.push(observer);
+    return () => {
+      this.#observers.splice(this.#observers.indexOf(observer), 1);
     };
   }
 

@@ -1,3 +1,5 @@
+import { REVISION_BYTES } from "../backend/revision.ts";
+import type { KeyVersion } from "./key-version.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
@@ -42,6 +44,20 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, metadata: Recor
   writer.bytesField(TAG.value, value);
   writer.numberField(TAG.lease, lease);
   return writer.buffer;
+}
+
+/**
+ * Returns the encoded size of a version's key, value and lease, or 0 for a tombstone. Unlike the size of the row, it
+ * does not grow with the revisions.
+ */
+export function payloadBytes({ isTombstone, rowBytes, createRevision, main, version }: KeyVersion): number {
+  if (isTombstone) return 0;
+  return rowBytes - REVISION_BYTES - counterSize(createRevision) - counterSize(main) - counterSize(version);
+}
+
+/** Returns the `payloadBytes` of the version that a put creates. */
+export function putPayloadBytes({ key, value, lease }: Pick<KeyValue, "key" | "value" | "lease">): number {
+  return bytesFieldSize(key) + bytesFieldSize(value) + numberFieldSize(lease);
 }
 
 /** Encodes the record of a deletion, which holds only the key. */

@@ -22,6 +22,11 @@ import type { TreeIndex } from "./tree-index.ts";
 import { TxnIndex } from "./txn-index.ts";
 import type { ValueCache } from "./value-cache.ts";
 
+/** Follows the newest version of every key. It is called while an entry is written, so it must not throw. */
+export interface KeyObserver {
+  onKeyWritten(key: ByteString, previous: KeyVersion | undefined, next: KeyVersion): void;
+}
+
 /** The structures that a write transaction updates. */
 export interface WriteTargets {
   readonly index: TreeIndex;
@@ -30,6 +35,7 @@ export interface WriteTargets {
   readonly sizes: SizeAccounting;
   readonly leases: KeyLeases;
   readonly stats: MvccStats;
+  readonly observers: readonly KeyObserver[];
 }
 
 /** A change together with the encoded record that the store will hold. */
@@ -281,8 +287,10 @@ export class WriteTxn implements RangeView {
   }
 
   #writeToIndex({ name, version, record }: Change): void {
-    const { index, cache } = this.#targets;
-    index.add(name, index.get(name), version);
+    const { index, cache, observers } = this.#targets;
+    const existing = index.get(name);
+    for (const observer of observers) observer.onKeyWritten(name, existing?.newest(), version);
+    index.add(name, existing, version);
     if (!version.isTombstone) cache.set(version.main, version.sub, record);
   }
 

@@ -5,6 +5,7 @@ import type { Caller } from "../../auth/caller.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readPoint } from "../../mvcc/point-read.ts";
 import { readRange } from "../../mvcc/range-wire-response.ts";
+import type { ActivePolicy } from "../../policy/active-policy.ts";
 import type { Node } from "../../node/node.ts";
 import type {
   CompactionResponse,
@@ -24,6 +25,7 @@ import { finalizeResponse, completeHeader } from "../header.ts";
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts";
 import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
+import { writeWithinQuota, type GrowingCommand } from "../policy/write-within-quota.ts";
 import { write } from "../write.ts";
 
 /** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
@@ -31,7 +33,12 @@ export function kvService(
   node: Node,
   access: Access,
   limits: { readonly maxTxnOps: number },
+  policy?: ActivePolicy,
 ): Implementation<typeof KV> {
+  const grow = <T extends PutResponse | TxnResponse>(call: CallContext, command: GrowingCommand): Promise<T> =>
+    policy?.accounts.hasPrefixes
+      ? writeWithinQuota<T>({ node, access, policy }, call, command)
+      : write<T>(node, access, call, command);
   const authorizedRange = (request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> => {
     if (!access.isEnabled) return range(node, request, call);
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
@@ -52,7 +59,7 @@ export function kvService(
     put(request, call) {
       refuseOnLearner(node);
       checkPut(request);
-      return write<PutResponse>(node, access, call, { put: request });
+      return grow<PutResponse>(call, { put: request });
     },
     async deleteRange(request, call) {
       refuseOnLearner(node);
@@ -67,7 +74,7 @@ export function kvService(
       if (isReadOnly(request))
         return withLatencyMetric(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
       if (deletesRange(request)) await checkDeletionFits(node, access, call, request);
-      return write<TxnResponse>(node, access, call, { txn: request });
+      return grow<TxnResponse>(call, { txn: request });
     },
     async compact(request, call) {
       refuseOnLearner(node);

@@ -152,6 +152,15 @@ export const MEMBER_OPTIONS = [
       "Without a limit, it means a quarter of the machine's memory, and at most 512 MiB.",
   },
   {
+    name: "policy-file",
+    kind: "string",
+    default: "",
+    status: "works",
+    help:
+      "A YAML or JSON file with limits for prefixes and users, and with audit rules. The member reloads it when it " +
+      "changes.",
+  },
+  {
     name: "value-files",
     kind: "string",
     default: "auto",

@@ -1,7 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { hexId, NO_NODE } from "../../base/ids.ts";
 import { registerNodeMetrics } from "../../api/telemetry/node-metrics.ts";
-import type { ServiceAuth } from "../../api/services.ts";
 import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
@@ -27,14 +26,13 @@ import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts
 import type { DiskLock } from "../../ports/disk.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { Tracer } from "../../ports/tracer.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
 import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
 import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import type { Phase } from "./phase.ts";
 import { nodeIdentity } from "../node-identity.ts";
-import { callObservers, nodeMethods } from "../node-services.ts";
+import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
 
@@ -67,13 +65,11 @@ const MAX_CATCH_UP_SNAPSHOTS = 5;
 /** The steps of a start. Tests use these names to crash the process between two steps. */
 export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
 
-export interface MemberRunOptions {
+export interface MemberRunOptions extends MethodDependencies {
   readonly recipient: PermitRecipient;
   readonly config: Config;
-  readonly auth: ServiceAuth;
   readonly logger: Logger;
   readonly metrics: ScrapableMetrics;
-  readonly tracer: Tracer | undefined;
   readonly peerServer: PeerServer;
   readonly clientPort: ClientPort;
   readonly clientHttp: ClientHttp;
@@ -314,12 +310,13 @@ export class MemberRun {
    * for a while.
    */
   async #serve(node: Node): Promise<void> {
-    const { config, logger, auth, clientPort, clientHttp, metrics, tracer, guard } = this.#options;
+    const { config, logger, clientPort, clientHttp, metrics, policy, guard, onFatal } = this.#options;
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await this.#waitUntilPublishedOrLeaderless(node);
+    await policy?.start(node, metrics, onFatal);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
     registerNodeMetrics(node, metrics, nodeIdentity(config));
-    const methods = nodeMethods(node, config, auth, tracer);
+    const methods = nodeMethods(node, config, this.#options);
     const observers = callObservers(methods, metrics, { config, logger });
     clientHttp.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),

@@ -1,0 +1,35 @@
+import type * as Yaml from "yaml";
+import { messageOf } from "../../base/message-of.ts";
+import { parsePolicy } from "../../policy/parse-policy.ts";
+import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
+import type { Policy } from "../../policy/policy.ts";
+import { accepted, rejected, type Parsed } from "../parsed.ts";
+import { decodeYaml, loadYamlLibrary } from "./go-yaml.ts";
+
+/** Decodes and validates a policy file in YAML or JSON. The reason for a rejection names the line. */
+export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
+  const text = decodeYaml(bytes).replaceAll(/\r\n?/g, "\n");
+  if (/[\0\uFFFD]/.test(text)) return rejected("the file is not valid UTF-8: save it as UTF-8");
+  const yaml = loadYamlLibrary();
+  const lineCounter = new yaml.LineCounter();
+  const atLine = (offset: number, problem: string): Parsed<Policy> =>
+    rejected(`line ${String(lineCounter.linePos(offset).line)}: ${problem}`);
+  const documents = yaml.parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error" });
+  const [syntaxError] = documents.flatMap(({ errors }) => errors);
+  if (syntaxError) return atLine(syntaxError.pos[0], syntaxError.message);
+  const [document, second] = documents.filter(({ contents }) => !yaml.isScalar(contents) || contents.value !== null);
+  if (second) return atLine(second.range[0], 'the policy continues after "---": put it into one document');
+  try {
+    return accepted(parsePolicy(document?.toJS({ maxAliasCount: -1 })));
+  } catch (error) {
+    if (!(error instanceof PolicyError) || !document) return rejected(messageOf(error));
+    return atLine(offsetOf(document, error.path, yaml), error.message);
+  }
+}
+
+/** Returns the position of a value in the text. A missing or inherited value has the position of its parent. */
+function offsetOf(document: Yaml.Document.Parsed, path: PolicyPath, yaml: typeof Yaml): number {
+  const node: unknown = document.getIn(path, true);
+  if (yaml.isNode(node) && node.range) return node.range[0];
+  return path.length === 0 ? 0 : offsetOf(document, path.slice(0, -1), yaml);
+}

@@ -1,0 +1,119 @@
+import { registerTenantMetrics } from "../../api/policy/tenant-metrics.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import type { Config } from "../../config/config.ts";
+import type { Node } from "../../node/node.ts";
+import { ActivePolicy } from "../../policy/active-policy.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Metrics } from "../../ports/metrics.ts";
+import { after } from "../../timers/after.ts";
+import { PolicyWarnings } from "./policy-warnings.ts";
+import { fileVersion, readPolicyFile, type PolicyFile } from "./read-policy-file.ts";
+
+const POLL_INTERVAL_MS = 500;
+/** The number of polls between two reviews. A review drops unused tenants, and reads a rejected file again. */
+const POLLS_PER_REVIEW = 120;
+
+/** The state of a member's policy file. */
+export interface PolicyStatus {
+  /** The SHA-256 of the file that is in force, in hexadecimal. */
+  readonly checksum: string;
+  /** The reason why the current file was rejected, if it was. */
+  readonly error: string | undefined;
+}
+
+/** Loads the file that --policy-file names, and keeps the member's policy up to date with it. */
+export class MemberPolicy {
+  readonly active = new ActivePolicy();
+  readonly #path: string;
+  readonly #logger: Logger;
+  /** The newest valid file. It comes into force when its usage has been counted. */
+  #file: PolicyFile;
+  #checksumInForce: string;
+  #error: string | undefined;
+  /** The `fileVersion` that was last read, and the one that the last poll saw. */
+  #readVersion: string | undefined;
+  #seenVersion: string;
+
+  private constructor(path: string, logger: Logger, file: PolicyFile, version: string) {
+    this.#path = path;
+    this.#logger = logger;
+    this.#file = file;
+    this.#checksumInForce = file.checksum;
+    this.#readVersion = version;
+    this.#seenVersion = version;
+  }
+
+  /** Resolves with undefined if the member has no policy file. Rejects if the file is invalid. */
+  static async load({ policyFile: path }: Pick<Config, "policyFile">, logger: Logger): Promise<MemberPolicy | undefined> {
+    if (path === undefined) return undefined;
+    const version = await fileVersion(path);
+    const file = await readPolicyFile(path);
+    if (!file.ok) throw new ExplainedError(`cannot use --policy-file ${path}: ${file.reason}`);
+    return new MemberPolicy(path, logger, file.value, version);
+  }
+
+  get status(): PolicyStatus {
+    return { checksum: this.#checksumInForce, error: this.#error };
+  }
+
+  /** Resolves once the policy is in force. From then on, it follows changes of the file and of the member's store. */
+  async start(node: Node, metrics: Metrics, onFatal: (error: unknown) => void): Promise<void> {
+    const warnings = new PolicyWarnings(node.config.quotaBytes, this.#logger);
+    await this.#adopt(node, warnings);
+    this.#registerMetrics(metrics);
+    const schedule = (count: number): void => {
+      const poll = async (): Promise<void> => {
+        if (count % POLLS_PER_REVIEW === 0) this.#review(warnings);
+        await this.#reloadIfChanged();
+        if (!this.active.isCurrent(this.#file.policy, node.machine.mvcc)) await this.#adopt(node, warnings);
+        schedule(count + 1);
+      };
+      after(POLL_INTERVAL_MS, () => void poll().catch(onFatal), { keepsAlive: false });
+    };
+    schedule(1);
+  }
+
+  #review(warnings: PolicyWarnings): void {
+    this.active.accounts.dropUnusedTenants();
+    warnings.check(this.active.accounts);
+    // The cause may have been temporary, such as a lack of file descriptors.
+    if (this.#error !== undefined) this.#readVersion = undefined;
+  }
+
+  /** Reads a changed file once it has stayed the same for one poll, so that a half-written file does not apply. */
+  async #reloadIfChanged(): Promise<void> {
+    const version = await fileVersion(this.#path);
+    const isSettled = version === this.#seenVersion;
+    this.#seenVersion = version;
+    if (!isSettled || version === this.#readVersion) return;
+    const file = await readPolicyFile(this.#path);
+    if ((await fileVersion(this.#path)) !== version) return;
+    this.#readVersion = version;
+    if (!file.ok && file.reason !== this.#error) {
+      const fields = { path: this.#path, error: file.reason };
+      this.#logger.error("rejected the policy file; the previous policy stays in force", fields);
+    }
+    this.#error = file.ok ? undefined : file.reason;
+    if (file.ok && file.value.checksum !== this.#file.checksum) this.#file = file.value;
+  }
+
+  async #adopt(node: Node, warnings: PolicyWarnings): Promise<void> {
+    const { policy, checksum } = this.#file;
+    const isNew = policy !== this.active.policy;
+    await node.read(this.active.adopt(policy, node.machine.mvcc));
+    this.#checksumInForce = checksum;
+    const counts = { limits: policy.limits.length, "audit-rules": policy.auditRules.length };
+    if (isNew) this.#logger.info("loaded the policy file", { path: this.#path, checksum, ...counts });
+    warnings.check(this.active.accounts);
+  }
+
+  #registerMetrics(metrics: Metrics): void {
+    registerTenantMetrics(this.active, metrics);
+    metrics.gaugeFunc("kvorum_policy_info", "Carries the SHA-256 of the policy file that is in force.", () => [
+      { labels: { checksum: this.#checksumInForce }, value: 1 },
+    ]);
+    metrics.gaugeFunc("kvorum_policy_error", "1 while the policy file is rejected. The label has the reason.", () => [
+      { labels: { error: this.#error ?? "" }, value: Number(this.#error !== undefined) },
+    ]);
+  }
+}

@@ -1,0 +1,76 @@
+import type { ByteString } from "../base/byte-string.ts";
+import { copyPrefix } from "../mvcc/key-prefix.ts";
+import { Account } from "./account.ts";
+import { MAX_NAME_BYTES, type Limits } from "./policy.ts";
+
+/** The maximum number of tenants under all `eachUnder` entries together. */
+export const MAX_TENANTS = 10_000;
+
+/** The number of further tenants that the groups of one policy may create. */
+export interface TenantCapacity {
+  remaining: number;
+  /**
+   * Whether a tenant has been refused an account. No account is created from then on, because the shared account may
+   * already count some of the new tenant's keys.
+   */
+  hasOverflowed: boolean;
+}
+
+/** The tenants of one `eachUnder` entry. A tenant's prefix is the entry's prefix, a path segment and a slash. */
+export class TenantGroup {
+  /** The account of the keys that have no further slash, and of the tenants that exceed a maximum. */
+  readonly shared: Account;
+  readonly #prefix: ByteString;
+  readonly #limits: Limits;
+  readonly #capacity: TenantCapacity;
+  /** The prefixes that have their own entry, which replaces this one. */
+  readonly #overrides: ReadonlySet<ByteString>;
+  readonly #tenants = new Map<ByteString, Account>();
+
+  constructor(prefix: ByteString, limits: Limits, capacity: TenantCapacity, overrides: ReadonlySet<ByteString>) {
+    this.shared = Account.forPrefix(`${prefix}*`, limits);
+    this.#prefix = prefix;
+    this.#limits = limits;
+    this.#capacity = capacity;
+    this.#overrides = overrides;
+  }
+
+  get tenants(): Iterable<Account> {
+    return this.#tenants.values();
+  }
+
+  /** Returns the prefix of the tenant that owns a key under this group's prefix, or undefined if no tenant does. */
+  tenantPrefix(key: ByteString): ByteString | undefined {
+    const slash = key.indexOf("/", this.#prefix.length);
+    return slash < 0 || slash - this.#prefix.length > MAX_NAME_BYTES ? undefined : key.slice(0, slash + 1);
+  }
+
+  /**
+   * Returns the account of a key under this group's prefix, and creates it if necessary. Returns undefined if the
+   * key's tenant has its own entry.
+   */
+  accountOf(key: ByteString): Account | undefined {
+    const prefix = this.tenantPrefix(key);
+    if (prefix === undefined) return this.shared;
+    return this.#tenants.get(prefix) ?? (this.#overrides.has(prefix) ? undefined : this.#addTenant(prefix));
+  }
+
+  /** Drops the accounts of the tenants that have no keys and no requests. */
+  dropUnused(): void {
+    for (const [prefix, { keys, activity }] of this.#tenants) {
+      if (keys > 0 || !activity.isIdle) continue;
+      this.#tenants.delete(prefix);
+      this.#capacity.remaining++;
+    }
+  }
+
+  #addTenant(prefix: ByteString): Account {
+    const capacity = this.#capacity;
+    capacity.hasOverflowed ||= capacity.remaining === 0;
+    if (capacity.hasOverflowed) return this.shared;
+    capacity.remaining--;
+    const account = Account.forPrefix(copyPrefix(prefix, prefix.length), this.#limits);
+    this.#tenants.set(account.prefix, account);
+    return account;
+  }
+}
