@@ -1,7 +1,7 @@
 import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
-import { readUint32, writeUint32 } from "./uint32.ts";
+import { readUint32, writeUint32 } from "../base/uint32.ts";
 
 /**
  * Identifies one stored record by its transaction (`main`), the change within it (`sub`), and whether it is a deletion.

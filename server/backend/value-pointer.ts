@@ -1,6 +1,9 @@
 import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
-import { readUint32, writeUint32 } from "./uint32.ts";
+import { readUint32, writeUint32 } from "../base/uint32.ts";
+
+/** The end of every value file's name. */
+export const VALUE_FILE_SUFFIX = ".val";
 
 /** The location and checksum of a record in a value file. The record's row holds this instead of the record. */
 export interface ValuePointer {

@@ -1,5 +1,6 @@
 import { ExplainedError } from "../base/explained-error.ts";
 import { dirname, join } from "node:path";
+import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import type { Index } from "../base/ids.ts";
 import type { Disk } from "../ports/disk.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
@@ -147,7 +148,7 @@ export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise
 async function lowestFormat(disk: Disk, folder: DataFolder): Promise<DataFormat> {
   const store = await newestStoreFolder(disk, folder);
   const names = store === undefined ? [] : await disk.list(store);
-  return names.some((name) => name.endsWith(".val")) ? DataFormat.valueFiles : DataFormat.inline;
+  return names.some((name) => name.endsWith(VALUE_FILE_SUFFIX)) ? DataFormat.valueFiles : DataFormat.inline;
 }
 
 /** Checks whether a Kvorum member has ever initialized the data directory. */

@@ -39,11 +39,3 @@ export function readUint31(bytes: Uint8Array, offset: number): number {
     (bytes[offset + 3] ?? 0)
   );
 }
-
-/** Writes a number as four bytes. */
-export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value >>> 24;
-  bytes[offset + 1] = value >>> 16;
-  bytes[offset + 2] = value >>> 8;
-  bytes[offset + 3] = value;
-}

@@ -1,6 +1,7 @@
 import { bytesOf } from "../base/byte-string.ts";
 import type { ErrorCode } from "./error-code.ts";
-import { MAX_FRAME_BYTES, Flag, FRAME_HEADER_BYTES, FrameType, writeUint32 } from "./frame.ts";
+import { writeUint32 } from "../base/uint32.ts";
+import { MAX_FRAME_BYTES, Flag, FRAME_HEADER_BYTES, FrameType } from "./frame.ts";
 
 /** Payloads larger than this are passed on by reference instead of being copied. */
 const MAX_COPIED_BYTES = 4096;

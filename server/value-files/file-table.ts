@@ -1,11 +1,11 @@
 import { VALUE_FILES_PREFIX } from "../backend/buckets.ts";
+import { forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
-import { readUint32, writeUint32 } from "../backend/uint32.ts";
+import { readUint32, writeUint32 } from "../base/uint32.ts";
 import type { ValuePointer } from "../backend/value-pointer.ts";
 import { assert, must } from "../base/assert.ts";
 import { compareBytes } from "../base/bytes.ts";
 
-const LOAD_BYTES = 256 * 1024;
 /** The length of the two numbers with which the value of a row begins. */
 const COUNTS_BYTES = 8;
 
@@ -34,17 +34,11 @@ export class FileTable {
 
   static async load(rows: RowStore): Promise<FileTable> {
     const table = new FileTable();
-    const scan = rows.scan({ from: Uint8Array.of(VALUE_FILES_PREFIX), to: Uint8Array.of(VALUE_FILES_PREFIX + 1) });
-    try {
-      for (let batch = await scan.next(LOAD_BYTES); batch.length > 0; batch = await scan.next(LOAD_BYTES)) {
-        for (const [key, value] of batch) {
-          const firstKey = value.length > COUNTS_BYTES ? value.subarray(COUNTS_BYTES) : undefined;
-          table.#add(readUint32(key, 1), readUint32(value, 0), readUint32(value, 4), firstKey);
-        }
-      }
-    } finally {
-      await scan.close();
-    }
+    const range = { from: Uint8Array.of(VALUE_FILES_PREFIX), to: Uint8Array.of(VALUE_FILES_PREFIX + 1) };
+    await forEachRow(rows, range, ([key, value]) => {
+      const firstKey = value.length > COUNTS_BYTES ? value.subarray(COUNTS_BYTES) : undefined;
+      table.#add(readUint32(key, 1), readUint32(value, 0), readUint32(value, 4), firstKey);
+    });
     table.#changed.clear();
     return table;
   }

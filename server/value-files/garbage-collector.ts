@@ -28,13 +28,11 @@ export class GarbageCollector {
   #lastRemoval: Promise<void> = Promise.resolve();
   /** The removals that wait for open scans. */
   readonly #deferredRemovals = new Set<Promise<void>>();
-  readonly #stopped = Promise.withResolvers<void>();
   #isCheckQueued = false;
   /** The file table's `changedBytes` at the last check. */
   #checkedBytes = -Infinity;
   /** The size of the row store when it was last measured. */
   #rowStoreBytes = 0;
-  #isStopped = false;
 
   constructor(components: StoreComponents, table: FileTable) {
     this.#components = components;
@@ -46,7 +44,7 @@ export class GarbageCollector {
   onWritten(): void {
     const { onFailure, limits } = this.#components.options;
     const { garbageBytes, changedBytes } = this.#table;
-    if (!onFailure || this.#isCheckQueued || this.#isStopped) return;
+    if (!onFailure || this.#isCheckQueued || this.#mover.isStopped) return;
     if (garbageBytes === 0 || changedBytes < this.#checkedBytes + limits.chunkBytes) return;
     this.#isCheckQueued = true;
     this.#checkedBytes = changedBytes;
@@ -103,8 +101,6 @@ export class GarbageCollector {
 
   /** Ends the running task. A file that an open scan still holds stays on the disk until the next start. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#stopped.resolve();
     this.#mover.stop();
     await this.#lastTask;
     await this.#lastRemoval;
@@ -150,7 +146,7 @@ export class GarbageCollector {
       chooseFiles(files, bytes, spaceShare * Math.max(0, (await options.freeBytes()) - options.limits.minFreeBytes));
     // If the space is short, get that of earlier collections back first.
     if (this.#deferredRemovals.size > 0 && (await choose()).size < chooseFiles(files, bytes, Infinity).size)
-      await Promise.race([Promise.all(this.#deferredRemovals), this.#stopped.promise]);
+      await this.#mover.waitUnlessStopped(Promise.all(this.#deferredRemovals));
     const chosen = await choose();
     if (chosen.size === 0) return false;
     await writer.seal(chosen);
@@ -185,7 +181,7 @@ export class GarbageCollector {
     const { reader, options } = this.#components;
     try {
       for (const file of files) {
-        if (this.#isStopped) return;
+        if (this.#mover.isStopped) return;
         await reader.closeFile(file);
         await options.disk.remove(valueFilePath(options.folder, file));
       }
@@ -195,6 +191,6 @@ export class GarbageCollector {
   }
 
   #reportFailure(error: unknown): void {
-    if (!this.#isStopped) this.#components.options.onFailure?.(error);
+    if (!this.#mover.isStopped) this.#components.options.onFailure?.(error);
   }
 }

@@ -1,5 +1,6 @@
 import { bucketRange } from "../backend/buckets.ts";
 import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
+import { ScanBudget } from "../backend/scan-budget.ts";
 import type { RowStore, StoreRow } from "../backend/store.ts";
 import { concatBytes } from "../base/bytes.ts";
 import type { Pins } from "../base/pins.ts";
@@ -11,12 +12,7 @@ import { resolvedBytes, resolveRows, takeRows } from "./value-scan.ts";
 
 /** The bytes of rows that are examined at a time. */
 const SCAN_BYTES = 64 * 1024;
-/**
- * An open scan keeps the old value of each moved row in memory. Once those values reach this size, the mover waits for
- * the scan to end.
- */
-const MAX_BYTES_MOVED_DURING_SCANS = 16 * 1024 * 1024;
-/** The memory that such a row needs in addition to its value. */
+/** The memory that an open scan needs for a moved row, in addition to its old value. */
 const ROW_OVERHEAD_BYTES = 256;
 
 /** The components of a store with value files. */
@@ -49,12 +45,22 @@ export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
  */
 export class RecordMover {
   readonly #components: StoreComponents;
+  readonly #scanBudget: ScanBudget;
   readonly #stopped = Promise.withResolvers<void>();
   #isStopped = false;
-  #bytesMovedDuringScans = 0;
 
   constructor(components: StoreComponents) {
     this.#components = components;
+    this.#scanBudget = new ScanBudget(components.scanPins);
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** Waits for a promise, but only until the mover is stopped. */
+  async waitUnlessStopped(promise: Promise<unknown>): Promise<void> {
+    await Promise.race([promise, this.#stopped.promise]);
   }
 
   /** Moves the records of all matching rows. It ends early if the disk is full, or once it has moved `maxBytes`. */
@@ -104,13 +110,10 @@ export class RecordMover {
   }
 
   async #move(rows: readonly StoreRow[], bytes: number): Promise<boolean> {
-    const { options, reader, writer, scanPins } = this.#components;
+    const { options, reader, writer } = this.#components;
     const keptBytes = rows.reduce((sum, [, value]) => sum + value.length + ROW_OVERHEAD_BYTES, 0);
-    this.#bytesMovedDuringScans = scanPins.count === 0 ? 0 : this.#bytesMovedDuringScans + keptBytes;
-    if (this.#bytesMovedDuringScans > MAX_BYTES_MOVED_DURING_SCANS) {
-      await Promise.race([scanPins.waitForExistingPins(), this.#stopped.promise]);
-      this.#bytesMovedDuringScans = 0;
-    }
+    const scansEnded = this.#scanBudget.charge(keptBytes);
+    if (scansEnded) await this.waitUnlessStopped(scansEnded);
     this.#throwIfStopped();
     if ((await options.freeBytes()) < bytes + options.limits.minFreeBytes) return false;
     const resolved = await resolveRows(rows, reader);

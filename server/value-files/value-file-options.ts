@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import type { Disk } from "../ports/disk.ts";
 import type { RangeReader } from "../ports/range-reader.ts";
 
@@ -48,8 +49,6 @@ export interface ValueFileOptions {
    */
   readonly onFailure: ((error: unknown) => void) | undefined;
 }
-
-export const VALUE_FILE_SUFFIX = ".val";
 
 export function valueFilePath(folder: string, file: number): string {
   return join(folder, `${String(file).padStart(6, "0")}${VALUE_FILE_SUFFIX}`);

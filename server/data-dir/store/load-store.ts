@@ -1,14 +1,11 @@
-import type { Store, StoreRange, StoreRow } from "../../backend/store.ts";
+import type { Store, StoreRow } from "../../backend/store.ts";
 import type { RecoveredState } from "../../apply/state-loader.ts";
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets.ts";
 import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
-import { readAhead } from "./read-ahead.ts";
+import { forEachRow } from "../../backend/read-ahead.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
-
-/** The approximate number of bytes that are read from LevelDB at a time and loaded in one event-loop iteration. */
-const LOAD_SLICE_BYTES = 256 * 1024;
 
 /**
  * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. If the store holds a
@@ -42,13 +39,4 @@ export async function loadStore(
   await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
   await forEachRow(store, { from: laterRecords.from, to: ALL_BUCKETS.to }, loadRow);
   return run(loader.finish(savedIndex));
-}
-
-async function forEachRow(store: Store, range: StoreRange, visit: (row: StoreRow) => void): Promise<void> {
-  const scan = store.scan(range);
-  try {
-    for await (const rows of readAhead(scan, LOAD_SLICE_BYTES)) for (const row of rows) visit(row);
-  } finally {
-    await scan.close();
-  }
 }

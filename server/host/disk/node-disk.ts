@@ -146,20 +146,11 @@ class NodeFile implements DiskFile {
     return callFs<number>("open", this.path, (done) => fs.open(link, O_WRONLY | O_DSYNC, done)).catch(() => undefined);
   }
 
-  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     // The buffer does not come from Buffer's pool, because the caller may keep it. It need not be zeroed, because the
     // result covers only the bytes that were read.
     const buffer = into ?? Buffer.allocUnsafeSlow(length);
-    let filled = 0;
-    while (filled < length) {
-      const from = filled;
-      const count = await callFs<number>("read", this.path, (done) =>
-        fs.read(this.#descriptor, buffer, from, length - from, position + from, done),
-      );
-      if (count === 0) break;
-      filled += count;
-    }
-    return new Uint8Array(buffer.buffer, buffer.byteOffset, filled);
+    return readInto(this.path, this.#descriptor, position, new Uint8Array(buffer.buffer, buffer.byteOffset, length));
   }
 
   async datasync(): Promise<void> {
@@ -239,4 +230,17 @@ export function callFs<T = unknown>(
       else resolve(result as T);
     });
   });
+}
+
+/** Fills `target` from a position in an open file. At the file's end, returns only the filled part. */
+export async function readInto(path: string, descriptor: number, position: number, target: Uint8Array): Promise<Uint8Array> {
+  for (let filled = 0; filled < target.length; ) {
+    const from = filled;
+    const count = await callFs<number>("read", path, (done) =>
+      fs.read(descriptor, target, from, target.length - from, position + from, done),
+    );
+    if (count === 0) return target.subarray(0, filled);
+    filled += count;
+  }
+  return target;
 }

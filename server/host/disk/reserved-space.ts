@@ -6,7 +6,7 @@ import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { after, type RunningTimer } from "../../timers/after.ts";
-import { VALUE_FILE_SUFFIX } from "../../value-files/value-file-options.ts";
+import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
 import { freeBytes } from "./free-space.ts";
 
 /**
@@ -145,8 +145,8 @@ function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
 }
 
 /**
- * Wraps a disk so that a write to the WAL or to a value file that hits a full disk releases the reserved space and is retried. A failed sync is
- * never retried. Writes to an incoming snapshot fail before the disk is full.
+ * Wraps a disk so that a write to the WAL or to a value file that hits a full disk releases the reserved space and is
+ * retried. A failed sync is never retried. Writes to an incoming snapshot fail before the disk is full.
  */
 export function diskWithReserve(disk: Disk, reservedSpace: Pick<ReservedSpace, "release">): Disk {
   return {

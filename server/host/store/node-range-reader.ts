@@ -3,7 +3,7 @@ import { Pins } from "../../base/pins.ts";
 import { storeClosedError } from "../../ports/disk-error.ts";
 import type { FileRange, RangeReader } from "../../ports/range-reader.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
-import { callFs } from "../disk/node-disk.ts";
+import { callFs, readInto } from "../disk/node-disk.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 import { ReadThread, type DescriptorRange } from "./read-thread.ts";
 
@@ -92,23 +92,11 @@ async function readInPool(ranges: readonly DescriptorRange[], results: Uint8Arra
       const range = ranges[index] as DescriptorRange;
       const target = new Uint8Array(buffer, offset, range.length);
       offset += range.length;
-      results[index] = await poolReads.run(() => readRange(range, target));
+      results[index] = await poolReads.run(() => readInto(range.path, range.descriptor, range.position, target));
     }
   };
   if (remaining.length === 1) return readNextRanges();
   // No read may be in progress when this function rejects, because the caller may then close the files.
   const outcomes = await Promise.allSettled(remaining.slice(0, MAX_POOL_READS).map(readNextRanges));
   for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-}
-
-async function readRange({ path, descriptor, position }: DescriptorRange, target: Uint8Array): Promise<Uint8Array> {
-  for (let filled = 0; filled < target.length;) {
-    const from = filled;
-    const count = await callFs<number>("read", path, (done) =>
-      fs.read(descriptor, target, from, target.length - from, position + from, done),
-    );
-    if (count === 0) return target.subarray(0, filled);
-    filled += count;
-  }
-  return target;
 }

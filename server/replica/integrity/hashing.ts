@@ -9,7 +9,7 @@ import { encodeRevision } from "../../backend/revision.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
-import { readAhead } from "../../data-dir/store/read-ahead.ts";
+import { readAhead } from "../../backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";

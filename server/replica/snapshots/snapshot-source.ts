@@ -12,7 +12,7 @@ import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-lay
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
-import { readAhead } from "../../data-dir/store/read-ahead.ts";
+import { readAhead } from "../../backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";

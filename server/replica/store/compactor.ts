@@ -1,21 +1,16 @@
 import type { CompactionJob } from "../../mvcc/mvcc.ts";
-import { recordBytes, type KeyVersion } from "../../mvcc/key-version.ts";
+import { recordBytes } from "../../mvcc/key-version.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Hashing } from "../integrity/hashing.ts";
 import { NodeStats } from "../node-stats.ts";
 import { nextIteration, pause } from "../../ports/pause.ts";
+import { ScanBudget } from "../../backend/scan-budget.ts";
 import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
-
-/**
- * The number of bytes that compactions may delete while a snapshot or a hash is scanning the store. Beyond this limit,
- * compactions wait for the scan to finish.
- */
-const MAX_BYTES_DELETED_DURING_SCANS = 16 * 1024 * 1024;
 
 /**
  * A slice of the hash with this many rows takes milliseconds, so the compaction pauses after it. A request needs several
@@ -57,13 +52,14 @@ export interface CompactorOptions {
  */
 export class Compactor {
   readonly #options: CompactorOptions;
+  readonly #scanBudget: ScanBudget;
   readonly #stats: NodeStats;
   #isRunning = false;
-  #bytesDeletedDuringScans = 0;
   #waiters: { readonly revision: Revision; readonly resolve: () => void }[] = [];
 
   constructor(options: CompactorOptions) {
     this.#options = options;
+    this.#scanBudget = new ScanBudget(options.scanPins);
     this.#stats = options.stats ?? new NodeStats();
   }
 
@@ -115,18 +111,6 @@ export class Compactor {
     }
   }
 
-  /**
-   * Counts rows that are about to be deleted while scans are open. Returns whether the limit is exceeded, so that those
-   * scans must finish first.
-   */
-  #mustWaitForScans(rows: readonly KeyVersion[]): boolean {
-    this.#bytesDeletedDuringScans =
-      this.#options.scanPins.count === 0 ? 0 : this.#bytesDeletedDuringScans + recordBytes(rows);
-    if (this.#bytesDeletedDuringScans <= MAX_BYTES_DELETED_DURING_SCANS) return false;
-    this.#bytesDeletedDuringScans = 0;
-    return true;
-  }
-
   #pauseAfterHashing(rows: number): Promise<void> | undefined {
     return rows >= LONG_SLICE_ROWS ? pause(this.#options.clock, HASH_PAUSE_MS) : undefined;
   }
@@ -154,7 +138,8 @@ export class Compactor {
     let sliceStartMs = clock.monotonicMs();
     for (const rows of machine.mvcc.compactionSlices(job)) {
       compaction.indexPauseMs.observe(clock.monotonicMs() - sliceStartMs);
-      if (this.#mustWaitForScans(rows)) await this.#options.scanPins.waitForExistingPins();
+      const scansEnded = this.#scanBudget.charge(recordBytes(rows));
+      if (scansEnded) await scansEnded;
       if (replica.machine !== machine) return;
       const indexedMs = clock.monotonicMs();
       machine.mvcc.deleteRows(rows);

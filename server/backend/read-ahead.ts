@@ -1,5 +1,7 @@
-import type { StoreRow, StoreScan } from "../../backend/store.ts";
+import type { RowStore, StoreRange, StoreRow, StoreScan } from "./store.ts";
 
+/** The approximate number of bytes that `forEachRow` reads at a time and visits in one event-loop iteration. */
+const VISIT_BYTES = 256 * 1024;
 /** The mean size from which the rows of a batch count as large. */
 const LARGE_ROW_BYTES = 2048;
 
@@ -25,5 +27,19 @@ export async function* readAhead(
       await settled;
     }
     rows = await next;
+  }
+}
+
+/** Visits the rows of a range in order. */
+export async function forEachRow(
+  store: Pick<RowStore, "scan">,
+  range: StoreRange,
+  visit: (row: StoreRow) => void,
+): Promise<void> {
+  const scan = store.scan(range);
+  try {
+    for await (const rows of readAhead(scan, VISIT_BYTES)) for (const row of rows) visit(row);
+  } finally {
+    await scan.close();
   }
 }
