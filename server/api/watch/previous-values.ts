@@ -67,7 +67,7 @@ export class PreviousValues {
     const otherLoad = this.#loads.get(revision);
     if (otherLoad && !this.#isSmall(events, from)) return otherLoad.then(() => this.#read(events, tryReserve, from));
     const result = this.#read(events, tryReserve, from);
-    if (result instanceof Promise) {
+    if (result instanceof Promise && !otherLoad) {
       const forget = (): boolean => this.#loads.delete(revision);
       this.#loads.set(revision, result.then(forget, forget));
     }

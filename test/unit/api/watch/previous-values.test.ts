@@ -94,6 +94,25 @@ test("a watcher with little to load does not wait for another watcher of the rev
   expect(reads.mostAtOnce).toBe(2);
 });
 
+test("a small load that ends first leaves later watchers waiting for the large load of its revision", async () => {
+  const member = new TestMachine();
+  member.put("k-large", "v".repeat(70_000));
+  member.put("k-small", "v");
+  member.delete("k", "l");
+  const finishReads: (() => void)[] = [];
+  const previousValues = PreviousValues.of({
+    machine: member.machine,
+    read: (work: Fetching<unknown>) => new Promise((resolve) => finishReads.push(() => resolve(member.run(work)))),
+  } as unknown as Node);
+  const load = async (key: string) => previousValues.load([deleteEvent(bytes(key), 4)], () => true);
+  void load("k-large");
+  const small = load("k-small");
+  finishReads[1]?.();
+  await small;
+  void load("k-large");
+  expect(finishReads).toHaveLength(2);
+});
+
 test("a put and a deletion of one key in one revision stay separate events with the same previous value", () => {
   const { load, readEvents } = memberWith(["key"], ["before", "after"]);
   const events = [...readEvents(), deleteEvent(bytes("key"), 3)];
