@@ -59,7 +59,12 @@ export interface ServiceAuth {
 }
 
 /** Returns the methods of every service that a member offers to clients. */
-export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceAuth, policy?: ActivePolicy): readonly BoundMethod[] {
+export function clientServices(
+  node: Node,
+  limits: ServiceLimits,
+  auth: ServiceAuth,
+  policy?: ActivePolicy,
+): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
   const ids = new IdGenerator(node.selfId, node.clock.unixMs());

@@ -60,7 +60,8 @@ function* branchGrowth(sources: GrowthSources, branch: readonly RequestOp[], pac
   const total: GrowthByAccount = new Map();
   for (const { request } of branch) {
     if (request.case === "requestPut") addGrowth(total, putGrowth(sources, request.value));
-    else if (request.case === "requestTxn") addGrowth(total, (yield* largerBranch(sources, request.value, pace)).values());
+    else if (request.case === "requestTxn")
+      addGrowth(total, (yield* largerBranch(sources, request.value, pace)).values());
     if (pace.shouldYield(request.case === "requestPut" ? keyUnits(request.value.key.length) : 1)) yield;
   }
   return total;

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
+import { decodePolicy } from "../../server/config/sources/decode-policy.ts";
 import { isObject } from "../support/fake-kube/json-object.ts";
 import { manualPages } from "../support/manual.ts";
 import { template } from "./chart/helm.ts";
@@ -21,19 +22,26 @@ const MINIMAL_MANIFESTS = {
 };
 
 /**
- * Checks each YAML block of the docs. The API server must accept a block of objects, and the chart must accept a block
- * of Helm values.
+ * Checks each YAML block of the docs. The API server must accept a block of objects, the chart a block of Helm values,
+ * and the server a policy file.
  */
 export function checkManual(server, verdicts) {
   let count = 0;
   for (const { path, blocks } of manualPages()) {
     for (const [index, { text }] of blocks.filter(({ language }) => language === "yaml").entries()) {
-      const result = text.startsWith("# values.yaml") ? renderChart(text) : createDryRun(server, text);
+      const result = checkExample(server, text);
       verdicts.check(result.isDone, `${path}, example ${index + 1}${result.isDone ? "" : `: ${result.text}`}`);
       count++;
     }
   }
   verdicts.check(count > 20, `the docs have ${count} YAML examples`);
+}
+
+function checkExample(server, text) {
+  if (text.startsWith("# values.yaml")) return renderChart(text);
+  if (!text.startsWith("# policy.yaml")) return createDryRun(server, text);
+  const policy = decodePolicy(Buffer.from(text));
+  return { isDone: policy.ok, text: policy.ok ? "" : policy.reason };
 }
 
 function createDryRun(server, text) {

@@ -12,7 +12,9 @@ export function registerTenantMetrics(policy: ActivePolicy, metrics: Metrics): v
   const series = (read: (account: Account) => readonly LabeledValue[]) => (): readonly LabeledValue[] =>
     exportedAccounts(policy.accounts).flatMap(read);
   const usage = (quota: "keys" | "bytes") =>
-    series((account) => (account.scope === "prefix" ? [{ labels: { prefix: account.name }, value: account[quota] }] : []));
+    series((account) =>
+      account.scope === "prefix" ? [{ labels: { prefix: account.name }, value: account[quota] }] : [],
+    );
   registerRows(metrics, {
     gauges: [
       ["kvorum_tenant_keys", "The number of keys under a prefix.", usage("keys")],

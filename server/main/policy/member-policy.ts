@@ -44,7 +44,10 @@ export class MemberPolicy {
   }
 
   /** Resolves with undefined if the member has no policy file. Rejects if the file is invalid. */
-  static async load({ policyFile: path }: Pick<Config, "policyFile">, logger: Logger): Promise<MemberPolicy | undefined> {
+  static async load(
+    { policyFile: path }: Pick<Config, "policyFile">,
+    logger: Logger,
+  ): Promise<MemberPolicy | undefined> {
     if (path === undefined) return undefined;
     const version = await fileVersion(path);
     const file = await readPolicyFile(path);

@@ -9,7 +9,7 @@ const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8
   .split("\n");
 
 describe("the table of options", () => {
-  test("has exactly the 136 flags of etcd 3.6, four of our own, config-file and version", () => {
+  test("has exactly the 136 flags of etcd 3.6, our own, config-file and version", () => {
     expect(etcdFlags).toHaveLength(136);
     expect(ALL_FLAGS.map(({ name }) => name).toSorted()).toEqual(
       [
@@ -18,6 +18,7 @@ describe("the table of options", () => {
         "connection-threads",
         "value-cache-bytes",
         "value-files",
+        "policy-file",
         "config-file",
         "version",
       ].toSorted(),
@@ -27,7 +28,14 @@ describe("the table of options", () => {
   test("lists every flag of etcd once under a heading", () => {
     const listed = OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name));
     expect(listed.toSorted()).toEqual(
-      [...etcdFlags, "compatibility", "connection-threads", "value-cache-bytes", "value-files"].toSorted(),
+      [
+        ...etcdFlags,
+        "compatibility",
+        "connection-threads",
+        "value-cache-bytes",
+        "value-files",
+        "policy-file",
+      ].toSorted(),
     );
   });
 
