@@ -7,7 +7,7 @@ import { LONG_SIMULATIONS } from "./tools/suites.ts";
  */
 const SHARED_PROCESS_TESTS = [
   "test/unit/{api,apply,auth,backend,base,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
-  "test/unit/{proto,raft,replica,scheduling,snapshot,data-dir,wal}/**/*.test.ts",
+  "test/unit/{policy,proto,raft,replica,scheduling,snapshot,data-dir,wal}/**/*.test.ts",
   "test/unit/operator/{plan,resources,types}/**/*.test.ts",
   "test/simulation/{raft,cluster}/**/*.test.ts",
 ];
