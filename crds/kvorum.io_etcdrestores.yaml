@@ -1160,6 +1160,114 @@ spec:
                         enabled:
                           type: boolean
                           description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.
+                    limits:
+                      type: array
+                      description: Quotas and rate limits for key prefixes and users. An entry without limits only measures usage. The first entry here or in audit.rules restarts the members once, and later changes restart nothing. See docs/operator/tenants.md.
+                      maxItems: 2000
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        properties:
+                          prefix:
+                            type: string
+                            maxLength: 256
+                            x-kubernetes-validations:
+                              - rule: "!self.endsWith('*')"
+                                message: "a prefix is not a pattern: remove the *"
+                            description: Applies the limits to all keys with this prefix together. If prefixes nest, every entry applies.
+                          eachUnder:
+                            type: string
+                            description: Gives each tenant under this prefix its own limits. With /tenants/, the tenants are /tenants/a/, /tenants/b/ and so on. An entry for a tenant's prefix replaces these limits for that tenant.
+                            maxLength: 256
+                            x-kubernetes-validations:
+                              - rule: self.endsWith('/')
+                                message: eachUnder must end with a slash, as in /tenants/
+                          user:
+                            type: string
+                            minLength: 1
+                            maxLength: 256
+                            description: Applies the limits to the requests of this etcd user. It needs no EtcdUser.
+                          bytes:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 0
+                            description: The quota on the size of the current keys and values, such as 500Mi. History does not count.
+                          keys:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 0
+                            description: The quota on the number of keys.
+                          requestsPerSecond:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 1
+                            description: The rate of requests that each member accepts.
+                          readBytesPerSecond:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 1
+                            description: The rate at which each member returns data, such as 10Mi.
+                          writeBytesPerSecond:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 1
+                            description: The rate at which each member accepts writes, such as 1Mi.
+                          watches:
+                            x-kubernetes-int-or-string: true
+                            maxLength: 32
+                            pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                            minimum: 0
+                            description: The maximum number of open watches on each member.
+                        x-kubernetes-validations:
+                          - rule: "(has(self.prefix) ? 1 : 0) + (has(self.eachUnder) ? 1 : 0) + (has(self.user) ? 1 : 0) == 1"
+                            message: set exactly one of prefix, eachUnder and user
+                          - rule: "!has(self.user) || !(has(self.bytes) || has(self.keys))"
+                            message: "bytes and keys cannot apply to a user: set them in an entry for the user's prefix"
+                    audit:
+                      type: object
+                      description: The audit log, which each member writes to its standard output. See docs/operator/tenants.md.
+                      properties:
+                        rules:
+                          type: array
+                          description: The calls to record. A call is recorded once if it matches all fields of any rule.
+                          maxItems: 100
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required:
+                              - operations
+                            properties:
+                              prefix:
+                                type: string
+                                maxLength: 256
+                                x-kubernetes-validations:
+                                  - rule: "!self.endsWith('*')"
+                                    message: "a prefix is not a pattern: remove the *"
+                                description: Matches only calls that concern a key with this prefix.
+                              user:
+                                type: string
+                                minLength: 1
+                                maxLength: 256
+                                description: Matches only the calls of this etcd user.
+                              operations:
+                                type: array
+                                description: The kinds of call to record.
+                                minItems: 1
+                                maxItems: 5
+                                x-kubernetes-list-type: set
+                                items:
+                                  type: string
+                                  enum:
+                                    - Read
+                                    - Write
+                                    - Admin
+                                    - Login
+                                    - Denied
                     deletionPolicy:
                       type: string
                       description: What happens to the data when this object is deleted. Retain keeps the members' PVCs, Delete deletes them, and SnapshotThenDelete deletes them after a final backup.

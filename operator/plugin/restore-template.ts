@@ -48,6 +48,8 @@ export function restoreTemplate(
     access,
     tls: mode && { mode },
     auth,
+    limits: spec.limits,
+    audit: spec.audit,
   } satisfies Record<Exclude<keyof EtcdClusterSpec, OmittedField>, unknown>;
 }
 

@@ -37,6 +37,13 @@ const FULL_CLUSTER_SPEC = {
       { name: "log-level", value: "debug" },
     ],
   },
+  limits: [
+    { prefix: "", keys: "1M" },
+    { prefix: "/a/", bytes: 0, watches: 0 },
+    { eachUnder: "/tenants/", bytes: "1.5Gi", writeBytesPerSecond: "0.5Mi" },
+    { user: "shop", requestsPerSecond: 500, readBytesPerSecond: 5_000_000_000 },
+  ],
+  audit: { rules: [{ prefix: "/config/", user: "shop", operations: ["Write", "Denied"] }, { operations: ["Admin"] }] },
   resources: { requests: { cpu: "500m", memory: "1Gi" }, limits: { cpu: 2, memory: "2Gi" } },
   scheduling: {
     podAntiAffinity: "Required",

@@ -11,6 +11,7 @@ import { Verdicts } from "../support/verdicts.ts";
 import { INVALID_UPDATES, type InvalidUpdateRow } from "./crd-validation-changed.ts";
 import { checkExtraArgs } from "./crd-validation-flags.ts";
 import { INVALID, type InvalidRow } from "./crd-validation-invalid.ts";
+import { checkLargestPolicy, checkPolicyFlags, INVALID_POLICIES } from "./crd-validation-policy.ts";
 import { INVALID_STORES } from "./crd-validation-stores.ts";
 import { VALID } from "./crd-validation-valid.ts";
 import { cluster, restore, schedule, type Manifest } from "./crd-validation-manifests.ts";
@@ -44,10 +45,12 @@ await verdicts.conclude(async () => {
   const server = await BareApiServer.start();
   try {
     await install(server);
-    for (const row of [...INVALID, ...INVALID_STORES]) checkRejected(server, row);
+    for (const row of [...INVALID, ...INVALID_STORES, ...INVALID_POLICIES]) checkRejected(server, row);
     for (const [title, manifest] of VALID) checkAccepted(server, title, manifest);
     for (const row of INVALID_UPDATES) checkUpdateRejected(server, row);
     checkExtraArgs(server, verdicts);
+    checkPolicyFlags(server, verdicts);
+    checkLargestPolicy(server, verdicts);
     checkSizeRevert(server);
     checkRenewal(server);
     checkReservedName(server);

@@ -17,6 +17,9 @@ type UnhashedField =
   | "auth"
   | "bootstrap"
   | "recovery"
+  // `templateChange` separately compares whether the pods mount a policy. Its entries must restart nothing.
+  | "limits"
+  | "audit"
   // These do not affect the template.
   | "replicas"
   | "maintenance"

@@ -1,4 +1,4 @@
-import type { Schema } from "../schema/schema.ts";
+import type { Rule, Schema } from "../schema/schema.ts";
 
 /** The server flags that have their own field in the spec, mapped to that field. */
 const SPEC_FIELD_BY_FLAG = {
@@ -87,3 +87,17 @@ export const EXTRA_ARGS = {
     ],
   },
 } as const satisfies Schema;
+
+const hasPolicyFlag = (object: string): string =>
+  `(has(${object}.spec.server.extraArgs) && ${object}.spec.server.extraArgs.exists(a, a.name in ['policy-file', 'audit-log-file']))`;
+
+/**
+ * Reject the flags of the policy in a new cluster, which has no status yet, and in an update that adds them. A stored
+ * cluster that has them stays writable, so that the operator can still update its status.
+ */
+export const POLICY_FLAG_RULES: readonly Rule[] = ["has(self.status)", hasPolicyFlag("oldSelf")].map((exemption) => ({
+  rule: `!${hasPolicyFlag("self")} || ${exemption}`,
+  message:
+    "--policy-file and --audit-log-file are managed by the operator: remove them, and use spec.limits and spec.audit",
+  fieldPath: ".spec.server.extraArgs",
+}));

@@ -3,6 +3,7 @@ import { AUTH, AUTH_REQUIRES_TLS_RULE } from "../cluster-spec/auth-schema.ts";
 import { MAINTENANCE } from "../cluster-spec/maintenance-schema.ts";
 import { IMAGE } from "../cluster-spec/member-image-schema.ts";
 import { POD_METADATA } from "../cluster-spec/pod-metadata-schema.ts";
+import { AUDIT, LIMITS } from "../cluster-spec/policy-schema.ts";
 import { referenceTo } from "../schema/reference.ts";
 import { RESOURCES, SCHEDULING } from "../cluster-spec/scheduling-schema.ts";
 import type { FromSchema, InputOf, Rule, Schema } from "../schema/schema.ts";
@@ -179,6 +180,8 @@ export const ETCD_CLUSTER_TEMPLATE = {
     access: ACCESS,
     tls: TLS,
     auth: AUTH,
+    limits: LIMITS,
+    audit: AUDIT,
     deletionPolicy: {
       type: "string",
       description:

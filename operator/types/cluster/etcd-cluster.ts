@@ -6,6 +6,7 @@ import { AGE_COLUMN, conditionColumn } from "../kind.ts";
 import type { KindDefinition } from "../kind.ts";
 import { nameRule } from "../schema/name-rule.ts";
 import type { CustomResource } from "../object-meta.ts";
+import { POLICY_FLAG_RULES } from "../cluster-spec/server-flags.ts";
 import { STORAGE_DOWNGRADE_RULE } from "../cluster-spec/server-schema.ts";
 import type { Rule } from "../schema/schema.ts";
 import { DATA_FITS_RULE, NO_VOLUME_SHRINK_RULE } from "../cluster-spec/storage-schema.ts";
@@ -73,6 +74,7 @@ export const ETCD_CLUSTER: KindDefinition = {
       NO_VOLUME_SHRINK_RULE,
       DATA_FITS_RULE,
       STORAGE_DOWNGRADE_RULE,
+      ...POLICY_FLAG_RULES,
     ],
   },
   columns: [
