@@ -92,6 +92,12 @@ export class Access {
     return result;
   }
 
+  /** Returns the user that the call's certificate names, whether or not auth is enabled. */
+  certificateUser(call: CallContext): string | undefined {
+    const isTrusted = this.#options.trustsCertificates && call.metadata(PROXY_KEY) === undefined;
+    return isTrusted ? call.peerCommonName() : undefined;
+  }
+
   async #callerByToken(token: string): Promise<Caller> {
     const caller = await this.#resolveToken(token);
     if (caller) return caller;
@@ -114,10 +120,8 @@ export class Access {
   }
 
   #callerByCertificate(call: CallContext): Caller | undefined {
-    const { node, trustsCertificates } = this.#options;
-    if (!trustsCertificates || call.metadata(PROXY_KEY) !== undefined) return undefined;
-    const username = call.peerCommonName();
-    return username === undefined ? undefined : { username, revision: node.machine.auth.revision };
+    const username = this.certificateUser(call);
+    return username === undefined ? undefined : { username, revision: this.#options.node.machine.auth.revision };
   }
 }
 

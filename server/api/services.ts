@@ -37,6 +37,8 @@ import { lockService } from "./concurrency/lock-service.ts";
 import { maintenanceService } from "./admin/maintenance-service.ts";
 import { membershipService } from "./admin/membership-service.ts";
 import { encodeSnapshotResponse } from "./admin/snapshot-encoding.ts";
+import { limitRates } from "./policy/limit-rates.ts";
+import { RequestLimiter } from "./policy/request-limiter.ts";
 import { requireLeader } from "./require-leader.ts";
 import { ServingState } from "./admin/serving-state.ts";
 import { sharedWatchEncoder, watchEncoder } from "./watch/watch-encoding.ts";
@@ -71,7 +73,9 @@ export function clientServices(
   const serving = new ServingState();
   const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps }, policy);
   const lease = leaseService(node, access, () => ids.next());
-  return requireLeader(node, [
+  const limiter = policy && new RequestLimiter(node, access, policy);
+  const watchLimits = { fragmentBytes: limits.watchFragmentBytes, progressIntervalMs: limits.watchProgressIntervalMs };
+  const methods = [
     ...bindService(KV, kv, {
       "/etcdserverpb.KV/Put": { decode: decodePut, encode: (response) => encodePutResponse(response as PutResponse) },
       "/etcdserverpb.KV/Range": { decode: decodeRange, encode: wireResponseEncoder(RangeResponseSchema) },
@@ -83,14 +87,9 @@ export function clientServices(
         encode: wireResponseEncoder(TxnResponseSchema),
       },
     }),
-    ...bindService(
-      Watch,
-      watchService(node, access, {
-        fragmentBytes: limits.watchFragmentBytes,
-        progressIntervalMs: limits.watchProgressIntervalMs,
-      }),
-      { "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeShared: sharedWatchEncoder } },
-    ),
+    ...bindService(Watch, watchService(node, access, watchLimits, limiter), {
+      "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeShared: sharedWatchEncoder },
+    }),
     ...bindService(Lease, lease, {
       "/etcdserverpb.Lease/LeaseLeases": { encode: wireResponseEncoder(LeaseLeasesResponseSchema) },
       "/etcdserverpb.Lease/LeaseTimeToLive": { encode: wireResponseEncoder(LeaseTimeToLiveResponseSchema) },
@@ -104,5 +103,6 @@ export function clientServices(
     ...bindService(Membership, membershipService(node, access)),
     ...bindService(Auth, authService({ node, access, hasher })),
     ...bindService(Health, healthService(serving)),
-  ]);
+  ];
+  return requireLeader(node, limitRates(node, limiter, methods));
 }

@@ -16,6 +16,9 @@ export type Fault =
   | "no-space"
   /** A write would exceed a quota of the policy file. */
   | "quota-exceeded"
+  /** A request exceeds a rate limit of the policy file, or a watch exceeds its limit on watches. */
+  | "rate-limited"
+  | "too-many-watches"
   | "lease-not-found"
   | "lease-exist"
   | "lease-ttl-too-large"

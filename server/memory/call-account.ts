@@ -55,6 +55,14 @@ export class CallAccount implements CallMemory {
     return this.#isClosed || this.#connection.isClosed;
   }
 
+  get chargedBytes(): number {
+    return this.#chargedBytes;
+  }
+
+  get reservedBytes(): number {
+    return this.#reservedBytes;
+  }
+
   charge(bytes: number): void {
     if (this.#isClosed) return;
     this.#chargedBytes += bytes;

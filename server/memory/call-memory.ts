@@ -15,6 +15,9 @@ export interface CallMemory {
    * it.
    */
   readonly isClosed: boolean;
+  /** The bytes that are currently charged to the call, and those that are reserved for it. */
+  readonly chargedBytes: number;
+  readonly reservedBytes: number;
   /**
    * Charges the call for bytes that are already allocated, such as requests and watchers. A negative number releases
    * them.

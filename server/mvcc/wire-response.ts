@@ -23,6 +23,11 @@ export abstract class WireResponse {
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
+  /** The size of the encoded message. Read it before `takeEncoded`, and for a large response after `encode`. */
+  get byteLength(): number {
+    return this.#encoded?.length ?? runToCompletion(this.measure());
+  }
+
   /**
    * Returns the encoded message. The caller owns the buffer and may return it to the pool with `releaseBuffer`. A large
    * response cannot be read afterwards.

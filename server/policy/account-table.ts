@@ -109,6 +109,7 @@ export class AccountTable {
     previous.dropUnusedTenants();
     for (const { scope, name, prefix, activity } of [...previous.namedAccounts(), ...previous.tenantAccounts()]) {
       const heir = scope === "user" ? this.forUser(name) : this.forKey(prefix).find((next) => next.name === name);
+      activity.setLimits(heir?.limits ?? {});
       if (heir) heir.activity = activity;
     }
   }

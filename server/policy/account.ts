@@ -16,13 +16,14 @@ export class Account {
   keys = 0;
   /** The total `payloadBytes` of those keys. */
   bytes = 0;
-  activity = new Activity();
+  activity: Activity;
 
   private constructor(scope: "prefix" | "user", name: string, prefix: ByteString, limits: Limits) {
     this.scope = scope;
     this.name = name;
     this.prefix = prefix;
     this.limits = limits;
+    this.activity = new Activity(limits);
   }
 
   static forPrefix(prefix: ByteString, limits: Limits): Account {

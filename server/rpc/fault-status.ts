@@ -19,6 +19,8 @@ export const faultStatus = {
   "no-space": [Code.RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded"],
   // Specific to Kvorum. It avoids the message of "no-space", to which tools react by compacting the whole cluster.
   "quota-exceeded": [Code.RESOURCE_EXHAUSTED, "kvorum: quota exceeded"],
+  "rate-limited": [Code.RESOURCE_EXHAUSTED, "kvorum: rate limit exceeded"],
+  "too-many-watches": [Code.RESOURCE_EXHAUSTED, "kvorum: watch limit exceeded"],
   "lease-not-found": [Code.NOT_FOUND, "etcdserver: requested lease not found"],
   "lease-exist": [Code.FAILED_PRECONDITION, "etcdserver: lease already exists"],
   "lease-ttl-too-large": [Code.OUT_OF_RANGE, "etcdserver: too large lease TTL"],

@@ -52,3 +52,15 @@ export const CONNECTION_INPUT_MS = 3;
 
 /** The time slice for applying committed entries. A longer slice would delay heartbeats and responses. */
 export const APPLY_SLICE_MS = 4;
+
+/** A rate limit saves up its unused amount for at most this long, which allows a burst. */
+export const RATE_BURST_SECONDS = 1;
+/**
+ * The maximum time that a request waits for its rate limits. It is below the 5 seconds after which etcdctl and our own
+ * client time out, so that their users see the reason.
+ */
+export const MAX_RATE_WAIT_MS = 4000;
+/** The maximum number of requests that wait for one rate limit. */
+export const MAX_RATE_WAITERS = 1000;
+/** The maximum number of waiters that one rate limit resumes in one iteration. */
+export const MAX_RESUMED_RATE_WAITERS = 32;

@@ -1,6 +1,7 @@
 import type { AccountTable } from "../../policy/account-table.ts";
 import type { Account } from "../../policy/account.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
+import type { Activity } from "../../policy/activity.ts";
 import type { LabeledValue, Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "../telemetry/metric-rows.ts";
 
@@ -15,11 +16,17 @@ export function registerTenantMetrics(policy: ActivePolicy, metrics: Metrics): v
     series((account) =>
       account.scope === "prefix" ? [{ labels: { prefix: account.name }, value: account[quota] }] : [],
     );
+  // Series that are zero are left out, because most of 1,000 tenants are never delayed and many have no watches.
+  const traffic = (read: (activity: Activity) => number) =>
+    series(({ scope, name, activity }) =>
+      read(activity) > 0 ? [{ labels: { [scope]: name }, value: read(activity) }] : [],
+    );
   registerRows(metrics, {
     gauges: [
       ["kvorum_tenant_keys", "The number of keys under a prefix.", usage("keys")],
       ["kvorum_tenant_bytes", "The size of the current keys and values under a prefix.", usage("bytes")],
       ["kvorum_tenant_limit", "A limit of a prefix or a user.", series((account) => byLimit(account, account.limits))],
+      ["kvorum_tenant_watches", "The number of open watches on this member.", traffic(({ watches }) => watches)],
       [
         "kvorum_policy_too_many_tenants",
         "1 if some tenants share one account, because there are more than the maximum.",
@@ -27,6 +34,31 @@ export function registerTenantMetrics(policy: ActivePolicy, metrics: Metrics): v
       ],
     ],
     counters: [
+      [
+        "kvorum_tenant_requests_total",
+        "The total number of requests that this member admitted.",
+        traffic(({ requests }) => requests),
+      ],
+      [
+        "kvorum_tenant_read_bytes_total",
+        "The total size of the responses and watch events.",
+        traffic(({ readBytes }) => readBytes),
+      ],
+      [
+        "kvorum_tenant_written_bytes_total",
+        "The total size of the keys and values in the admitted writes.",
+        traffic(({ writtenBytes }) => writtenBytes),
+      ],
+      [
+        "kvorum_tenant_delayed_requests_total",
+        "The total number of requests that waited for a rate limit.",
+        traffic(({ delayedRequests }) => delayedRequests),
+      ],
+      [
+        "kvorum_tenant_delay_seconds_total",
+        "The total time that requests waited for a rate limit.",
+        traffic(({ delayMs }) => delayMs / 1000),
+      ],
       [
         "kvorum_tenant_refused_requests_total",
         "The total number of requests that this member refused, by the limit that they exceeded.",

@@ -34,10 +34,10 @@ export async function writeWithinQuota<T extends ResponseMessage>(
   const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
   if (isExempt(node, call, caller ?? ANONYMOUS_CALLER)) return writeAs<T>(node, caller, call, command);
   for (let hasCaughtUp = false; ; hasCaughtUp = true) {
-    const measured = measureGrowth(sources, call, command);
+    // A caller without permission must neither learn nor reserve another tenant's quota, nor create an account.
+    const denial = caller && findDenial(node, caller, command);
+    const measured = denial ? [] : measureGrowth(sources, call, command);
     const growths = measured instanceof Promise ? await measured : measured;
-    // A caller without permission must neither learn nor reserve another tenant's quota.
-    const denial = caller && growths.length > 0 ? findDenial(node, caller, command) : undefined;
     const excess = findExcess(growths);
     if (hasCaughtUp && denial) throw denial;
     if (hasCaughtUp && excess) throw refuseExcess(excess);

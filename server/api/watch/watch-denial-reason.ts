@@ -12,6 +12,8 @@ const CODE_NAMES = {
   "auth-old-revision": "InvalidArgument",
   "user-empty": "InvalidArgument",
   "permission-denied": "PermissionDenied",
+  "rate-limited": "ResourceExhausted",
+  "too-many-watches": "ResourceExhausted",
 } as const;
 
 /**
@@ -40,7 +42,13 @@ async function checkWatchPermission(
     return undefined;
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;
-    const fault = error.fault in CODE_NAMES ? (error.fault as keyof typeof CODE_NAMES) : "permission-denied";
-    return `rpc error: code = ${CODE_NAMES[fault]} desc = ${faultStatus[fault][1]}`;
+    return watchRefusalReason(error);
   }
+}
+
+/** Returns the cancel reason of a watch that is refused with this error. */
+export function watchRefusalReason(error: DomainError): string {
+  const fault = error.fault in CODE_NAMES ? (error.fault as keyof typeof CODE_NAMES) : "permission-denied";
+  const detail = error.detail === undefined ? "" : ` ${error.detail}`;
+  return `rpc error: code = ${CODE_NAMES[fault]} desc = ${faultStatus[fault][1]}${detail}`;
 }

@@ -3,18 +3,26 @@ import type { Watch, WatchCreateRequest, WatchRequest, WatchResponse } from "../
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Access } from "../access.ts";
+import type { RequestLimiter } from "../policy/request-limiter.ts";
 import { refuseOnLearner } from "../refusals.ts";
+import { WatchAdmitter } from "./watch-admitter.ts";
 import { watchDenialReason } from "./watch-denial-reason.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** etcd's Watch service. One gRPC stream carries any number of watchers. */
-export function watchService(node: Node, access: Access, limits: WatchLimits): Implementation<typeof Watch> {
+export function watchService(
+  node: Node,
+  access: Access,
+  limits: WatchLimits,
+  limiter?: RequestLimiter,
+): Implementation<typeof Watch> {
   return {
     async watch(call) {
       refuseOnLearner(node);
       const stream = new WatchStream(node, call, limits);
-      const serving = serve(stream, call, (request) => watchDenialReason(node, access, call, request));
+      const admitter = limiter && new WatchAdmitter(limiter, stream, call);
+      const serving = serve(stream, call, (request) => watchDenialReason(node, access, call, request), admitter);
       try {
         await Promise.race([serving, stream.closed]);
       } finally {
@@ -39,13 +47,18 @@ async function serve(
   stream: WatchStream,
   call: StreamCall<WatchRequest, WatchResponse>,
   checkDenial: DenialCheck,
+  admitter: WatchAdmitter | undefined,
 ): Promise<void> {
   for await (const { requestUnion } of call.requests) {
     switch (requestUnion.case) {
-      case "createRequest":
-        stream.create(requestUnion.value, await checkDenial(requestUnion.value));
+      case "createRequest": {
+        const denial = await checkDenial(requestUnion.value);
+        if (admitter) await admitter.create(requestUnion.value, denial);
+        else stream.create(requestUnion.value, denial);
         break;
+      }
       case "cancelRequest":
+        if (admitter) await admitter.beforeCancel(requestUnion.value.watchId);
         stream.cancel(requestUnion.value.watchId);
         break;
       case "progressRequest":

@@ -2,6 +2,7 @@ import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
 import { keyUnits, Pace } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
+import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Timer } from "../../ports/clock.ts";
 import {
   WatchCreateRequest_FilterType as FilterType,
@@ -93,20 +94,21 @@ export class WatchStream {
 
   /**
    * Creates a watcher, or responds with the reason for rejecting it. `denial` is set if the client lacks permission to
-   * watch these keys.
+   * watch these keys, or has exceeded a limit. The stream releases `counted` when the watcher ends or is rejected.
    */
-  create(request: WatchCreateRequest, denial?: string): void {
-    if (this.#isClosed) return;
+  create(request: WatchCreateRequest, denial?: string, counted?: CountedWatch): void {
+    if (this.#isClosed) return counted?.release();
     const key = watchStartKey(request);
     const cancelReason = this.#rejectionReason(request, key, denial);
     if (cancelReason !== undefined) {
+      counted?.release();
       this.#queue.push({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
       return;
     }
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
     // The watch hub keeps a second copy of the keys, as strings.
-    const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
-    const watcher = new Watcher(this.#queue, this.#owner, { id, request, bytes });
+    const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length) + (counted?.bytes ?? 0);
+    const watcher = new Watcher(this.#queue, this.#owner, { id, request, bytes, counted });
     this.#watchers.set(id, watcher);
     this.#memory?.charge(watcher.bytes);
     this.#unsynced.add(watcher);
@@ -153,6 +155,11 @@ export class WatchStream {
     this.#queue.push({ watchId: NO_WATCH });
   }
 
+  /** Fails the stream because of a bug. */
+  fail(error: Error): void {
+    this.#settleClosed(error);
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -171,6 +178,7 @@ export class WatchStream {
     const pace = new Pace();
     for (let next = watchers.next(); !next.done; next = watchers.next()) {
       next.value.handle?.remove();
+      next.value.releaseLimits();
       if (pace.shouldYield(keyUnits(next.value.bytes - WATCHER_BYTES)))
         return this.#node.clock.nextIteration(() => this.#removeAll(watchers));
     }
@@ -201,6 +209,7 @@ export class WatchStream {
   #unregister(watcher: Watcher): void {
     if (this.#watchers.delete(watcher.queueState.id)) this.#memory?.charge(-watcher.bytes);
     this.#unsynced.delete(watcher);
+    watcher.releaseLimits();
   }
 
   /**

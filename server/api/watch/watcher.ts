@@ -1,7 +1,9 @@
 import type { Revision } from "../../base/ids.ts";
+import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
 import type { WatchHandle, WatchSink } from "../../replica/store/watchers.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 import { createWatcherQueueState, type WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
 /** The callbacks through which a watcher notifies its stream. */
@@ -10,6 +12,13 @@ export interface WatcherOwner {
   onBehind(watcher: Watcher): void;
   /** Called when a compaction has canceled the watcher, just before its client is notified. */
   onCompacted(watcher: Watcher): void;
+}
+
+interface WatcherOptions {
+  readonly id: bigint;
+  readonly request: WatchCreateRequest;
+  readonly bytes: number;
+  readonly counted: CountedWatch | undefined;
 }
 
 /** One watcher of a stream. It receives events from the watch hub and puts them in the stream's queue. */
@@ -23,23 +32,31 @@ export class Watcher implements WatchSink {
   readonly wantsProgress: boolean;
   handle: WatchHandle | undefined;
   readonly #owner: WatcherOwner;
+  /** The watcher's place in the accounts of the policy, if it has one. */
+  #counted: CountedWatch | undefined;
 
-  constructor(
-    queue: WatchQueue,
-    owner: WatcherOwner,
-    { id, request, bytes }: { readonly id: bigint; readonly request: WatchCreateRequest; readonly bytes: number },
-  ) {
+  constructor(queue: WatchQueue, owner: WatcherOwner, { id, request, bytes, counted }: WatcherOptions) {
     this.queueState = createWatcherQueueState(id, request);
     this.#queue = queue;
     this.bytes = bytes;
     this.wantsProgress = request.progressNotify;
     this.#owner = owner;
+    this.#counted = counted;
   }
 
   deliver(events: readonly Event[], _revision: Revision, headerRevision: Revision): boolean {
     this.hasRecentResponse = true;
     this.#queue.pushEvents(this.queueState, events, headerRevision);
-    return this.#queue.acceptsEvents;
+    if (!this.#counted) return this.#queue.acceptsEvents;
+    const source = this.queueState.historyBatch ? "history" : "live";
+    this.#counted.countEvents(totalEventBytes(events), source);
+    return this.#queue.acceptsEvents && (source === "live" || this.#counted.mayReadHistory);
+  }
+
+  /** Stops counting this watcher against the policy's limits. */
+  releaseLimits(): void {
+    this.#counted?.release();
+    this.#counted = undefined;
   }
 
   onBehind(): void {
@@ -57,6 +74,6 @@ export class Watcher implements WatchSink {
   }
 
   isReady(): boolean {
-    return this.#queue.isReadyForHistory;
+    return this.#queue.isReadyForHistory && this.#counted?.mayReadHistory !== false;
   }
 }

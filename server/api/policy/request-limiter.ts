@@ -1,0 +1,98 @@
+import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../../auth/caller.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import type { Node } from "../../node/node.ts";
+import type { Account } from "../../policy/account.ts";
+import type { ActivePolicy } from "../../policy/active-policy.ts";
+import { Admission, admissionDependencies, type AdmissionDependencies } from "../../policy/rates/admission.ts";
+import { CountedWatch } from "../../policy/rates/counted-watch.ts";
+import { simpleDemands, slicedDemands, type Demand, type Operation } from "../../policy/rates/demand.ts";
+import type { CallContext } from "../../rpc/service.ts";
+import type { Access } from "../access.ts";
+import { isExempt } from "./is-exempt.ts";
+
+/** The operation of a request that counts only for its user. */
+export const NO_KEYS: Operation = { case: undefined };
+/** The memory that a waiting request holds for each of its accounts. */
+export const DEMAND_BYTES = 256;
+
+const NO_DEMANDS: readonly Demand[] = [];
+
+/** Finds the accounts that pay for a call, and admits the call under their limits. One instance serves a member. */
+export class RequestLimiter {
+  readonly #node: Node;
+  readonly #access: Access;
+  readonly #policy: ActivePolicy;
+  readonly #dependencies: AdmissionDependencies;
+
+  constructor(node: Node, access: Access, policy: ActivePolicy) {
+    this.#node = node;
+    this.#access = access;
+    this.#policy = policy;
+    // This is at most a quarter of the memory for clients, so waiting requests alone cause no connection to be closed.
+    this.#dependencies = admissionDependencies(node.clock, node.config.responseBudgetBytes);
+  }
+
+  /** Whether the policy has any entry under `limits`. */
+  get hasEntries(): boolean {
+    const { accounts } = this.#policy;
+    return accounts.hasPrefixes || accounts.hasUsers;
+  }
+
+  /** Returns what an operation needs from each account, which is nothing for an exempt call. Fails with `invalid-auth-token`. */
+  demands(call: CallContext, operation: Operation): readonly Demand[] | Promise<readonly Demand[]> {
+    if (!this.hasEntries) return NO_DEMANDS;
+    const caller = this.#access.caller(call);
+    return caller instanceof Promise
+      ? caller.then((known) => this.#demandsAs(known, call, operation))
+      : this.#demandsAs(caller, call, operation);
+  }
+
+  admission(demands: readonly Demand[]): Admission {
+    return new Admission(this.#dependencies, demands);
+  }
+
+  /** Counts a new watch. Throws "too-many-watches". */
+  countWatch(demands: readonly Demand[]): CountedWatch {
+    return new CountedWatch(this.#node.clock, demands);
+  }
+
+  #demandsAs(caller: Caller, call: CallContext, operation: Operation): readonly Demand[] | Promise<readonly Demand[]> {
+    const node = this.#node;
+    if (isExempt(node, call, caller)) return NO_DEMANDS;
+    const sources = { accounts: this.#policy.accounts, index: node.machine.mvcc.index, user: this.#user(caller, call) };
+    // A caller without permission must neither use a prefix's budget nor create accounts. The service rejects its call.
+    const charged = !this.#access.isEnabled || isPermitted(node, caller, operation) ? operation : NO_KEYS;
+    return simpleDemands(sources, charged) ?? node.read(slicedDemands(sources, charged), cancellationOf(call));
+  }
+
+  /** While auth is disabled, only a certificate can name the user. */
+  #user(caller: Caller, call: CallContext): Account | undefined {
+    const { accounts } = this.#policy;
+    if (!accounts.hasUsers) return undefined;
+    return accounts.forUser(this.#access.isEnabled ? caller.username : (this.#access.certificateUser(call) ?? ""));
+  }
+}
+
+/** Returns a context without the call's consumer, so that the work reserves no memory for a response. */
+function cancellationOf(call: CallContext): { readonly isCancelled: boolean } {
+  return {
+    get isCancelled() {
+      return call.isCancelled;
+    },
+  };
+}
+
+function isPermitted({ machine }: Node, caller: Caller, operation: Operation): boolean {
+  if (caller === ANONYMOUS_CALLER) return false;
+  try {
+    if (operation.case === "requestRange") machine.auth.rights.checkRead(caller, operation.value);
+    else if (operation.case === "requestPut") checkPutPermitted(machine, caller, operation.value);
+    else if (operation.case === "requestDeleteRange") checkDeletePermitted(machine, caller, operation.value);
+    else if (operation.case === "requestTxn") checkTxnPermitted(machine, caller, operation.value);
+    return true;
+  } catch (error) {
+    if (error instanceof DomainError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,98 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import type { Access } from "../../../server/api/access.ts";
+import { limitRates } from "../../../server/api/policy/limit-rates.ts";
+import { LIMITED_OPERATIONS } from "../../../server/api/policy/limited-operations.ts";
+import { RequestLimiter } from "../../../server/api/policy/request-limiter.ts";
+import { ANONYMOUS_CALLER } from "../../../server/auth/caller.ts";
+import { CallAccount } from "../../../server/memory/call-account.ts";
+import { ClientMemory } from "../../../server/memory/client-memory.ts";
+import { SMALL_RESPONSE_BYTES } from "../../../server/memory/limits.ts";
+import type { Node } from "../../../server/node/node.ts";
+import { AccountTable } from "../../../server/policy/account-table.ts";
+import type { ActivePolicy } from "../../../server/policy/active-policy.ts";
+import { parsePolicy } from "../../../server/policy/parse-policy.ts";
+import { KV, Lease, RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { Election } from "../../../server/proto/gen/v3election_pb.js";
+import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
+import type { BoundMethod } from "../../../server/rpc/service.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { bytes } from "../../support/test-machine.ts";
+
+const BUDGET_BYTES = 1024 * 1024;
+
+/** Wraps a Range method, and calls it as the transports do. */
+function setUp() {
+  const clock = new ManualClock();
+  const memory = new ClientMemory({ responseBudgetBytes: BUDGET_BYTES, maxClientBytes: 4 * BUDGET_BYTES }, clock);
+  const connection = memory.open({ host: "h", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
+  const accounts = new AccountTable(parsePolicy({ limits: [{ eachUnder: "/", requestsPerSecond: 1 }] }).limits);
+  const machine = { mvcc: { index: { get: () => undefined } } };
+  const node = { clock, config: { responseBudgetBytes: BUDGET_BYTES }, machine } as unknown as Node;
+  const access = { isEnabled: false, caller: () => ANONYMOUS_CALLER } as unknown as Access;
+  const limiter = new RequestLimiter(node, access, { accounts } as ActivePolicy);
+  const reservations: number[] = [];
+  const handle = (_request: unknown, call: { consumer: { memory: CallAccount } }) => {
+    reservations.push(call.consumer.memory.reservedBytes);
+    return create(RangeResponseSchema);
+  };
+  const path = "/etcdserverpb.KV/Range";
+  const [method] = limitRates(node, limiter, [
+    { kind: "unary", name: "Range", path, handle } as unknown as BoundMethod,
+  ]);
+  const get = (key: string, heldBytes = 4096) => {
+    const account = new CallAccount(memory, connection);
+    const listeners: (() => void)[] = [];
+    const call = {
+      metadata: () => undefined,
+      onCancelled: (run: () => void) => listeners.push(run),
+      consumer: { memory: account },
+    };
+    account.charge(heldBytes);
+    expect(account.reserveForHandler(method!)).toBeUndefined();
+    const result: unknown = method!.handle(create(RangeRequestSchema, { key: bytes(key) }) as never, call as never);
+    const isWaiting = result instanceof Promise;
+    if (!isWaiting) account.close();
+    const outcome = Promise.resolve(result).then(
+      () => "done",
+      (error: Error) => error.message,
+    );
+    return { isWaiting, outcome, cancel: () => listeners.forEach((run) => run()) };
+  };
+  return { clock, memory, get, reservations };
+}
+
+test("waiting reads hold no part of the budget for responses, and reserve it again before they run", async () => {
+  const { clock, memory, get, reservations } = setUp();
+  const [, second] = Array.from({ length: 100 }, () => get("/a/x"));
+  expect(memory.ledger.responseBytes).toBe(0);
+  expect(get("/b/x").isWaiting).toBe(false);
+  clock.advance(1000);
+  expect(await second!.outcome).toBe("done");
+  expect(reservations).toEqual([SMALL_RESPONSE_BYTES, SMALL_RESPONSE_BYTES, SMALL_RESPONSE_BYTES]);
+});
+
+test("a canceled request leaves at once, and makes space for another in the memory for waiting requests", async () => {
+  const { get } = setUp();
+  const [, waiting, refused] = Array.from({ length: 3 }, () => get("/a/x", BUDGET_BYTES / 3));
+  expect(await refused!.outcome).toBe("rate-limited");
+  waiting!.cancel();
+  expect(await waiting!.outcome).toBe("canceled");
+  const next = get("/a/x", BUDGET_BYTES / 3);
+  next.cancel();
+  expect(await next.outcome).toBe("canceled");
+});
+
+test("the reads of health checks never wait", () => {
+  const { get } = setUp();
+  expect(["/a/x", "/a/health", "/a/wealth"].map((key) => get(key).isWaiting)).toEqual([false, false, true]);
+});
+
+test("every method of the KV, Lease, Lock and Election services is limited, except for keep-alives", () => {
+  const paths = [KV, Lease, Lock, Election].flatMap(({ typeName, methods }) =>
+    methods.map(({ name }) => `/${typeName}/${name}`),
+  );
+  expect([...Object.keys(LIMITED_OPERATIONS), "/etcdserverpb.Lease/LeaseKeepAlive"].toSorted()).toEqual(
+    paths.toSorted(),
+  );
+});
