@@ -1,5 +1,6 @@
-import { Client, type ClientOptions } from "../../server/client/client.ts";
+import type { ClientOptions } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
+import { maintenanceClient } from "./maintenance-client.ts";
 
 const CALL_TIMEOUT_MS = 5000;
 /** `mvccpb.Event.EventType.DELETE`. */
@@ -43,7 +44,7 @@ export interface ChangeFeed {
  * whole revision as objects.
  */
 export function changeFeed(options: ClientOptions, clusterId: string): ChangeFeed {
-  const client = new Client(options);
+  const client = maintenanceClient(options);
   const callOptions = { timeoutMs: CALL_TIMEOUT_MS };
   const checkClusterId = <T extends { readonly header?: { readonly clusterId: bigint } | undefined }>(
     response: T,

@@ -1,6 +1,7 @@
-import { Client } from "../../server/client/client.ts";
+import type { Client } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
+import { maintenanceClient } from "./maintenance-client.ts";
 
 /** The maximum number of cached clients, which is enough for a few hundred members. */
 const MAX_CLIENTS = 512;
@@ -46,7 +47,8 @@ export class EndpointClients implements MemberClients {
 
   #getOrCreate(endpoints: readonly string[], tls: MemberTls | undefined, user?: UserLogin): Client {
     const key = JSON.stringify([tls?.version, user, endpoints]);
-    const client = this.#clients.get(key) ?? new Client({ endpoints, ...(tls && { tls }), ...(user && { user }) });
+    const client =
+      this.#clients.get(key) ?? maintenanceClient({ endpoints, ...(tls && { tls }), ...(user && { user }) });
     this.#clients.delete(key);
     this.#clients.set(key, client);
     const [oldest] = this.#clients.keys();

@@ -1,4 +1,5 @@
-import { Client, RpcError, type ClientOptions } from "../../server/client/client.ts";
+import { RpcError, type ClientOptions } from "../../server/client/client.ts";
+import { maintenanceClient } from "./maintenance-client.ts";
 
 const TIMEOUT_MS = 10_000;
 const ANY_KEY = Uint8Array.of(0);
@@ -27,7 +28,7 @@ export async function currentRevision(
   endpoints: readonly string[],
   credentials: Credentials,
 ): Promise<number | undefined> {
-  const client = new Client({ endpoints, ...credentials });
+  const client = maintenanceClient({ endpoints, ...credentials });
   try {
     const { header } = await client.kv.range({ key: ANY_KEY, countOnly: true }, { timeoutMs: TIMEOUT_MS });
     return header && Number(header.revision);

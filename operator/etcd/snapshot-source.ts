@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
-import { Client, RpcError } from "../../server/client/client.ts";
+import { RpcError } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/cluster/running-member.ts";
+import { maintenanceClient } from "./maintenance-client.ts";
 import { memberHealth } from "./member-health.ts";
 import { withPeerTls, peerRequest } from "./peer-request.ts";
 
@@ -90,7 +91,7 @@ async function checkEndpoint(
   tls: ClientTls | undefined,
   user: UserLogin | undefined,
 ) {
-  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
+  const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   const versionOptions = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
   try {
     return {
@@ -119,7 +120,7 @@ function toSnapshotSource(endpoint: string, member: RunningMember): SnapshotSour
  * SHA-256 while streaming, and throws a SnapshotSourceError if the snapshot is corrupt or incomplete.
  */
 export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: UserLogin): AsyncGenerator<Uint8Array> {
-  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
+  const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
   const check = new TrailerCheck();
   const idleTimer = new IdleTimer(() => stream?.cancel());

@@ -14,10 +14,11 @@ import {
   type DuplexStream,
   type ResponseStream,
 } from "./calls.ts";
+import { MAINTENANCE_MARK } from "../rpc/maintenance-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import type { ClientTls, ClientTlsFiles } from "./client-tls.ts";
 import { Endpoints, type Keepalive } from "./endpoints.ts";
-import { Login, type UserLogin } from "./login.ts";
+import { Login, type CallMetadata, type UserLogin } from "./login.ts";
 import { isTokenRejection } from "./transient-failure.ts";
 
 /** The error type and status codes of failed calls, re-exported so that callers need only one import. */
@@ -50,6 +51,11 @@ export interface ClientOptions {
   readonly user?: UserLogin;
   /** The pings that detect dead connections. Defaults to one ping every 10 seconds, with a timeout of 5 seconds. */
   readonly keepalive?: Keepalive;
+  /**
+   * Marks all calls as maintenance, which exempts them from a Kvorum cluster's quotas and rate limits. While auth is
+   * enabled, the mark counts only for users with the root role.
+   */
+  readonly isMaintenance?: boolean;
 }
 
 /** How long `connect` waits for one endpoint before it tries the next one. */
@@ -76,10 +82,11 @@ export class Client {
   readonly #endpoints: Endpoints;
   readonly #login: Login;
 
-  constructor({ user, ...options }: ClientOptions) {
+  constructor({ user, isMaintenance = false, ...options }: ClientOptions) {
     this.#endpoints = new Endpoints(options);
     this.#login = new Login(user && (async () => (await this.auth.authenticate(user)).token));
-    const connection: Connection = { endpoints: this.#endpoints, login: this.#login };
+    const metadata: CallMetadata = isMaintenance ? { [MAINTENANCE_MARK]: "true" } : {};
+    const connection: Connection = { endpoints: this.#endpoints, login: this.#login, metadata };
     this.kv = serviceCalls(connection, KV);
     this.watch = serviceCalls(connection, Watch);
     this.lease = serviceCalls(connection, Lease);
@@ -128,10 +135,11 @@ export class Client {
   }
 }
 
-/** The endpoints and the login that all calls share. */
+/** The endpoints, the login and the metadata that all calls share. */
 interface Connection {
   readonly endpoints: Endpoints;
   readonly login: Login;
+  readonly metadata: CallMetadata;
 }
 
 function serviceCalls<M extends GenServiceMethods>(
@@ -142,8 +150,12 @@ function serviceCalls<M extends GenServiceMethods>(
   return Object.fromEntries(calls) as Calls<GenService<M>>;
 }
 
-function makeCall({ endpoints, login }: Connection, method: DescMethod): unknown {
+function makeCall({ endpoints, login, metadata }: Connection, method: DescMethod): unknown {
   const codec = methodCodec(method);
+  const withToken = (options: CallOptions, token: CallMetadata): CallOptions => ({
+    ...options,
+    metadata: { ...metadata, ...token, ...options.metadata },
+  });
   switch (method.methodKind) {
     case "unary":
       if (codec.path === AUTHENTICATE) {
@@ -162,10 +174,6 @@ function makeCall({ endpoints, login }: Connection, method: DescMethod): unknown
     default:
       return unreachable(method as never);
   }
-}
-
-function withToken(options: CallOptions, token: CallOptions["metadata"]): CallOptions {
-  return { ...options, metadata: { ...token, ...options.metadata } };
 }
 
 /** Wraps a stream so that the auth token is discarded if the stream fails with a token rejection. */

@@ -1,3 +1,4 @@
+import { faultStatus } from "../rpc/fault-status.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
 /**
@@ -8,7 +9,20 @@ const TRANSIENT_CODES: ReadonlySet<Code> = new Set([Code.UNAVAILABLE, Code.INTER
 
 /** Checks whether a retry may succeed after this error. Any other rejection by the server is final. */
 export function isTransientFailure(error: unknown): boolean {
-  return error instanceof RpcError && (TRANSIENT_CODES.has(error.code) || isTokenRejection(error));
+  return (
+    error instanceof RpcError &&
+    (TRANSIENT_CODES.has(error.code) || isTokenRejection(error) || isRateRefusal(error.message))
+  );
+}
+
+/** Checks whether an error message or a watch's cancel reason reports a rate limit. The request has had no effect. */
+export function isRateRefusal(message: string): boolean {
+  return message.includes(faultStatus["rate-limited"][1]);
+}
+
+/** Checks whether an error message or a watch's cancel reason reports that a tenant has too many watches. */
+export function isWatchLimitRefusal(message: string): boolean {
+  return message.includes(faultStatus["too-many-watches"][1]);
 }
 
 /**

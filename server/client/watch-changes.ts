@@ -3,7 +3,7 @@ import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../proto/gen/rpc_pb.js";
 import type { CallOptions, DuplexStream } from "./calls.ts";
 import { CompactedError } from "./compacted-error.ts";
-import { isTokenRejection } from "./transient-failure.ts";
+import { isRateRefusal, isTokenRejection, isWatchLimitRefusal } from "./transient-failure.ts";
 import { resumingStream } from "./resuming-stream.ts";
 import { realTiming, type Timing } from "./timing.ts";
 import { nextRevisionAfter } from "./watch-position.ts";
@@ -59,13 +59,15 @@ export async function* watchChanges(
   options: WatchOptions,
   timing: Timing = realTiming,
 ): AsyncGenerator<WatchBatch, void> {
-  const position: Position = { next: BigInt(options.startRevision ?? 0) };
+  const position: Position = { next: BigInt(options.startRevision ?? 0), wasCreated: false };
   yield* resumingStream({ client, timing, signal: options.signal }, () => watchOnce(client, options, position));
 }
 
 /** The revision from which a watch resumes. */
 interface Position {
   next: bigint;
+  /** Whether a server has accepted this watch before. */
+  wasCreated: boolean;
 }
 
 /**
@@ -91,8 +93,10 @@ async function* watchOnce(
       position.next = nextRevisionAfter(response, position.next);
       if (response.compactRevision !== 0n) throw new CompactedError(Number(response.compactRevision));
       if (response.created && !response.canceled) {
+        position.wasCreated = true;
         yield undefined;
       } else if (response.canceled) {
+        if (isTemporaryRefusal(response.cancelReason, position)) return;
         if (!isTokenRejection(response.cancelReason)) throw new WatchRefusedError(response.cancelReason);
         return client.forgetLogin();
       } else if (response.events.length === 0) {
@@ -109,6 +113,11 @@ async function* watchOnce(
     signal?.removeEventListener("abort", cancel);
     stream.cancel();
   }
+}
+
+/** After a broken connection, the member may still count the earlier watch against the limit on watches. */
+function isTemporaryRefusal(reason: string, { wasCreated }: Position): boolean {
+  return isRateRefusal(reason) || (wasCreated && isWatchLimitRefusal(reason));
 }
 
 function createRequest(options: WatchOptions, { next }: Position) {

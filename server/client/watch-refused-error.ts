@@ -1,6 +1,6 @@
 /**
- * Thrown when the server rejects a watch, because the user lacks permission or the request is invalid. A retry does not
- * help.
+ * Thrown when the server rejects a watch, because the user lacks permission, the request is invalid, or the tenant has
+ * too many watches. An immediate retry does not help.
  */
 export class WatchRefusedError extends Error {
   override readonly name = "WatchRefusedError";

@@ -12,8 +12,8 @@ export async function etcdClient(
   cleanUp: DisposableStack,
 ): Promise<Client> {
   // Load the client on demand, because most commands need no gRPC.
-  const { Client } = await import("../../../server/client/client.ts");
+  const { maintenanceClient } = await import("../../etcd/maintenance-client.ts");
   const { endpoints, certificate } = cleanUp.use(await clientAccess(session, cluster, flags));
   const tls = certificate && { ...certificate, serverName: clientHost(cluster.metadata) };
-  return cleanUp.adopt(new Client({ endpoints, ...(tls && { tls }) }), (client) => client.close());
+  return cleanUp.adopt(maintenanceClient({ endpoints, ...(tls && { tls }) }), (client) => client.close());
 }

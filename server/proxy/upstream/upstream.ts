@@ -32,7 +32,10 @@ export type Method<Kind extends DescMethod["methodKind"], I extends DescMessage,
   readonly output: O;
 };
 
-/** The metadata that is forwarded to the cluster: the caller's credentials, and whether it requires a leader. */
+/**
+ * The metadata that is forwarded to the cluster: the caller's credentials, and whether it requires a leader. The
+ * maintenance mark is not forwarded, because the proxy's certificate may be root's.
+ */
 const FORWARDED_METADATA = ["token", "authorization", "hasleader"] as const;
 /** The maximum number of attempts at a unary call. etcd's client has the same limit. */
 const MAX_ATTEMPTS = 100;

@@ -76,6 +76,19 @@ test("retries a lease grant that times out", async () => {
   (await acquiring).lease.stop();
 });
 
+test("retries after a rate limit, but not after a quota", async () => {
+  const { timing, log, acquire } = setUp();
+  const outcome = acquire(async (leaseId) => {
+    throw new RpcError(
+      Code.RESOURCE_EXHAUSTED,
+      leaseId === 1n ? "kvorum: rate limit exceeded" : "kvorum: quota exceeded",
+    );
+  }).catch((error: Error) => error.message);
+  await timing.advance(1000);
+  expect(await outcome).toBe("kvorum: quota exceeded");
+  expect(log).toEqual(["revoke 1", "revoke 2"]);
+});
+
 test("fails on a permanent error and revokes the lease", async () => {
   const { log, acquire } = setUp();
   const denied = new RpcError(Code.PERMISSION_DENIED, "etcdserver: permission denied");

@@ -148,6 +148,28 @@ test("fails with the server's reason if the watch is denied, but logs in again i
   expect(expired.logins()).toBe(1);
 });
 
+test("retries after a rate limit, but after the limit on watches only if the watch existed before", async () => {
+  const refusal = (limit: string) =>
+    watchResponse(1, { created: true, canceled: true, cancelReason: `kvorum: ${limit} limit exceeded for prefix "k"` });
+  const fresh = startWatch();
+  await settled();
+  fresh.streams[0]?.respond(refusal("rate"));
+  await fresh.timing.advance(10_000);
+  fresh.streams[1]?.respond(refusal("watch"));
+  expect(await fresh.outcome).toBeInstanceOf(WatchRefusedError);
+  expect([fresh.streams.length, fresh.startRevisionOf(1)]).toEqual([2, 0n]);
+
+  const resumed = startWatch();
+  await settled();
+  resumed.streams[0]?.respond(watchResponse(7, { created: true }));
+  await settled();
+  resumed.streams[0]?.finish(UNAVAILABLE);
+  await resumed.timing.advance(10_000);
+  resumed.streams[1]?.respond(refusal("watch"));
+  await resumed.timing.advance(10_000);
+  expect([resumed.streams.length, resumed.startRevisionOf(2)]).toEqual([3, 8n]);
+});
+
 test("fails if the login is rejected", async () => {
   const { timing, failures: connectErrors, streams, outcome } = startWatch();
   await settled();
