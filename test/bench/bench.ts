@@ -18,12 +18,14 @@ import { exitStatus } from "./production/command.ts";
 import { production } from "./production/production.ts";
 import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
 import { steady } from "./steady/steady.ts";
+import { tenants } from "./tenants/tenants.ts";
 
 const HELP = `npm run bench -- [options]
 npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
 npm run bench -- steady [options]       Kubernetes traffic at a fixed rate, beside etcd 3.7; see its --help
 npm run bench -- cold [options]         a store that is larger than the memory, beside etcd 3.7; see its --help
 npm run bench -- large [options]        a large store under steady traffic and a memory limit; see its --help
+npm run bench -- tenants [options]      a quiet tenant beside a flooding one, with and without limits; see its --help
 npm run bench -- growth [options]       how costs grow with keys, bytes, leases, watchers and members; see its --help
 
 Runs etcd's load generator against etcd and Kvorum in alternation, with fresh clusters in each round. It measures puts
@@ -46,6 +48,7 @@ if (process.argv[2] === "production") process.exit(await exitStatus(production(p
 if (process.argv[2] === "steady") process.exit(await exitStatus(steady(process.argv.slice(3))));
 if (process.argv[2] === "cold") process.exit(await exitStatus(cold(process.argv.slice(3))));
 if (process.argv[2] === "large") process.exit(await exitStatus(large(process.argv.slice(3))));
+if (process.argv[2] === "tenants") process.exit(await exitStatus(tenants(process.argv.slice(3))));
 if (process.argv[2] === "growth") process.exit(await exitStatus(growth(process.argv.slice(3))));
 
 const { values } = parseArgs({

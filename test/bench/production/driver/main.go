@@ -43,6 +43,12 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"steady-count": (*store).steadyCount,
 	"steady":       (*store).steady,
 	"compact-idle": (*store).compactIdle,
+
+	"flood-fill":    (*store).floodFill,
+	"flood-puts":    flooding((*flood).puts),
+	"flood-lists":   flooding((*flood).lists),
+	"flood-watches": flooding((*flood).watches),
+	"tenant-put":    (*store).tenantPut,
 }
 
 // localSteps need no connection to a member.
@@ -60,8 +66,8 @@ func main() {
 	s := &store{}
 	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL, or several with commas between them")
 	flag.IntVar(&s.keys, "keys", 0, "keys in the store, or the number of leases or watchers")
-	flag.IntVar(&s.from, "from", 0, "keys or leases that earlier steps have created")
-	flag.StringVar(&s.file, "file", "", "where to save the snapshot or the histograms")
+	flag.IntVar(&s.from, "from", 0, "keys, leases or events that earlier steps have created")
+	flag.StringVar(&s.file, "file", "", "where to save the snapshot or the histograms, or the file whose creation ends a flood")
 	flag.StringVar(&s.learner, "learner", "", "the client URL of the learner that catches up")
 	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
 	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")

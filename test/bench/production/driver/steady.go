@@ -48,6 +48,7 @@ func (s *store) steady(ctx context.Context) (figures, error) {
 	load := &steadyLoad{store: s, objects: s.resources(), fail: fail}
 	load.list = load.objects.pods.namespaceLister()
 	load.period.Store(&period{})
+	load.createdEvents.Store(int64(s.from))
 	if err := load.startBackground(ctx); err != nil {
 		return nil, err
 	}

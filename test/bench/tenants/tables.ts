@@ -1,0 +1,64 @@
+import { summarizeFigure, type Sample } from "../production/summary.ts";
+import { formatNumber } from "../production/table.ts";
+import { markdownTable } from "../report.ts";
+import { ALONE, WITH_LIMITS } from "./floods.ts";
+import { AUDITED, NO_POLICY, QUOTAS } from "./put-cost.ts";
+
+/** The target for the quiet tenant's p99 under a flood with limits, as a multiple of its p99 alone. */
+const MAX_P99_RATIO = 2;
+/** The targets for the CPU time per put. Without a policy it must be unchanged, with 2% allowed for noise. */
+const MAX_CPU_RATIOS: Readonly<Record<string, number>> = { [NO_POLICY]: 1.02, [QUOTAS]: 1.05, [AUDITED]: 1.2 };
+
+const FLOOD_FIGURES = {
+  updateMedianMs: "quiet tenant's update, median ms",
+  updateP99Ms: "quiet tenant's update, p99 ms",
+  watchP99Ms: "quiet tenant's watch delay, p99 ms",
+  acceptedPerSecond: "flood, accepted per second",
+  refusedPerSecond: "flood, refused per second",
+  eventsPerSecond: "flood, watch events per second",
+};
+
+/** Renders the quiet tenant's latencies, with one column for each server. */
+export function floodTable(samples: readonly Sample[], servers: readonly string[]): string {
+  const byStep = Map.groupBy(samples, ({ step }) => step);
+  const value = (step: string, figure: string, server: string): number =>
+    summarizeFigure(byStep.get(step) ?? [], figure, server, server).value;
+  const rows = [...byStep].flatMap(([step, stepSamples]) => {
+    const figureRows = Object.entries(FLOOD_FIGURES)
+      .filter(([figure]) => stepSamples.some(({ figures }) => figures[figure] !== undefined))
+      .map(([figure, label], index) => [
+        index === 0 ? step : "",
+        label,
+        ...servers.map((server) => formatNumber(value(step, figure, server))),
+        "",
+      ]);
+    if (step === ALONE) return figureRows;
+    const ratios = servers.map((server) =>
+      ratioCell(
+        value(step, "updateP99Ms", server) / value(ALONE, "updateP99Ms", server),
+        server === WITH_LIMITS ? MAX_P99_RATIO : Infinity,
+      ),
+    );
+    return [...figureRows, ["", "update p99 ÷ p99 alone", ...ratios, `with limits, at most ${String(MAX_P99_RATIO)}`]];
+  });
+  return markdownTable(["Flood", "Figure", ...servers, "Target"], rows);
+}
+
+/** Renders the CPU time per put. A policy is compared with no policy, and no policy with the earlier build. */
+export function costTable(samples: readonly Sample[], servers: readonly string[]): string {
+  const rows = servers.map((server, index) => {
+    const baseline = index === 0 ? undefined : server === NO_POLICY ? servers[0] : NO_POLICY;
+    const { value, ratio = Number.NaN } = summarizeFigure(samples, "cpuMicros", server, baseline ?? server);
+    const perSecond = summarizeFigure(samples, "perSecond", server, server).value;
+    const maxRatio = MAX_CPU_RATIOS[server] ?? Infinity;
+    const comparison = baseline
+      ? [baseline, ratioCell(ratio, maxRatio, 3), `at most ${String(maxRatio)}`]
+      : ["", "", ""];
+    return [server, formatNumber(perSecond), formatNumber(value), ...comparison];
+  });
+  return markdownTable(["Kvorum", "Puts per second", "CPU per put, µs", "Compared with", "Ratio", "Target"], rows);
+}
+
+function ratioCell(ratio: number, maxRatio: number, digits = 2): string {
+  return `${ratio.toFixed(digits)}${ratio <= maxRatio ? "" : " **missed**"}`;
+}
