@@ -25,6 +25,8 @@ export interface PodSettings {
   /** The directory with `ca.crt`, `tls.crt` and `tls.key`. It is unused without TLS. */
   readonly tlsFolder: string;
   readonly valueFiles: ValueFilesMode;
+  /** The file with the limits and audit rules of the EtcdCluster. */
+  readonly policyFile?: string | undefined;
 }
 
 /**
@@ -139,6 +141,7 @@ function derivedFlags(pod: PodSettings): readonly string[] {
     // Advertise http unless TLS is required, so that clients without a certificate can connect.
     `--advertise-client-urls=${SCHEMES[pod.tls][0]}://${podName}.${pod.peerHostSuffix}:${String(clientPort)}`,
     ...tlsFlags(pod),
+    ...(pod.policyFile ? [`--policy-file=${pod.policyFile}`] : []),
     ...(metricsPort === 0 ? [] : [`--listen-metrics-urls=http://${listenHost}:${String(metricsPort)}`]),
     `--initial-advertise-peer-urls=${peerUrl}`,
     // The permit supplies the full member list, which always includes this member.

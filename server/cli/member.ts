@@ -30,6 +30,7 @@ import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { identityResponse } from "../main/pod/phase.ts";
+import { policyReporter } from "../main/pod/policy-report.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { setUpTls } from "../main/listeners/tls.ts";
@@ -101,7 +102,7 @@ If the volume already belongs to this pod, the member starts immediately. Otherw
 receives a permit that the operator has signed for this pod. On the peer port, GET /kvorum/v1/identity reports the
 member's state, and POST /kvorum/v1/permit accepts a permit.
 
-The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on".
+The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on". KVORUM_POLICY_FILE sets --policy-file.
 
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
@@ -167,6 +168,7 @@ async function superviseMember(
     });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
+    const policyReport = policyReporter(policy);
     peerServer.serve(
       memberEndpointHandler({
         etcdVersion: config.compatibility.version,
@@ -175,6 +177,7 @@ async function superviseMember(
           plainConnections: clientPort.plaintextConnections,
           progress: run.progress,
           dataFormat: run.dataFormat,
+          policy: policyReport(),
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),
@@ -222,6 +225,7 @@ function parsePodSettings(flags: MemberFlags): PodSettings {
     tlsFolder: flags.tlsFolder,
     // Never `auto`, because a newer image alone must not change the format of a cluster's new volumes.
     valueFiles: process.env["KVORUM_VALUE_FILES"] === "on" ? "on" : "off",
+    policyFile: process.env["KVORUM_POLICY_FILE"],
   };
 }
 

@@ -9,6 +9,8 @@ const rule = (entry: object): Manifest => cluster({ audit: { rules: [entry] } })
 const entries = (count: number, fields: object = {}): readonly object[] =>
   Array.from({ length: count }, (_, index) => ({ prefix: `/${String(index)}/`.padEnd(256, "x"), ...fields }));
 
+const withFlag = (name: string): object => ({ server: { extraArgs: [{ name, value: "/tmp/f" }] } });
+
 const SCOPE_ERROR = "set exactly one of prefix, eachUnder and user";
 const UNIT_ERROR = "spec.limits[1].bytes in body should match";
 
@@ -56,13 +58,12 @@ export function checkLargestPolicy(server: BareApiServer, verdicts: Verdicts): v
 
 /** Checks that `extraArgs` cannot gain the flags of the policy. */
 export function checkPolicyFlags(server: BareApiServer, verdicts: Verdicts): void {
-  const spec = (name: string): object => ({ server: { extraArgs: [{ name, value: "/tmp/f" }] } });
   const create = (manifest: Manifest) => server.kubectl(["create", "-f", "-"], JSON.stringify(manifest));
   create(cluster({}, "flags"));
   for (const name of ["policy-file", "audit-log-file"]) {
     const results = [
-      create(cluster(spec(name), "new-flags")),
-      server.kubectl(["patch", "etcd", "flags", "--type=merge", "-p", JSON.stringify({ spec: spec(name) })]),
+      create(cluster(withFlag(name), "new-flags")),
+      server.kubectl(["patch", "etcd", "flags", "--type=merge", "-p", JSON.stringify({ spec: withFlag(name) })]),
     ];
     verdicts.check(
       results.every(({ isDone, text }) => !isDone && text.includes("use spec.limits and spec.audit")),
