@@ -1,5 +1,5 @@
 import type { HexId } from "../types/hex-id.ts";
-import type { MemberSpace } from "../types/cluster/running-member.ts";
+import type { MemberSpace, PolicyReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
@@ -39,6 +39,7 @@ export interface Identity {
   readonly progress?: number;
   readonly dataFormat?: number;
   readonly space?: MemberSpace;
+  readonly policy?: PolicyReport;
 }
 
 /** The result of an identity request. `Unreachable` also covers a response that is not from a Kvorum member. */
@@ -112,6 +113,7 @@ function parseIdentity(text: string): Identity | undefined {
     progress,
     dataFormat,
     space,
+    policy,
   } = parseJsonObject(text);
   const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!hasRequiredFields || !isOneOf(PHASES, phase) || !isOneOf(VOLUME_STATES, volume)) return undefined;
@@ -129,6 +131,16 @@ function parseIdentity(text: string): Identity | undefined {
     ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
     ...(Number.isSafeInteger(dataFormat) && { dataFormat: Number(dataFormat) }),
     ...(isMemberSpace(space) && { space }),
+    ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
+  };
+}
+
+function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, unknown>>>): PolicyReport {
+  const { checksum, error, committedBytes } = report;
+  return {
+    ...(typeof checksum === "string" && { checksum }),
+    ...(typeof error === "string" && { error }),
+    ...(typeof committedBytes === "number" && { committedBytes }),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
-import { memberObjectName } from "../types/names.ts";
+import { memberObjectName, policyConfigName } from "../types/names.ts";
 import { type ClaimGrowth, type ClaimSize, claimGrowth } from "./storage/claim-growth.ts";
 import type { RecordPatch } from "./storage/claim-record.ts";
 import { clientService } from "./network/client-service.ts";
@@ -18,6 +18,7 @@ import type { MemberSecrets } from "./tls/member-secrets.ts";
 import { networkPolicy } from "./network/network-policy.ts";
 import type { Platform } from "./platform.ts";
 import { podDisruptionBudget } from "./workload/pod-disruption-budget.ts";
+import { policyConfig } from "./workload/policy-config.ts";
 import { serviceAccount } from "./workload/service-account.ts";
 import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
 
@@ -37,6 +38,8 @@ export interface ClusterState {
   /** The names of existing member Secrets that are not needed any more. */
   readonly unusedSecrets: readonly string[];
   readonly connection: ConnectionState;
+  /** The policy file for the members. If `text` is undefined, an existing ConfigMap should be deleted. */
+  readonly policyConfig?: { readonly text: string | undefined } | undefined;
   /** The existing PersistentVolumeClaims. The StatefulSet creates them, and the operator expands them. */
   readonly claims: readonly NamedClaim[];
   /**
@@ -75,7 +78,8 @@ export type DesiredObject =
   | { readonly kind: "Secret"; readonly name: string; readonly certificate: DesiredCertificate | undefined }
   | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
   | { readonly kind: "Service"; readonly name: string; readonly object: Service }
-  | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap }
+  /** If `object` is undefined, the ConfigMap should not exist. */
+  | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap | undefined }
   /** If `object` is undefined, the NetworkPolicy should not exist. */
   | { readonly kind: "NetworkPolicy"; readonly name: string; readonly object: NetworkPolicy | undefined }
   /** If `object` is undefined, the PodDisruptionBudget should not exist. */
@@ -125,6 +129,13 @@ function desiredCertificateSecrets(
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 
+function desiredPolicyConfig(cluster: EtcdCluster, state: ClusterState): readonly DesiredObject[] {
+  if (!state.policyConfig) return [];
+  const { text } = state.policyConfig;
+  const object = text === undefined ? undefined : policyConfig(cluster, text);
+  return [{ kind: "ConfigMap", name: policyConfigName(cluster.metadata.name), object }];
+}
+
 /** Builds every object that a cluster should have, other than its pods, in the order of creation. */
 export function buildClusterObjects(
   cluster: EtcdCluster,
@@ -142,6 +153,7 @@ export function buildClusterObjects(
     ...desiredNetworkPolicy(cluster, platform, state),
     ...desiredCertificateSecrets(cluster, platform, state),
     { kind: "ConfigMap", name: connection.metadata.name, object: connection },
+    ...desiredPolicyConfig(cluster, state),
     { kind: "PodDisruptionBudget", name: state.names.budget, object: budget },
     ...(desiredStatefulSet
       ? [{ kind: "StatefulSet", name: desiredStatefulSet.metadata.name, object: desiredStatefulSet } as const]

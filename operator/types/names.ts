@@ -81,6 +81,12 @@ export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
  */
 export const VALUE_FILES_VARIABLE = "KVORUM_VALUE_FILES";
 
+/** The environment variable that names a member's policy file. An older image ignores it, and would reject a flag. */
+export const POLICY_FILE_VARIABLE = "KVORUM_POLICY_FILE";
+
+/** The key of the policy file in its ConfigMap. */
+export const POLICY_FILE_KEY = "policy.json";
+
 /** The annotation keys that the operator writes or reads. */
 export const ANNOTATIONS = {
   /**
@@ -192,6 +198,11 @@ export type CertificatePurpose = (typeof CERTIFICATE_PURPOSES)[number];
 /** Returns the name of the Secret with the certificate for this purpose. */
 export function certificateSecretName(cluster: string, purpose: CertificatePurpose): string {
   return purpose === "Connection" ? `${cluster}-connection` : `${memberObjectName(cluster)}-${purpose.toLowerCase()}`;
+}
+
+/** Returns the name of the ConfigMap with the members' limits and audit rules. */
+export function policyConfigName(cluster: string): string {
+  return `${memberObjectName(cluster)}-policy`;
 }
 
 /** Returns the name of the Secret with the certificate of one member. */

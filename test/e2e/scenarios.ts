@@ -51,6 +51,7 @@ import { shrinkBehindService } from "./scenarios/shrink-behind-service.ts";
 import { sharedNamespace } from "./scenarios/shared-namespace.ts";
 import { sizesTwoZeroEight } from "./scenarios/sizes-two-zero-eight.ts";
 import { targetChangedMidway } from "./scenarios/target-changed-midway.ts";
+import { tenants } from "./scenarios/tenants.ts";
 import { loseTheQuorum } from "./scenarios/lose-the-quorum.ts";
 import { podQuota } from "./scenarios/pod-quota.ts";
 import { noPodStarts } from "./scenarios/no-pod-starts.ts";
@@ -112,6 +113,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   issuer,
   providedCertificates,
   users,
+  tenants,
   applications,
   ownNamespaces,
   backUpAndRestore,

@@ -8,7 +8,7 @@ import { restartBaseline } from "../../resources/workload/restart-request.ts";
 import { podTlsMode } from "../../resources/tls/tls-mode.ts";
 import type { StatefulSetState } from "../../resources/workload/stateful-set.ts";
 import type { TemplateChange } from "../../resources/workload/template-change.ts";
-import { buildClusterObjects, type DesiredObject } from "../../resources/cluster-objects.ts";
+import { buildClusterObjects, type ClusterState, type DesiredObject } from "../../resources/cluster-objects.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { hasCertificateFor } from "../../types/cluster/provided-secret.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -26,7 +26,7 @@ import { ownObject } from "../own-object.ts";
 import { canSelectByServingLabel, desiredServingLabels } from "./serving-labels.ts";
 
 /** The observed state, other than the spec, that the desired objects depend on. */
-export interface DesiredInputs {
+export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
   readonly templateChange: TemplateChange | undefined;
   readonly minAvailable: number | undefined;
   /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
@@ -46,7 +46,7 @@ export function desiredObjects(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
-  { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode }: DesiredInputs,
+  { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode, policyConfig }: DesiredInputs,
 ): readonly DesiredObject[] {
   const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(dependencies, cluster, statefulSet);
@@ -70,6 +70,7 @@ export function desiredObjects(
     selectsServing: canSelectByServingLabel(objects),
     isRestricted,
     areMetricsOpen: areMetricsOpen(dependencies, cluster),
+    policyConfig,
     unusedSecrets: secrets.unused,
     connection: {
       hasTls: tlsMode === "Required",

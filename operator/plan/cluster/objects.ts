@@ -60,7 +60,7 @@ function stepFor({ kind, name }: ClusterObject): ApplyObject {
   return { kind: "ApplyObject", object: kind, name };
 }
 
-/** The kinds that pods do not depend on, so pods may start even if these are refused. */
+/** The kinds without which pods may start. A new template mounts the policy's ConfigMap only if that exists. */
 const NOT_NEEDED_BY_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
 
 /** Returns how many pods a newly created StatefulSet may have, given the objects that are still missing. */

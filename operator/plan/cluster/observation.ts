@@ -7,6 +7,7 @@ import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 import type { Expansion, UnboundClaim } from "./storage/claim-state.ts";
 import type { ObjectKind } from "./object-kind.ts";
+import type { ObservedPolicy } from "./observed-policy.ts";
 import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
@@ -45,6 +46,7 @@ export interface Observation {
   readonly recovery?: Recovery;
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
   readonly takeOver?: TakeOver;
+  readonly policy?: ObservedPolicy;
 }
 
 /** A request to rebuild the cluster from one member. */

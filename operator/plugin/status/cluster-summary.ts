@@ -1,7 +1,7 @@
 import { containerCommands } from "../../resources/pod/container-commands.ts";
 import { quotaFromCommand } from "../../resources/pod/server-arguments.ts";
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
-import { findCondition } from "../../types/condition.ts";
+import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -50,6 +50,8 @@ export interface ClusterSummary {
   readonly lastBackup: EtcdClusterStatus["lastBackup"];
   readonly nextBackupAt: string | undefined;
   readonly archive: ArchiveStatus | undefined;
+  /** The PolicyApplied condition. Undefined if the cluster has no limits and no audit rules. */
+  readonly policy: Pick<Condition, "status" | "reason" | "message"> | undefined;
   readonly members: readonly MemberSummary[];
   readonly problems: readonly Problem[];
   /** The reasons why some values come from the cluster's status instead of from the members. */
@@ -60,6 +62,7 @@ export interface ClusterSummary {
 export function clusterSummary(inputs: StatusInputs): ClusterSummary {
   const { metadata, spec, status = {} } = inputs.cluster;
   const ready = findCondition(status.conditions, "Ready");
+  const policy = findCondition(status.conditions, "PolicyApplied");
   const nextBackups = inputs.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
   return {
     name: metadata.name,
@@ -79,6 +82,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     lastBackup: status.lastBackup,
     nextBackupAt: nextBackups?.toSorted()[0],
     archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
+    policy: policy && { status: policy.status, reason: policy.reason, message: policy.message },
     members: (status.members ?? []).map((member) => memberSummary(inputs, member)),
     problems: findProblems(inputs.cluster, inputs.schedules, inputs.nowMs),
     warnings: inputs.scrapes.failures,

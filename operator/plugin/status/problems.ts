@@ -23,6 +23,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["Degraded", "True"],
   ["Progressing", "False"],
   ["SpaceLow", "True"],
+  ["PolicyApplied", "False"],
   ["BackupReady", "False"],
   ["Paused", "True"],
 ];
@@ -30,7 +31,14 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
  * The condition reasons that are not reported, because they are normal or because `backupProblems` already covers them.
  * `AsWanted` means that the cluster matches its spec, and `NotFounded` means that it is not bootstrapped yet.
  */
-const IGNORED_REASONS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
+const IGNORED_REASONS = new Set([
+  "AsWanted",
+  "Hibernated",
+  "NotFounded",
+  "VolumesGrowing",
+  "NoBackupYet",
+  "PolicyPending",
+]);
 
 /** Lists a cluster's problems and their remedies. */
 export function findProblems(

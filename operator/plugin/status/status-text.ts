@@ -38,6 +38,7 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
     ["Endpoint:", summary.endpoint ?? UNKNOWN],
     ["Space:", spaceText(summary)],
     ["TLS:", tlsText(summary, nowMs)],
+    ...policyRows(summary),
     ["Last backup:", backupText(summary, nowMs)],
     ...(summary.archive ? [["Archive:", archiveText(summary.archive)]] : []),
   ];
@@ -61,6 +62,12 @@ function tlsText({ tls, authentication }: ClusterSummary, nowMs: number): string
     ...(tls?.renewalAt === undefined ? [] : [`renewal ${relativeTime(tls.renewalAt, nowMs)}`]),
     ...(tls?.authorityChange === undefined ? [] : [`CA rotation: ${tls.authorityChange}`]),
   ].join(", ");
+}
+
+function policyRows({ policy, problems }: ClusterSummary): readonly (readonly string[])[] {
+  if (!policy) return [];
+  const isExplained = problems.some(({ reason }) => reason === policy.reason);
+  return [["Policy:", isExplained ? `not applied (${policy.reason})` : policy.message]];
 }
 
 function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number): string {

@@ -23,6 +23,7 @@ import type { SecretLayout } from "../tls/member-secrets.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "../platform.ts";
 import { userMetadata, withPodMetadata } from "./pod-metadata.ts";
+import { POLICY_ENVIRONMENT, POLICY_MOUNT, policyVolume } from "./policy-mount.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
@@ -47,6 +48,8 @@ export interface PreservedSettings {
   readonly release?: EtcdRelease;
   /** Whether the members use value files. Defaults to false. */
   readonly valueFiles?: boolean;
+  /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
+  readonly policy?: boolean;
 }
 
 /**
@@ -81,7 +84,11 @@ function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedS
     ...(pullSecrets && pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [memberContainer(cluster, platform, preserved)],
     // The data volume comes from the claim template.
-    volumes: [{ name: "tmp", emptyDir: {} }, ...(tlsMode === "Disabled" ? [] : [certificates])],
+    volumes: [
+      { name: "tmp", emptyDir: {} },
+      ...(tlsMode === "Disabled" ? [] : [certificates]),
+      ...(preserved.policy ? [policyVolume(metadata.name)] : []),
+    ],
   };
 }
 
@@ -95,7 +102,11 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
     image: memberImage(spec, platform),
     imagePullPolicy: spec.image.pullPolicy,
     command: memberCommand(cluster, platform, preserved),
-    env: [...POD_ENV, ...valueFilesEnvironment(preserved.valueFiles ?? false)],
+    env: [
+      ...POD_ENV,
+      ...valueFilesEnvironment(preserved.valueFiles ?? false),
+      ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
+    ],
     ports: [
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },
       { name: "peer", containerPort: PORTS.peer, protocol: "TCP" },
@@ -111,6 +122,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       { name: DATA_VOLUME, mountPath: DATA_FOLDER },
       { name: "tmp", mountPath: "/tmp" },
       ...(hasTls ? [CERTIFICATE_MOUNT] : []),
+      ...(preserved.policy ? [POLICY_MOUNT] : []),
     ],
   };
 }

@@ -1,10 +1,12 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { hasPolicy } from "../../types/cluster/policy-file.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import { desiredEtcdRelease } from "../pod/etcd-release.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
 import type { Platform } from "../platform.ts";
 import { podTemplate, type PreservedSettings } from "../pod/pod-template.ts";
+import { mountsPolicy } from "../pod/policy-mount.ts";
 import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
@@ -47,6 +49,8 @@ export interface TemplateState {
   readonly tlsMode?: TlsMode;
   /** The layout of the Secrets that the next pods mount. */
   readonly layout?: SecretLayout;
+  /** Whether the spec has a policy and its ConfigMap exists. */
+  readonly canMountPolicy?: boolean;
 }
 
 /**
@@ -54,12 +58,14 @@ export interface TemplateState {
  *
  * A different default quota alone does not change the template. The quota adjusts to the volume size (`diskBytes`) when
  * the pods restart for another reason. With `autoGrow`, and for smaller volumes, it adjusts immediately.
+ *
+ * Likewise, the mount of a policy that has no entries left stays until the pods restart for another reason.
  */
 export function templateChange(
   cluster: EtcdCluster,
   platform: Platform,
   statefulSet: ExistingStatefulSet,
-  { diskBytes, tlsMode = "Disabled", layout = "Shared" }: TemplateState,
+  { diskBytes, tlsMode = "Disabled", layout = "Shared", canMountPolicy = false }: TemplateState,
 ): TemplateChange {
   const { annotations = {} } = statefulSet.metadata;
   const source = annotations[ANNOTATIONS.templateSource];
@@ -72,16 +78,27 @@ export function templateChange(
   const loweredBytes = (currentBytes ?? 0) > ceilingBytes ? ceilingBytes : undefined;
   const immediateQuotaBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
   const preservedBytes = immediateQuotaBytes ?? (isSameSpec ? currentBytes : undefined);
+  const hasPolicyMount = mountsPolicy(statefulSet.spec?.template);
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
     ...(usesValueFiles(cluster, statefulSet.spec?.template) && { valueFiles: true }),
+    ...((canMountPolicy || (hasPolicyMount && hasPolicy(cluster.spec))) && { policy: true }),
     ...(serviceAccountName !== undefined && { serviceAccountName }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });
-  const preserved = preservedBytes === undefined ? freshSettings() : { ...freshSettings(), quota: { preservedBytes } };
+  const preserved = {
+    ...freshSettings(),
+    ...(preservedBytes !== undefined && { quota: { preservedBytes } }),
+    ...(hasPolicyMount && { policy: true }),
+  };
   const isUpToDate = isFromTemplate(podTemplate(cluster, platform, preserved).metadata, statefulSet.spec?.template);
   if (isUpToDate) return { cause: "None", lastCause, preserved };
   const isResized = immediateQuotaBytes !== undefined && immediateQuotaBytes !== currentBytes;
-  return { cause: isSameSpec && !isResized ? "Operator" : "Spec", lastCause, preserved: freshSettings() };
+  const gainsPolicy = canMountPolicy && !hasPolicyMount;
+  return {
+    cause: isSameSpec && !isResized && !gainsPolicy ? "Operator" : "Spec",
+    lastCause,
+    preserved: freshSettings(),
+  };
 }

@@ -65,6 +65,12 @@ export const CLUSTER_REASONS = {
   EnoughSpace: "the database uses less than 80% of its quota",
   QuotaAlmostReached: "the database has reached 80% of its quota, and the quota does not grow, or not in time",
   VolumesGrowing: "the database has reached 80% of its quota, and spec.storage.autoGrow expands the volumes",
+  PolicyLoaded: "the members have the current limits and audit rules",
+  QuotasOvercommitted: "the members have the current policy, but its byte quotas add up to more than the cluster's",
+  PolicyPending: "a member does not have the current policy yet, or has not reported it",
+  PolicyInvalid: "spec.limits or spec.audit has a mistake, so the members do not receive them",
+  PolicyRejected: "a member rejects its policy file, and keeps its previous policy",
+  PolicyUnsupported: "the members' image cannot enforce a policy",
   StepFailed: "a step failed; the operator retries",
   ApplyingObjects: "the cluster's objects are being created or updated",
   ObjectRefused:

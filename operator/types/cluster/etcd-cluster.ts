@@ -45,6 +45,8 @@ export const CLUSTER_CONDITIONS = {
     "The quorum is lost, and the cluster can be rebuilt from a surviving member. The message shows the values to set.",
   BackupReady: "The last backup succeeded, and the store is reachable.",
   SpaceLow: "The database has reached 80% of its quota. The message shows what to set.",
+  PolicyApplied:
+    "Every member enforces the current spec.limits and spec.audit. A cluster without them lacks this condition.",
   Hibernated: "The cluster is scaled to 0, and its data is kept.",
   Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
 } as const;

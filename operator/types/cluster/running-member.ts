@@ -30,6 +30,8 @@ export interface RunningMember {
   readonly space?: MemberSpace;
   /** The format of the data directory. Absent if the member's release does not report it. */
   readonly dataFormat?: number;
+  /** Absent if the member's release cannot enforce a policy. */
+  readonly policy?: PolicyReport;
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -62,4 +64,14 @@ export interface MemberSpace {
   readonly hasDefragmentationFailed: boolean;
   /** Absent if the member's release does not report it. */
   readonly volumeFreeBytes?: number;
+}
+
+/** The state of a member's policy file. It has no fields if the member runs without one. */
+export interface PolicyReport {
+  /** The SHA-256 of the file that is in force, in hexadecimal. */
+  readonly checksum?: string;
+  /** The reason why the member rejected the current file. */
+  readonly error?: string;
+  /** The sum of the byte quotas, including those of the tenants that currently have keys. */
+  readonly committedBytes?: number;
 }

@@ -38,6 +38,7 @@ import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-m
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
 import { observeExternalAddresses } from "./observe-external-addresses.ts";
+import { observePolicy } from "./observe-policy.ts";
 import { observeRecovery } from "./observe-recovery.ts";
 import { observeInPlaceRestore } from "./observe-in-place-restore.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
@@ -106,8 +107,9 @@ export async function observeCluster(
   const tls = observedTls(dependencies, cluster, objects);
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
+  const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
   const inputs = { minAvailable, isRestricted, externalAddresses, tlsMode: tls.mode, templateChange: safeChange };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, inputs);
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, policyConfig });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const observation: Observation = {
@@ -134,6 +136,7 @@ export async function observeCluster(
     ...(inPlaceRestore && { inPlaceRestore }),
     ...(recovery && { recovery }),
     ...(observedTakeover && { takeOver: observedTakeover.takeOver }),
+    ...(policy && { policy }),
     objects: objectStates,
     orphanedObjects: orphanedObjects(dependencies, cluster).map(({ label }) => label),
     refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),

@@ -13,6 +13,7 @@ import { smallestVolumeBytes } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
+import { canMountPolicy } from "./observe-policy.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "platform" | "clock">;
 
@@ -67,5 +68,6 @@ export function observeTemplate(
     diskBytes,
     tlsMode: nextTls(dependencies, cluster, objects),
     layout,
+    canMountPolicy: canMountPolicy(dependencies, cluster),
   });
 }

@@ -78,12 +78,13 @@ function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waitin
 
 /** Classifies a process whose peer port reports that it is running. */
 function runningProcess(identity: Identity, health: MemberHealth): Process {
-  const { memberId, etcdClusterId, plainConnections, space, dataFormat } = identity;
+  const { memberId, etcdClusterId, plainConnections, space, dataFormat, policy } = identity;
   if (health.kind === "Running")
     return {
       ...health,
       ...(plainConnections !== undefined && { plainConnections }),
       ...(space && { space }),
+      ...(policy && { policy }),
       ...(dataFormat !== undefined && { dataFormat }),
     };
   const id = memberId === undefined ? {} : { memberId };

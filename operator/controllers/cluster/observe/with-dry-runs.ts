@@ -4,7 +4,7 @@ import { replacementRefusal, type QuotaUsage } from "../../../kube/replacement-r
 import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
 import { DATA_VOLUME, memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { claimName } from "../../../types/names.ts";
+import { claimName, policyConfigName } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 
@@ -29,6 +29,10 @@ export async function withDryRuns(
     const oldPod = pods.find((entry) => entry.ordinal === ordinal)?.pod;
     if (!oldPod || (upToDate && !ordinalsWithNewVolume.has(ordinal) && !(isRestoreNext && ordinal === 0)))
       return observed;
+    if (observation.policy?.isConfigMissing) {
+      const config = `the ConfigMap ${policyConfigName(cluster.metadata.name)}`;
+      return { ...observed, replacementRefusal: `the new pod ${observed.name} could not start without ${config}` };
+    }
     const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, observed), podUsage(oldPod));
     return withRefusal(observed, `the new pod ${observed.name}`, refusal);
   };

@@ -10,6 +10,7 @@ import { adoptedRecord } from "../claim-records.ts";
 import { smallestVolumeBytes } from "../cluster-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { canMountPolicy } from "../observe/observe-policy.ts";
 import { observeTemplate } from "../observe/observe-upgrade.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
@@ -72,5 +73,6 @@ function freshSettings(
     layout: objects.secrets.layout,
     release: desiredEtcdRelease(cluster, undefined, record.release),
     valueFiles: usesValueFiles(cluster, undefined, record.valueFiles),
+    policy: canMountPolicy(dependencies, cluster),
   };
 }

@@ -60,7 +60,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "FinalBackupFailed",
 ]);
 
-/** Computes the EtcdCluster's conditions from the observation and the decision, except for BackupReady and SpaceLow. */
+/** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow and PolicyApplied. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
     ready(observation, decision),

@@ -1,5 +1,5 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
-import { setCondition, timestamp, type ConditionUpdate } from "../../../types/condition.ts";
+import { setCondition, timestamp, type Condition, type ConditionUpdate } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
@@ -15,6 +15,7 @@ import type { Operation } from "../operation.ts";
 import { voters } from "../quorum.ts";
 import { autoGrowSize, smallestClaimSize } from "../space/auto-grow.ts";
 import { spaceCondition } from "../space/space-condition.ts";
+import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
@@ -86,17 +87,28 @@ export function clusterStatus(
     ...highestRevision(previousStatus, memberStatuses),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: operationStatus(decision.operation) }),
-    conditions: [
-      ...clusterConditions(observation, decision),
-      backups.condition,
-      ...spaceCondition(observation, previousStatus.conditions),
-    ]
-      .map(withRunbook)
-      .reduce(
-        (conditions, update) => setCondition(conditions, update, desired.generation, observation.nowMs),
-        previousStatus.conditions ?? [],
-      ),
+    conditions: updatedConditions(observation, decision, backups, previousStatus.conditions),
   };
+}
+
+function updatedConditions(
+  observation: Observation,
+  decision: Decision,
+  backups: BackupReadiness,
+  previous: readonly Condition[] = [],
+): readonly Condition[] {
+  const policy = policyCondition(observation, previous);
+  return [
+    ...clusterConditions(observation, decision),
+    backups.condition,
+    ...spaceCondition(observation, previous),
+    ...policy,
+  ]
+    .map(withRunbook)
+    .reduce(
+      (conditions, update) => setCondition(conditions, update, observation.cluster.generation, observation.nowMs),
+      policy.length > 0 ? previous : previous.filter(({ type }) => type !== "PolicyApplied"),
+    );
 }
 
 /** Returns the oldest Kvorum and etcd versions of the running members, and their newest storage version. */

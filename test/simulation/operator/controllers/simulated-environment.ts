@@ -1,6 +1,7 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
+import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { podUsesValueFiles } from "../../../../operator/resources/pod/value-files.ts";
-import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
+import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
@@ -38,6 +39,8 @@ export const BAD_CLASS = "missing";
 export const NON_EXPANDING_CLASS = "rigid";
 /** An image whose name contains this string exits immediately. */
 export const CRASHING_IMAGE = "crashing";
+/** An image whose name contains this string ignores the policy file. */
+export const IMAGE_WITHOUT_POLICY = "nopolicy";
 
 /**
  * Simulates the operator's environment, one event at a time: the StatefulSet controller, the kubelets, the Jobs and the
@@ -51,6 +54,8 @@ export class SimulatedEnvironment {
   readonly crashing = new Set<string>();
   /** The provider rounds each new volume up to this size. */
   smallestVolume = "0";
+  /** Whether the kubelets copy a changed ConfigMap into the running pods. */
+  updatesMounts = true;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -80,6 +85,7 @@ export class SimulatedEnvironment {
       this.#expandClaims() ??
       this.#stepStatefulSets() ??
       this.#stepPods((pod) => this.#startPod(pod)) ??
+      this.#updatePolicyFiles() ??
       this.jobs.step()
     );
   }
@@ -254,11 +260,25 @@ export class SimulatedEnvironment {
     const clusterUid = flagValue(containers[0]?.command, "cluster-uid");
     if (!disk || claim.status?.phase === "Pending") return undefined;
     if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
+    const hasPolicyMount = mountsPolicy({ spec: { containers } });
+    const file = hasPolicyMount ? this.#policyFile(cluster) : undefined;
+    if (hasPolicyMount && file === undefined) return undefined;
+    const policy = containers[0]?.image.includes(IMAGE_WITHOUT_POLICY) ? undefined : { file };
     if (podUsesValueFiles({ spec: { containers } })) disk.dataFormat = 2;
     const release = podEtcdRelease({ spec: { containers } });
     const ip = `${this.#podDetails.network}.${String(Math.floor(++this.#addressCount / 250))}.${String((this.#addressCount % 250) + 1)}`;
     const quotaBytes = Number(flagValue(containers[0]?.command, "quota-backend-bytes"));
-    this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release, quotaBytes });
+    this.#members.processes.set(ip, {
+      podUid: uid,
+      podName: name,
+      ip,
+      cluster,
+      clusterUid,
+      disk,
+      release,
+      quotaBytes,
+      policy,
+    });
     this.#objects.setStatus("pods", name, {
       phase: "Running",
       podIP: ip,
@@ -266,6 +286,21 @@ export class SimulatedEnvironment {
       containerStatuses: null,
     });
     return `${name} is up`;
+  }
+
+  #policyFile(cluster: string): string | undefined {
+    return this.#objects.find("configMaps", policyConfigName(cluster))?.["data"]?.[POLICY_FILE_KEY];
+  }
+
+  #updatePolicyFiles(): string | undefined {
+    for (const { podName: name, cluster, policy } of this.#members.processes.values()) {
+      if (!this.updatesMounts || policy?.file === undefined) continue;
+      const file = this.#policyFile(cluster) ?? policy.file;
+      if (file === policy.file) continue;
+      policy.file = file;
+      return `${name} reloads its policy`;
+    }
+    return undefined;
   }
 
   #failImagePull({ metadata: { name }, ...pod }: StoredObject, image: string): string | undefined {

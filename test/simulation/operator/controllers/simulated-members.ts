@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import type { EtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
@@ -43,6 +44,8 @@ export interface PodProcess {
   readonly disk: Disk;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
+  /** The mounted policy file, if there is one. Undefined if the image cannot enforce a policy. */
+  readonly policy?: { file: string | undefined };
 }
 
 const NAMESPACE = "ns";
@@ -142,6 +145,7 @@ export class SimulatedMembers {
         ...ids,
         dataFormat: disk.dataFormat ?? 1,
         space: this.space.report(memberId),
+        policy: process.policy && { checksum: process.policy.file && hash("sha256", process.policy.file) },
       };
     }
     const permittedMember = permit?.memberId === undefined ? {} : { memberId: permit.memberId };

@@ -28,6 +28,8 @@ const runningIdentity = { ...waitingIdentity, phase: "Running", volume: "Owned",
 test.each([
   waitingIdentity,
   runningIdentity,
+  { ...runningIdentity, policy: {} },
+  { ...runningIdentity, policy: { checksum: "ab", error: "line 1: wrong", committedBytes: 5 } },
   { ...waitingIdentity, volume: "Foreign", message: "the volume belongs to y-0" },
 ])("reads an identity and ignores unknown fields: %o", async (identity) => {
   const url = await startPeerServer((request, response) => {

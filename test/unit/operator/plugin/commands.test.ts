@@ -143,6 +143,16 @@ describe("status", () => {
     expect(kube.calls.map(({ resource }) => resource)).not.toContain("v1/secrets");
   });
 
+  test.each([
+    ["PolicyPending", "waiting", /^Policy: +waiting\n[^]*Nothing needs attention/m],
+    ["PolicyInvalid", "wrong; see docs/runbooks/p.md", /^Policy: +not applied[^]*: wrong\n +Follow docs\/runbooks\/p/m],
+  ])("shows a policy that is not applied, with the reason %s", async (reason, message, expected) => {
+    objects.create("schedules", etcdBackupSchedule());
+    const conditions = [READY, { type: "PolicyApplied", status: "False", reason, message }];
+    objects.setStatus("clusters", "x", { conditions });
+    expect((await run("status x")).stdout).toMatch(expected);
+  });
+
   const unhealthy = {
     reason: "MemberUnhealthy",
     message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md",
@@ -207,6 +217,12 @@ describe("backup", () => {
 const restoreSpec = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
 
 describe("restore", () => {
+  test("copies the original cluster's limits and audit rules", async () => {
+    const policy = { limits: [{ prefix: "/a/", keys: 1 }], audit: { rules: [{ operations: ["Admin"] }] } };
+    objects.patch("clusters", "x", { spec: policy });
+    expect((await restoreSpec("x")).template).toMatchObject(policy);
+  });
+
   test("uses the newest backup that had a quorum, and the original cluster's settings except its Service type", async () => {
     createVerifiedBackup("newer", "2026-02-01T00:00:00Z");
     createVerifiedBackup("older", "2026-01-01T00:00:00Z");

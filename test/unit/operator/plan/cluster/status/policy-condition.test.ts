@@ -1,0 +1,58 @@
+import { expect, test } from "vitest";
+import { policyCondition } from "../../../../../../operator/plan/cluster/status/policy-condition.ts";
+import { observed, pod, running, unreachable, voter } from "../../observed.ts";
+
+const POLICY = {
+  isRequested: true,
+  desired: { checksum: "new" },
+  hasStoredPolicy: true,
+  isConfigMissing: false,
+  isImageChanging: false,
+};
+const reporting = (ordinal, policy, overrides = {}) =>
+  pod(ordinal, { process: running(ordinal, { policy, dbSizeQuota: 2 ** 30 }), ...overrides });
+const CURRENT = reporting(0, { checksum: "new" });
+
+/** Returns the condition of a cluster whose first member has the current policy. */
+function conditionWith(second, overrides = {}, previous = []) {
+  const [update] = policyCondition(observed(2, { policy: POLICY, pods: [CURRENT, second], ...overrides }), previous);
+  return `${update.status} ${update.reason}: ${update.message}`;
+}
+
+test.each([
+  [{ checksum: "new" }, "True PolicyLoaded"],
+  [{ checksum: "new", error: "a file that has been replaced" }, "True PolicyLoaded"],
+  [{ checksum: "new", committedBytes: 2 ** 30 }, "True PolicyLoaded"],
+  [
+    { checksum: "new", committedBytes: 2 ** 31 },
+    /^True QuotasOvercommitted: .* up to 2Gi, and the cluster's quota is 1Gi/,
+  ],
+  [{ checksum: "old" }, "False PolicyPending: waiting for the kubelet to update the policy file of x-1,"],
+  [{ checksum: "old", error: "line 1: wrong" }, /^False PolicyRejected: x-1 .* line 1: wrong$/],
+  [{}, "False PolicyPending: waiting for x-1 to restart"],
+  [undefined, "False PolicyUnsupported: the image of x-1"],
+])("a member that reports %j makes the condition %s", (report, expected) => {
+  expect(conditionWith(reporting(1, report))).toMatch(expected);
+});
+
+test("an image without the feature is no problem if it is about to be replaced", () => {
+  expect(conditionWith(reporting(1, undefined, { upToDate: false }))).toMatch("False PolicyPending");
+  const policy = { ...POLICY, isImageChanging: true };
+  expect(conditionWith(reporting(1, undefined), { policy })).toMatch("False PolicyPending");
+});
+
+test("a paused cluster says why the policy does not arrive", () => {
+  expect(conditionWith(reporting(1, { checksum: "old" }), { cluster: { paused: true } })).toMatch("spec.paused");
+});
+
+const appliedAt = (observedGeneration) => [{ type: "PolicyApplied", status: "True", observedGeneration }];
+
+test("a silent member makes the condition Unknown, unless it has reported the policy of the current spec", () => {
+  expect(conditionWith(unreachable(1), {}, appliedAt(0))).toMatch(/^Unknown PolicyPending: .* from x-1$/);
+  expect(conditionWith(unreachable(1), {}, appliedAt(1))).toMatch("True PolicyLoaded");
+});
+
+test("the condition is False while the etcd of a takeover still has members", () => {
+  const members = [voter(0), voter(1), { id: "e", name: "etcd-0", ordinal: undefined, isLearner: false }];
+  expect(conditionWith(reporting(1, { checksum: "new" }), { members })).toMatch(/^False PolicyPending: .* etcd-0$/);
+});
