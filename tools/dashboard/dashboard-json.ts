@@ -12,7 +12,7 @@ export function dashboardJson(): string {
   // oxlint-disable-next-line typescript/no-deprecated -- the newer schema needs Grafana 12 or later
   const builder = new dashboard.DashboardBuilder("Kvorum")
     .uid("kvorum")
-    .description("One EtcdCluster: its state, requests, Raft, storage and resources.")
+    .description("One EtcdCluster: its state, requests, Raft, storage, tenants and resources.")
     .tags(["kvorum", "etcd"])
     .refresh("30s")
     .time({ from: "now-1h", to: "now" })

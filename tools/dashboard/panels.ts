@@ -199,6 +199,61 @@ const STORAGE: readonly Graph[] = [
   ),
 ];
 
+/** A graph shows only this many tenants, because a cluster may have thousands. */
+const MAX_TENANTS = 10;
+
+/** Returns the highest values of a query, with one series for each prefix or user. */
+function topTenants(aggregation: "max" | "sum", expr: string, label?: string): Query {
+  const labels = ["prefix", "user", ...(label === undefined ? [] : [label])].join(", ");
+  return {
+    expr: `topk(${String(MAX_TENANTS)}, ${aggregation} by (${labels}) (${expr}))`,
+    legend: `{{prefix}}{{user}}${label === undefined ? "" : ` {{${label}}}`}`,
+  };
+}
+
+const quotaShare = (quota: "bytes" | "keys"): string =>
+  `${memberMetric(`kvorum_tenant_${quota}`)} / ignoring (limit) group_right () (kvorum_tenant_limit{${MEMBER_MATCHERS}, limit="${quota}"} > 0)`;
+
+const TENANTS: readonly Graph[] = [
+  graph(
+    "Tenant size",
+    "bytes",
+    "The current keys and values of the ten largest prefixes in spec.limits.",
+    topTenants("max", memberMetric("kvorum_tenant_bytes")),
+  ),
+  graph(
+    "Tenant quota used",
+    "percentunit",
+    "The ten fullest quotas on bytes or keys. At 100%, the tenant cannot create keys.",
+    topTenants("max", `${quotaShare("bytes")} or ${quotaShare("keys")}`, "limit"),
+  ),
+  graph(
+    "Tenant writes",
+    "Bps",
+    "The ten prefixes or users that write the most, through all members.",
+    topTenants("sum", rate("kvorum_tenant_written_bytes_total")),
+  ),
+  graph(
+    "Delayed requests",
+    "reqps",
+    "Requests that waited because of a rate limit.",
+    topTenants("sum", rate("kvorum_tenant_delayed_requests_total")),
+  ),
+  graph(
+    "Refused requests",
+    "reqps",
+    "By the limit that they exceeded.",
+    topTenants("sum", rate("kvorum_tenant_refused_requests_total"), "limit"),
+  ),
+  graph(
+    "Audit lines",
+    "ops",
+    "A member drops lines if its output is read too slowly.",
+    total(rate("kvorum_audit_lines_total"), "all"),
+    total(rate("kvorum_audit_dropped_lines_total"), "dropped"),
+  ),
+];
+
 const RESOURCES: readonly Graph[] = [
   graph(
     "Memory",
@@ -240,6 +295,7 @@ export const ROWS: readonly Row[] = [
   { title: "Requests", panels: REQUESTS },
   { title: "Raft", panels: RAFT },
   { title: "Storage", panels: STORAGE },
+  { title: "Tenants", panels: TENANTS },
   { title: "Resources", panels: RESOURCES },
   { title: "Operator", panels: OPERATOR },
 ];

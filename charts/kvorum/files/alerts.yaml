@@ -105,6 +105,46 @@ groups:
           description: A member has reached its quota, or the memory limit of its key index.
           runbook_url: docs/runbooks/no-space.md
 
+      # A quota of 0 blocks a prefix on purpose.
+      - alert: KvorumTenantSpaceLow
+        expr: |
+          max by (namespace, job, prefix, limit) (
+            kvorum_tenant_bytes{job=~"etcd/.+/.+"}
+              / ignoring (limit) group_right () (kvorum_tenant_limit{job=~"etcd/.+/.+", limit="bytes"} > 0)
+            or kvorum_tenant_keys{job=~"etcd/.+/.+"}
+              / ignoring (limit) group_right () (kvorum_tenant_limit{job=~"etcd/.+/.+", limit="keys"} > 0)
+          ) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+          cluster: *cluster
+        annotations:
+          summary: The prefix "{{ $labels.prefix }}" of {{ $labels.job }} is near its quota.
+          description: It uses {{ humanizePercentage $value }} of its quota on {{ $labels.limit }}. At 100%, the tenant cannot create keys.
+          runbook_url: docs/operator/alerts.md#kvorumtenantspacelow
+
+      # This covers a mistake in the spec, a file that a member rejects, and a file that does not arrive.
+      - alert: KvorumPolicyNotApplied
+        expr: max by (namespace, cluster) (kvorum_cluster_condition{type="PolicyApplied"}) == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} does not enforce its current limits and audit rules.
+          description: The condition PolicyApplied names the cause.
+          runbook_url: docs/operator/alerts.md#kvorumpolicynotapplied
+
+      - alert: KvorumAuditLinesDropped
+        expr: max by (namespace, job, pod) (increase(kvorum_audit_dropped_lines_total{job=~"etcd/.+/.+"}[15m])) > 0
+        for: 1m
+        labels:
+          severity: warning
+          cluster: *cluster
+        annotations:
+          summary: The audit log of member {{ $labels.pod }} is incomplete.
+          description: The member dropped audit lines in the last 15 minutes, because its output was read too slowly.
+          runbook_url: docs/operator/alerts.md#kvorumauditlinesdropped
+
       - alert: KvorumRolloutStalled
         expr: |
           max by (namespace, cluster) (

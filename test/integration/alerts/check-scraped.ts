@@ -20,6 +20,14 @@ const CLUSTER_NAME = "x";
 const VARIABLES = { $namespace: NAMESPACE, $cluster: CLUSTER_NAME, $__rate_interval: "30s" };
 const TRAFFIC_MS = 15_000;
 const WAIT_OPTIONS = { timeoutMs: 180_000, everyMs: 500 };
+/** A policy under which the traffic gives every tenant metric a series, and fills no quota. */
+const POLICY = {
+  limits: [
+    { prefix: "k", bytes: "1Mi", keys: 100, requestsPerSecond: 1 },
+    { prefix: "refused", keys: 0 },
+  ],
+  audit: { rules: [{ operations: ["Write"] }] },
+} as const;
 
 /**
  * Checks the alerts and the dashboard against a real Prometheus. It scrapes three real members and the real operator,
@@ -35,7 +43,13 @@ export async function checkScraped(
   await using cleanUp = new AsyncDisposableStack();
   const [metricsPort] = await freePorts(1);
   await startOperator(cleanUp.use(new SimulatedKubernetes()), metricsPort);
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 3 });
+  const policyFile = join(folder, "policy.json");
+  writeFileSync(policyFile, JSON.stringify(POLICY));
+  const cluster = await Cluster.create({
+    binary: serverBinary("kvorum"),
+    size: 3,
+    flags: [`--policy-file=${policyFile}`],
+  });
   cleanUp.defer(() => cluster.destroy());
   await cluster.start();
 
@@ -78,7 +92,7 @@ export async function checkScraped(
 
 async function startOperator(simulated: SimulatedKubernetes, metricsPort: number): Promise<void> {
   const { objects } = simulated;
-  objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" } }, CLUSTER_NAME));
+  objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" }, ...POLICY }, CLUSTER_NAME));
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
   await waitUntil("the cluster is bootstrapped", () => simulated.isBootstrapped || undefined, WAIT_OPTIONS);
   objects.create("stores", etcdBackupStore(BUCKET));
@@ -133,6 +147,7 @@ async function generateTraffic(cluster: Cluster, prometheus: Prometheus): Promis
   while (!(await isOver())) {
     await client.kv.put({ key: bytes("k"), value: bytes("v") });
     await client.kv.range({ key: bytes("k") });
+    await client.kv.put({ key: bytes("refused"), value: bytes("v") }).catch(String);
     await sleep(100);
   }
   client.close();

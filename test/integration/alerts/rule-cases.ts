@@ -36,6 +36,9 @@ const reasonSeries = (type: string, name: string): string =>
 const healthSeries = (pod: string): string => clusterSeries("member_healthy", `,member="${pod}"`);
 const fsyncSeries = (pod: string, le: string): string =>
   podSeries("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
+const tenantSeries = (metric: string, pod: string, prefix: string, limit?: string): string =>
+  podSeries(`kvorum_tenant_${metric}`, pod, `,prefix="${prefix}"${limit === undefined ? "" : `,limit="${limit}"`}`);
+const POLICY_APPLIED = clusterSeries("condition", ',type="PolicyApplied"');
 const eachPod = (series: (pod: string) => Series): Series => Object.assign({}, ...PODS.map(series)) as Series;
 const without = (series: Series): Series => Object.fromEntries(Object.keys(series).map((name) => [name, undefined]));
 
@@ -50,6 +53,15 @@ const MEMBER_SERIES = eachPod((pod) => ({
   [podSeries("etcd_server_quota_backend_bytes", pod)]: constant(1000),
   [podSeries("kvorum_index_memory_bytes", pod)]: constant(790),
   [podSeries("kvorum_index_memory_limit_bytes", pod)]: constant(1000),
+  [tenantSeries("bytes", pod, "/a/")]: constant(790),
+  [tenantSeries("keys", pod, "/a/")]: constant(79),
+  [tenantSeries("limit", pod, "/a/", "bytes")]: constant(1000),
+  [tenantSeries("limit", pod, "/a/", "keys")]: constant(100),
+  [tenantSeries("limit", pod, "/a/", "watches")]: constant(1),
+  [tenantSeries("keys", pod, "/frozen/")]: constant(5),
+  [tenantSeries("limit", pod, "/frozen/", "keys")]: constant(0),
+  [podSeries("kvorum_tenant_limit", pod, ',user="shop",limit="watches"')]: constant(1),
+  [podSeries("kvorum_audit_dropped_lines_total", pod)]: constant(3),
 }));
 
 const OPERATOR_SERIES: Series = {
@@ -62,6 +74,7 @@ const OPERATOR_SERIES: Series = {
   [clusterSeries("restorable")]: constant(1),
   [clusterSeries("last_rehearsal_timestamp_seconds")]: constant(-31 * DAY),
   [clusterSeries("certificate_expiry_timestamp_seconds")]: constant(29 * DAY),
+  [POLICY_APPLIED]: constant(1),
   [reasonSeries("Degraded", "AllMembersHealthy")]: constant(1),
 };
 
@@ -282,5 +295,40 @@ export const CASES: readonly RuleCase[] = [
     name: "a rehearsal has no result, and none has passed for a day",
     series: { [clusterSeries("restorable")]: constant(-1) },
     firing: [{ alert: "KvorumRehearsalOverdue", summary: "The backups of EtcdCluster db are not being rehearsed." }],
+  },
+  {
+    name: "a tenant has used more than 80% of both of its quotas",
+    series: eachPod((pod) => ({
+      [tenantSeries("bytes", pod, "/a/")]: constant(900),
+      [tenantSeries("keys", pod, "/a/")]: constant(90),
+    })),
+    firing: ["bytes", "keys"].map((limit) => ({
+      alert: "KvorumTenantSpaceLow",
+      labels: { job, prefix: "/a/", limit },
+      summary: `The prefix "/a/" of ${job} is near its quota.`,
+      description: `It uses 90% of its quota on ${limit}. At 100%, the tenant cannot create keys.`,
+    })),
+  },
+  { name: "a changed policy arrives after two minutes", series: { [POLICY_APPLIED]: "1+0x28 0+0x1" }, firing: [] },
+  {
+    name: "a policy is not applied",
+    series: { [POLICY_APPLIED]: constant(0) },
+    firing: [
+      {
+        alert: "KvorumPolicyNotApplied",
+        summary: "EtcdCluster db does not enforce its current limits and audit rules.",
+      },
+    ],
+  },
+  {
+    name: "a member dropped audit lines five minutes ago",
+    series: { [podSeries("kvorum_audit_dropped_lines_total", "db-1")]: "0+0x24 7+0x5" },
+    firing: [
+      {
+        alert: "KvorumAuditLinesDropped",
+        labels: { job, pod: "db-1" },
+        summary: "The audit log of member db-1 is incomplete.",
+      },
+    ],
   },
 ];
