@@ -8,7 +8,8 @@ export interface SampleLine {
   readonly value: number;
 }
 
-const SAMPLE = /^(([a-z_:][\w:]*)(?:\{(.*)\})?)\s+(\S+)/i;
+const SAMPLE = /^(([a-z_:][\w:]*)(?:\{(.*)\})?)\s+(\S+)/is;
+const LABEL = /,?(\w+)="((?:[^"\\]|\\.)*)"/gsy;
 
 /**
  * Parses one line, and ignores any text after the value. Returns undefined for a comment or any other line that is not
@@ -19,6 +20,11 @@ export function parseSampleLine(line: string): SampleLine | undefined {
   if (!match) return undefined;
   const [, series = "", name = "", labels, value = ""] = match;
   return { series, name, labels, value: Number(value.replace(/Inf$/, "Infinity")) };
+}
+
+/** Returns the labels of a sample, with their values unescaped. */
+export function sampleLabels({ labels = "" }: SampleLine): Readonly<Record<string, string>> {
+  return Object.fromEntries(Array.from(labels.matchAll(LABEL), ([, name = "", text = ""]) => [name, unescaped(text)]));
 }
 
 /** Returns all samples of a scrape, in order. */
@@ -32,4 +38,8 @@ export function sampleLines(text: string): readonly SampleLine[] {
  */
 export function seriesValue(text: string, series: string): number | undefined {
   return sampleLines(text).find((sample) => sample.series === series)?.value;
+}
+
+function unescaped(text: string): string {
+  return text.replaceAll(/\\(.)/gs, (_escape, character: string) => (character === "n" ? "\n" : character));
 }

@@ -1,11 +1,16 @@
 import { Option, type Command } from "commander";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { hasPolicy } from "../../types/cluster/policy-file.ts";
+import { findCondition } from "../../types/condition.ts";
 import { parseDuration, parsePositive } from "../flag-values.ts";
 import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
+import { scrapeMembers, type Scrapes } from "../members/member-metrics.ts";
 import { formatBytes, outputOption, serialize, formatTable, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { limitTable } from "../top/limit-table.ts";
+import { limitUsage, overlapsPrefix, type TimedScrapes } from "../top/limit-usage.ts";
 import { measureUsage } from "../top/measure-usage.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
 
@@ -24,7 +29,7 @@ interface Flags extends AccessFlags {
 export function addTop(program: Command, open: OpenSession): void {
   const command = program
     .command("top")
-    .description("show the keys, bytes and writes of each prefix")
+    .description("show the keys, bytes and writes of each prefix, and each limit beside its usage")
     .argument("<cluster>")
     .option("--prefix <text>", "count only the keys with this prefix", "")
     .option("--depth <n>", "how many path segments after --prefix make a group", parsePositive, 2)
@@ -32,11 +37,16 @@ export function addTop(program: Command, open: OpenSession): void {
       new Option("--duration <duration>", "how long to count writes").argParser(parseDuration).default(5000, "5s"),
     )
     .addOption(new Option("--sort-by <column>", "the order").choices(["bytes", "keys", "writes"]).default("bytes"))
-    .option("--limit <n>", "how many prefixes to show", parsePositive, 20)
+    .option("--limit <n>", "how many prefixes and limits to show", parsePositive, 20)
     .addOption(outputOption());
   addAccessFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
-    const usage = await measure(session, await session.cluster(name), flags);
+    const cluster = await session.cluster(name);
+    const earlier = flags.duration > 0 ? await scrapeLimits(session, cluster, flags) : undefined;
+    const usage = await measure(session, cluster, flags);
+    const latest = await scrapeLimits(session, cluster, flags);
+    for (const failure of latest?.failures ?? []) session.printNote(`warning: ${failure}`);
+    const limits = latest && limitUsage(latest, earlier).filter((limit) => overlapsPrefix(limit, flags.prefix));
     const topPrefixes = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
     const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
     const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
@@ -47,13 +57,27 @@ export function addTop(program: Command, open: OpenSession): void {
     const label = topPrefixes.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
     session.streams.stdout.write(
       flags.output
-        ? serialize({ seconds, prefixes: topPrefixes, total }, flags.output)
+        ? serialize({ seconds, prefixes: topPrefixes, total, limits: limits?.slice(0, flags.limit) }, flags.output)
         : formatTable([
             ["PREFIX", "KEYS", "BYTES", "WRITES/S"],
             ...[...topPrefixes, { prefix: label, ...total }].map(cells),
           ]),
     );
+    if (!flags.output && limits?.length) session.streams.stdout.write(`\n${limitTable(limits, flags.limit)}`);
   });
+}
+
+/** Reads the metrics, which have the limits and the usage that the members enforce. Skips a cluster without a policy. */
+async function scrapeLimits(
+  session: Session,
+  { metadata, spec, status }: EtcdCluster,
+  { member }: Flags,
+): Promise<(TimedScrapes & Scrapes) | undefined> {
+  if (!hasPolicy(spec) && !findCondition(status?.conditions, "PolicyApplied")) return undefined;
+  const pods = (await session.pods(metadata.name)).filter(
+    (pod) => member === undefined || pod.metadata.name === member,
+  );
+  return { ...(await scrapeMembers(session, pods)), atMs: performance.now() };
 }
 
 async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Promise<readonly PrefixUsage[]> {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seriesValue } from "../../../../operator/types/metrics-text.ts";
+import { sampleLabels, sampleLines, seriesValue } from "../../../../operator/types/metrics-text.ts";
 
 const TEXT = `# HELP keys Number of keys.
 keys_total 7
@@ -15,4 +15,9 @@ test.each([
   ["key", undefined],
 ])("the series %s has the value %s", (series, value) => {
   expect(seriesValue(TEXT, series)).toBe(value);
+});
+
+test("a label's value may contain any text", () => {
+  const [sample] = sampleLines(`${String.raw`keys{prefix="a\",b=\"} \\n\n`}\u2028",limit=""} 1`);
+  expect(sampleLabels(sample)).toEqual({ prefix: 'a",b="} \\n\n\u2028', limit: "" });
 });
