@@ -53,7 +53,7 @@ export class Access {
     if (!this.isEnabled) return ANONYMOUS_CALLER;
     for (const key of TOKEN_KEYS) {
       const token = call.metadata(key);
-      if (token !== undefined) return this.#callerByToken(firstHeaderValue(token).replace(/^Bearer /, ""));
+      if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
     }
     return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
@@ -98,9 +98,12 @@ export class Access {
     return isTrusted ? call.peerCommonName() : undefined;
   }
 
-  async #callerByToken(token: string): Promise<Caller> {
+  async #callerByToken(call: CallContext, token: string): Promise<Caller> {
     const caller = await this.#resolveToken(token);
-    if (caller) return caller;
+    if (caller) {
+      call.audit?.onAuthenticated(caller.username);
+      return caller;
+    }
     this.#options.node.logger.warn("invalid auth token");
     throw new DomainError("invalid-auth-token");
   }
@@ -121,7 +124,9 @@ export class Access {
 
   #callerByCertificate(call: CallContext): Caller | undefined {
     const username = this.certificateUser(call);
-    return username === undefined ? undefined : { username, revision: this.#options.node.machine.auth.revision };
+    if (username === undefined) return undefined;
+    call.audit?.onAuthenticated(username);
+    return { username, revision: this.#options.node.machine.auth.revision };
   }
 }
 

@@ -1,5 +1,6 @@
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import type { StreamCall } from "../rpc/service.ts";
+import type { CallAudit } from "../rpc/call-audit.ts";
+import type { CallOrigin, StreamCall } from "../rpc/service.ts";
 
 /** A base class for stream wrappers. It forwards everything that a subclass does not override to the wrapped stream. */
 export abstract class WrappedStream implements StreamCall<unknown, unknown> {
@@ -16,6 +17,14 @@ export abstract class WrappedStream implements StreamCall<unknown, unknown> {
 
   get consumer(): ResponseConsumer | undefined {
     return this.#call.consumer;
+  }
+
+  get origin(): CallOrigin | undefined {
+    return this.#call.origin;
+  }
+
+  get audit(): CallAudit | undefined {
+    return this.#call.audit;
   }
 
   onCancelled(run: () => void): void {

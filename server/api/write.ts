@@ -29,12 +29,16 @@ export function write<T extends ResponseMessage>(
 export async function writeAs<T extends ResponseMessage>(
   node: Node,
   caller: Caller | undefined,
-  context: RequestContext,
+  context: RequestContext & Pick<CallContext, "audit">,
   command: Command,
 ): Promise<T> {
   const quotaCheck = node.checkQuota(toRaftRequest(command));
   if (quotaCheck) await quotaCheck;
-  const { fault, response } = await node.propose(command, caller, context);
+  const { audit } = context;
+  audit?.onProposed();
+  const outcome = await node.propose(command, caller, context);
+  audit?.onApplied(outcome);
+  const { fault, response } = outcome;
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
   const appliedContext = new AppliedWriteContext(context);

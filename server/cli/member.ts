@@ -188,6 +188,7 @@ async function superviseMember(
       logger.info("received signal; shutting down", { signal });
       await run.stop();
       peerServer.stop();
+      await policy?.audit.flush();
       await tracer?.close();
       // Exit with code 0, because a requested shutdown is not a failure of the pod.
       process.exit(0);

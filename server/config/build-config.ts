@@ -154,6 +154,7 @@ function observabilitySection(settings: Settings, logRotation: LogRotation | und
     logFormat: (settings.get("log-format") || "json") as LogFormat,
     logOutputs: resolveLogOutputs(settings),
     logRotation,
+    auditLogFile: settings.get("audit-log-file") || undefined,
     warningApplyDurationMs: settings.get("warning-apply-duration"),
     warningUnaryRequestDurationMs: settings.get("warning-unary-request-duration"),
     tracing: buildTracingConfig(settings),

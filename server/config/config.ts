@@ -124,6 +124,8 @@ export interface Config {
   readonly logOutputs: readonly string[];
   /** The rotation settings for the single file in `logOutputs`. Undefined if rotation is disabled. */
   readonly logRotation: LogRotation | undefined;
+  /** The file for audit lines. Undefined selects standard output. */
+  readonly auditLogFile: string | undefined;
   readonly warningApplyDurationMs: number;
   readonly warningUnaryRequestDurationMs: number;
   readonly tracing: TracingConfig | undefined;

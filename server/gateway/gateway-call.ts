@@ -4,8 +4,9 @@ import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { STREAM_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
 import { formatRemoteAddress } from "../ports/guard-socket.ts";
-import type { CallContext } from "../rpc/service.ts";
+import type { CallContext, CallOrigin } from "../rpc/service.ts";
 import { parseTimeoutMs } from "../rpc/timeout-header.ts";
+import { tlsPeerOf } from "../rpc/tls-peer.ts";
 
 /** As in grpc-gateway, standard HTTP headers are passed to the gRPC method as metadata whose keys have this prefix. */
 const FORWARDED_PREFIX = "grpcgateway-";
@@ -21,12 +22,15 @@ const FORWARDED_HEADERS = new Set([
 /** Headers with this prefix are passed to the method as metadata. */
 const METADATA_PREFIX = "grpc-metadata-";
 
+/** The origin of each connection's calls. Reading a certificate is too slow to repeat for every call. */
+const origins = new WeakMap<Socket, CallOrigin>();
+
 /** The context of a call that arrived through the JSON gateway. */
 export class GatewayCall implements CallContext, ResponseConsumer {
   readonly host: string;
   /** The client's address and port, for the log. */
   readonly remote: string;
-  readonly connection: object;
+  readonly connection: Socket;
   readonly memory: CallAccount;
   /**
    * Whether the connection has a backlog of unsent responses. Always false, because an HTTP/1.1 connection carries one
@@ -57,6 +61,16 @@ export class GatewayCall implements CallContext, ResponseConsumer {
 
   get consumer(): ResponseConsumer {
     return this;
+  }
+
+  get origin(): CallOrigin {
+    let origin = origins.get(this.connection);
+    if (!origin) {
+      const commonName = tlsPeerOf(this.connection)?.commonName;
+      origin = { remote: this.remote, peerCommonName: () => commonName };
+      origins.set(this.connection, origin);
+    }
+    return origin;
   }
 
   onFinished(run: () => void): void {

@@ -88,6 +88,9 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
       onCancelled: (run) => {
         call.onCancelled(run);
       },
+      get origin() {
+        return call.origin;
+      },
       get isCancelled() {
         return call.isCancelled;
       },

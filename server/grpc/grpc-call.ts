@@ -6,7 +6,7 @@ import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { CallAccount } from "../memory/call-account.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
-import type { BoundMethod, CallContext } from "../rpc/service.ts";
+import type { BoundMethod, CallContext, CallOrigin } from "../rpc/service.ts";
 import { INTERNAL_ERROR_STATUS, Code, type Status } from "../rpc/status.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
 import { RESPONSE_HEADERS, trailersOnlyResponse, trailersOf } from "./call-status.ts";
@@ -87,6 +87,10 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
 
   get consumer(): ResponseConsumer {
     return this;
+  }
+
+  get origin(): CallOrigin {
+    return this.caller;
   }
 
   get host(): string {

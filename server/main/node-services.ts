@@ -22,7 +22,7 @@ export interface MethodDependencies {
   readonly policy: MemberPolicy | undefined;
 }
 
-/** Returns all gRPC methods of a member, with tracing if there is a tracer. */
+/** Returns all gRPC methods of a member, with an audit log if there is a policy and with tracing if there is a tracer. */
 export function nodeMethods(
   node: Node,
   config: Config,
@@ -34,7 +34,8 @@ export function nodeMethods(
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  const methods = clientServices(node, limits, auth, policy?.active);
+  const services = clientServices(node, limits, auth, policy?.active);
+  const methods = policy ? policy.audit.attach(node, policy.active, services) : services;
   return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
 }
 

@@ -50,6 +50,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
       await clientPort.stop(STOP_GRACE_MS);
       await node.stop();
       peerServer.stop();
+      await policy?.audit.flush();
       await tracer?.close();
     });
     registerNodeMetrics(node, metrics, nodeIdentity(config));

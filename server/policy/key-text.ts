@@ -1,9 +1,14 @@
-import { bytesOf, type ByteString } from "../base/byte-string.ts";
-import { utf8Text } from "../base/utf8-text.ts";
+import { must } from "../base/assert.ts";
+import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
 
 /** Matches any character other than printable ASCII, and the backslash. */
 const NOT_PLAIN = /[^ -[\]-~]/g;
-const CONTROL_OR_BACKSLASH = /[\p{Cc}\\]/u;
+/** Matches the bytes that are control characters or the backslash in any encoding. */
+const ESCAPED_BYTE = /[^ -[\]-~\x80-\xff]/;
+const CONTROL_OR_INVALID = /[\p{Cc}\uFFFD]/u;
+/** It replaces invalid bytes instead of throwing, because an exception for each binary key would slow an audited put. */
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+const ESCAPES = Array.from({ length: 256 }, (_, byte) => `\\x${byte.toString(16).padStart(2, "0")}`);
 
 /**
  * Returns a key as printable text. Printable UTF-8 without a backslash stays as it is. In any other key, backslashes
@@ -11,7 +16,15 @@ const CONTROL_OR_BACKSLASH = /[\p{Cc}\\]/u;
  */
 export function keyText(key: ByteString): string {
   if (key.search(NOT_PLAIN) < 0) return key;
-  const text = utf8Text(bytesOf(key));
-  if (text !== undefined && !CONTROL_OR_BACKSLASH.test(text)) return text;
-  return key.replaceAll(NOT_PLAIN, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+  if (!ESCAPED_BYTE.test(key)) {
+    const text = DECODER.decode(bytesOf(key));
+    if (!CONTROL_OR_INVALID.test(text)) return text;
+  }
+  return key.replaceAll(NOT_PLAIN, (byte) => must(ESCAPES[byte.charCodeAt(0)]));
+}
+
+/** Returns the key whose `keyText` is given. */
+export function keyOfText(text: string): ByteString {
+  if (!text.includes("\\")) return byteString(new TextEncoder().encode(text));
+  return text.replaceAll(/\\x([\da-f]{2})/g, (_escape, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
 }

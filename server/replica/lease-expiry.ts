@@ -1,3 +1,4 @@
+import type { Outcome } from "../apply/outcome.ts";
 import { ROOT } from "../auth/access-rights.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
@@ -57,9 +58,12 @@ export interface LeaseExpiryOptions {
   readonly hasCheckpoints: boolean;
   /** Whether a known lease is renewed without waiting for committed entries to be applied. */
   readonly hasFastKeepAlive?: boolean;
-  readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<unknown>;
+  readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<Outcome>;
   readonly stats?: NodeStats | undefined;
 }
+
+/** Receives an expired lease, and the outcome of the revocation that the leader has proposed for it. */
+export type ExpiryListener = (id: LeaseId, revocation: Promise<Outcome>) => void;
 
 /** Expires leases on the leader. Other members forward keep-alives and TTL requests to the leader. */
 export class LeaseExpiry {
@@ -68,6 +72,7 @@ export class LeaseExpiry {
   /** The time at which this member last became the primary lessor, which reset the TTLs of all leases. */
   #promotedMs = 0;
   readonly #stats: NodeStats;
+  #onExpiry: ExpiryListener | undefined;
 
   constructor(options: LeaseExpiryOptions) {
     this.#options = options;
@@ -79,6 +84,11 @@ export class LeaseExpiry {
       this.#revokeExpired();
       if (options.hasCheckpoints) this.#checkpoint();
     });
+  }
+
+  /** Sets the one listener for expired leases. */
+  onExpiry(listener: ExpiryListener): void {
+    this.#onExpiry = listener;
   }
 
   stop(): void {
@@ -271,7 +281,9 @@ export class LeaseExpiry {
     const caller = auth.isEnabled ? { username: ROOT, revision: auth.revision } : undefined;
     for (const id of lessor.expired(clock.monotonicMs(), REVOKES_PER_TICK)) {
       // If a revocation fails, the lessor reports the lease as expired again a little later.
-      propose({ leaseRevoke: { ID: id } }, caller, leadership.context).then(
+      const revocation = propose({ leaseRevoke: { ID: id } }, caller, leadership.context);
+      this.#onExpiry?.(id, revocation);
+      revocation.then(
         () => {
           this.#stats.leases.expired++;
         },

@@ -7,6 +7,15 @@ import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyObjects, scanMessage } from "../proto/message-scan.ts";
 import type { SharedEncoding } from "../proto/shared-encoding.ts";
+import type { CallAudit } from "./call-audit.ts";
+
+/** The connection on which a call arrived. It describes the client in logs, and grants no permissions. */
+export interface CallOrigin {
+  /** The client's address and port. */
+  readonly remote: string;
+  /** Returns the common name in the client's verified certificate, or undefined if the client presented none. */
+  peerCommonName(): string | undefined;
+}
 
 /** The information about a call that is available to a handler, independent of the transport. */
 export interface CallContext {
@@ -25,6 +34,10 @@ export interface CallContext {
    * caller limits the memory of its responses itself.
    */
   readonly consumer?: ResponseConsumer | undefined;
+  /** Set by the transports, for the audit log. */
+  readonly origin?: CallOrigin | undefined;
+  /** Defined if the call may need a line in the audit log. A wrapper of the context must pass it on. */
+  readonly audit?: CallAudit | undefined;
 }
 
 /** A call that responds with any number of messages. */

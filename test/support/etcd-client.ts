@@ -69,6 +69,7 @@ export class EtcdClient {
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     timeoutMs = 5000,
+    headers: Readonly<Record<string, string>> = {},
   ): Promise<MessageShape<O>> {
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest<MessageShape<I>, MessageShape<O>>(
@@ -76,6 +77,7 @@ export class EtcdClient {
         (message) => Buffer.from(toBinary(method.input, message)),
         (buffer) => fromBinary(method.output, buffer),
         create(method.input, request),
+        metadataOf(headers),
         { deadline: Date.now() + timeoutMs },
         (error, response) => {
           if (response === undefined) reject(error ?? new Error("no response"));
@@ -91,14 +93,12 @@ export class EtcdClient {
     request: MessageInitShape<I>,
     headers: Readonly<Record<string, string>> = {},
   ): AsyncGenerator<MessageShape<O>> {
-    const metadata = new Metadata();
-    for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
     const stream = this.#client.makeServerStreamRequest<MessageShape<I>, MessageShape<O>>(
       `/${method.parent.typeName}/${method.name}`,
       (message) => Buffer.from(toBinary(method.input, message)),
       (buffer) => fromBinary(method.output, buffer),
       create(method.input, request),
-      metadata,
+      metadataOf(headers),
     );
     try {
       yield* stream as AsyncIterable<MessageShape<O>>;
@@ -130,6 +130,12 @@ export class EtcdClient {
   close(): void {
     this.#client.close();
   }
+}
+
+function metadataOf(headers: Readonly<Record<string, string>>): Metadata {
+  const metadata = new Metadata();
+  for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
+  return metadata;
 }
 
 function channelCredentials(protocol: string, tls: ClientTls | undefined): ChannelCredentials {

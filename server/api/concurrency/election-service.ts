@@ -128,6 +128,7 @@ async function observe(services: QueueServices, call: StreamCall<LeaderRequest, 
     try {
       for (;;) await observeLeader(services, queuePrefix(name), { call, watches });
     } catch (error) {
+      if (!call.isCancelled) call.audit?.onWatch(queueRange(queuePrefix(name)), error);
       if (error instanceof DomainError || error instanceof RpcError) return;
       throw error;
     }
@@ -150,6 +151,7 @@ async function observeLeader(
 ): Promise<void> {
   const { node, kv } = services;
   const { header, kvs } = await kv.range(firstWaiterRequest(prefix), call);
+  call.audit?.onWatch(queueRange(prefix));
   const revision = must(header).revision;
   const [currentLeader] = kvs;
   const sendLeader = async (leaderKv: KeyValue, headerRevision: bigint): Promise<void> => {

@@ -176,6 +176,7 @@ export async function cleanUpAfterFailure(
   const cleanupCall: CallContext = {
     metadata: (key) => call.metadata(key),
     peerCommonName: () => call.peerCommonName(),
+    audit: call.audit,
     isCancelled: false,
     onCancelled: () => undefined,
   };

@@ -27,7 +27,9 @@ export function watchDenialReason(
   call: CallContext,
   request: WatchCreateRequest,
 ): string | undefined | Promise<string | undefined> {
-  return access.isEnabled ? checkWatchPermission(node, access, call, request) : undefined;
+  if (access.isEnabled) return checkWatchPermission(node, access, call, request);
+  call.audit?.onWatch(request);
+  return undefined;
 }
 
 async function checkWatchPermission(
@@ -39,9 +41,11 @@ async function checkWatchPermission(
   try {
     const caller = await access.caller(call);
     node.machine.auth.rights.checkRead(caller, { key: watchStartKey(request), rangeEnd: request.rangeEnd });
+    call.audit?.onWatch(request);
     return undefined;
   } catch (error) {
     if (!(error instanceof DomainError)) throw error;
+    call.audit?.onWatch(request, error);
     return watchRefusalReason(error);
   }
 }

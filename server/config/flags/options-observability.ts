@@ -68,6 +68,15 @@ export const LOGGING_OPTIONS = [
       "maxbackups (files to keep), localtime and compress.",
   },
   {
+    name: "audit-log-file",
+    kind: "string",
+    default: "",
+    status: "works",
+    help:
+      "The file for the lines that the audit rules of --policy-file select, instead of standard output. The member " +
+      "opens it again after another program has rotated it.",
+  },
+  {
     name: "warning-unary-request-duration",
     kind: "duration",
     default: "300ms",

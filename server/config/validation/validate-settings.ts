@@ -17,6 +17,7 @@ export function validateSettings(settings: Settings, { isFromFlags }: { isFromFl
   for (const check of [
     validateDiscoveryFallback,
     validateLogging,
+    validateAuditLogFile,
     validateListenUrls,
     validateAdvertisedUrls,
     validateDiscovery,
@@ -47,6 +48,12 @@ function validateLogging(settings: Settings): string | undefined {
   if (outputsProblem !== undefined) return outputsProblem;
   const level = settings.get("log-level");
   return parseLogLevel(settings) ? undefined : `unrecognized level: ${JSON.stringify(level)}`;
+}
+
+function validateAuditLogFile(settings: Settings): string | undefined {
+  return settings.get("audit-log-file") !== "" && settings.get("policy-file") === ""
+    ? "--audit-log-file would stay empty without audit rules: put them into a file, and pass it with --policy-file"
+    : undefined;
 }
 
 function validateListenUrls(settings: Settings): string | undefined {

@@ -6,6 +6,7 @@ import { ActivePolicy } from "../../policy/active-policy.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { after } from "../../timers/after.ts";
+import { MemberAudit } from "./member-audit.ts";
 import { PolicyWarnings } from "./policy-warnings.ts";
 import { fileVersion, readPolicyFile, type PolicyFile } from "./read-policy-file.ts";
 
@@ -24,6 +25,7 @@ export interface PolicyStatus {
 /** Loads the file that --policy-file names, and keeps the member's policy up to date with it. */
 export class MemberPolicy {
   readonly active = new ActivePolicy();
+  readonly audit: MemberAudit;
   readonly #path: string;
   readonly #logger: Logger;
   /** The newest valid file. It comes into force when its usage has been counted. */
@@ -34,7 +36,8 @@ export class MemberPolicy {
   #readVersion: string | undefined;
   #seenVersion: string;
 
-  private constructor(path: string, logger: Logger, file: PolicyFile, version: string) {
+  private constructor(path: string, logger: Logger, file: PolicyFile, version: string, audit: MemberAudit) {
+    this.audit = audit;
     this.#path = path;
     this.#logger = logger;
     this.#file = file;
@@ -45,14 +48,15 @@ export class MemberPolicy {
 
   /** Resolves with undefined if the member has no policy file. Rejects if the file is invalid. */
   static async load(
-    { policyFile: path }: Pick<Config, "policyFile">,
+    config: Pick<Config, "policyFile" | "auditLogFile" | "name">,
     logger: Logger,
   ): Promise<MemberPolicy | undefined> {
+    const path = config.policyFile;
     if (path === undefined) return undefined;
     const version = await fileVersion(path);
     const file = await readPolicyFile(path);
     if (!file.ok) throw new ExplainedError(`cannot use --policy-file ${path}: ${file.reason}`);
-    return new MemberPolicy(path, logger, file.value, version);
+    return new MemberPolicy(path, logger, file.value, version, await MemberAudit.open(config, logger));
   }
 
   get status(): PolicyStatus {
@@ -112,6 +116,7 @@ export class MemberPolicy {
 
   #registerMetrics(metrics: Metrics): void {
     registerTenantMetrics(this.active, metrics);
+    this.audit.registerMetrics(metrics);
     metrics.gaugeFunc("kvorum_policy_info", "Carries the SHA-256 of the policy file that is in force.", () => [
       { labels: { checksum: this.#checksumInForce }, value: 1 },
     ]);

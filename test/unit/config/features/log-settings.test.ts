@@ -44,6 +44,7 @@ test.each([
   ["--log-format xml", "unknown log format: xml, supported values json, console"],
   ["--log-outputs default,/a", 'multi logoutput for "default" is not supported yet'],
   ["--log-outputs systemd/journal", /systemd\/journal is not supported: use "stderr"/],
+  ["--audit-log-file /a", /^--audit-log-file would stay empty .* --policy-file$/],
   ["--enable-log-rotation", SINGLE_FILE_ERROR],
   ["--log-outputs /a,/b --enable-log-rotation", SINGLE_FILE_ERROR],
   [`${ROTATION_FLAGS} --log-rotation-config-json {`, /^improperly formatted log rotation config: /],

@@ -19,6 +19,7 @@ describe("the table of options", () => {
         "value-cache-bytes",
         "value-files",
         "policy-file",
+        "audit-log-file",
         "config-file",
         "version",
       ].toSorted(),
@@ -35,6 +36,7 @@ describe("the table of options", () => {
         "value-cache-bytes",
         "value-files",
         "policy-file",
+        "audit-log-file",
       ].toSorted(),
     );
   });

@@ -1,0 +1,107 @@
+import type { ResponseConsumer } from "../../memory/response-consumer.ts";
+import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
+import { WrappedStream } from "../wrapped-stream.ts";
+import type { AuditLog } from "./audit-log.ts";
+import { AUDITED_METHODS } from "./audited-methods.ts";
+import { CallAuditor } from "./call-auditor.ts";
+
+/** Wraps methods so that their calls reach the audit log. A line is queued before its call's response is sent. */
+export function auditCalls(methods: readonly BoundMethod[], log: AuditLog): readonly BoundMethod[] {
+  return methods.map((method) => {
+    const { name } = method;
+    if (method.kind === "unary") {
+      const { handle } = method;
+      // A stream or a waiting call may outlast the rules with which it started.
+      const mayOutlastRules = AUDITED_METHODS[name]?.waitsInQueue === true;
+      return {
+        ...method,
+        handle: (request, call) => {
+          if (!log.hasRules && !mayOutlastRules) return handle(request, call);
+          const auditor = new CallAuditor(log, name, call.origin, request);
+          return runAudited(auditor, () => handle(request, new AuditedCall(call, auditor)));
+        },
+      };
+    }
+    const { handle } = method;
+    const hasKeys = AUDITED_METHODS[name]?.keys !== undefined;
+    return {
+      ...method,
+      handle: async (call: StreamCall<unknown, unknown>) => {
+        const auditor = new CallAuditor(log, name, call.origin, undefined);
+        const requests = hasKeys ? noteRequests(call.requests, auditor) : call.requests;
+        await runAudited(auditor, () => handle(new AuditedStream(call, auditor, requests)));
+      },
+    };
+  });
+}
+
+/** Runs a handler, and records its end. A handler that returns synchronously usually still does. */
+function runAudited(auditor: CallAuditor, handle: () => unknown): unknown {
+  const succeed = (response: unknown): unknown => auditor.finish(response, undefined)?.then(() => response) ?? response;
+  const fail = (error: unknown): Promise<never> => {
+    const recording = auditor.finish(undefined, error);
+    if (!recording) throw error;
+    return recording.then(() => {
+      throw error;
+    });
+  };
+  let result: unknown;
+  try {
+    result = handle();
+  } catch (error) {
+    return fail(error);
+  }
+  return result instanceof Promise ? result.then(succeed, fail) : succeed(result);
+}
+
+async function* noteRequests(requests: AsyncIterable<unknown>, auditor: CallAuditor): AsyncGenerator<unknown> {
+  for await (const request of requests) {
+    auditor.request = request;
+    yield request;
+  }
+}
+
+/** The context of a unary call, with its auditor. */
+class AuditedCall implements CallContext {
+  readonly audit: CallAuditor;
+  readonly consumer: ResponseConsumer | undefined;
+  readonly #call: CallContext;
+
+  constructor(call: CallContext, auditor: CallAuditor) {
+    this.#call = call;
+    this.consumer = call.consumer;
+    this.audit = auditor;
+  }
+
+  get isCancelled(): boolean {
+    return this.#call.isCancelled;
+  }
+
+  onCancelled(run: () => void): void {
+    this.#call.onCancelled(run);
+  }
+
+  metadata(key: string): string | undefined {
+    return this.#call.metadata(key);
+  }
+
+  peerCommonName(): string | undefined {
+    return this.#call.peerCommonName();
+  }
+}
+
+/** A stream with its auditor. */
+class AuditedStream extends WrappedStream {
+  readonly requests: AsyncIterable<unknown>;
+  readonly #auditor: CallAuditor;
+
+  constructor(call: StreamCall<unknown, unknown>, auditor: CallAuditor, requests: AsyncIterable<unknown>) {
+    super(call);
+    this.#auditor = auditor;
+    this.requests = requests;
+  }
+
+  override get audit(): CallAuditor {
+    return this.#auditor;
+  }
+}

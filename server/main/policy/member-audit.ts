@@ -1,0 +1,67 @@
+import { auditCalls } from "../../api/audit/audit-calls.ts";
+import { AuditJson } from "../../api/audit/audit-json.ts";
+import { auditLeaseExpiry } from "../../api/audit/audit-lease-expiry.ts";
+import { AuditLog } from "../../api/audit/audit-log.ts";
+import { registerRows } from "../../api/telemetry/metric-rows.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { messageOf } from "../../base/message-of.ts";
+import type { Config } from "../../config/config.ts";
+import { fileLineOutput, standardLineOutput } from "../../host/disk/line-outputs.ts";
+import { memberClock } from "../../host/node-clock.ts";
+import type { Node } from "../../node/node.ts";
+import { AuditWriter } from "../../observability/audit-writer.ts";
+import type { ActivePolicy } from "../../policy/active-policy.ts";
+import type { LineOutput } from "../../ports/line-output.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Metrics } from "../../ports/metrics.ts";
+import type { BoundMethod } from "../../rpc/service.ts";
+
+/** The audit log of a member that has a policy file. */
+export class MemberAudit {
+  readonly #json: AuditJson;
+  readonly #writer: AuditWriter;
+
+  private constructor(name: string, output: LineOutput, logger: Logger) {
+    this.#json = new AuditJson(name);
+    const droppedLine = (count: number): string => this.#json.droppedLine(memberClock.unixMs(), count);
+    this.#writer = new AuditWriter({ output, clock: memberClock, logger, droppedLine });
+  }
+
+  /** Rejects if the file that --audit-log-file names cannot be opened. */
+  static async open(config: Pick<Config, "name" | "auditLogFile">, logger: Logger): Promise<MemberAudit> {
+    const { name, auditLogFile: path } = config;
+    if (path === undefined) return new MemberAudit(name, standardLineOutput(), logger);
+    const output = await fileLineOutput(path).catch((error: unknown) => {
+      throw new ExplainedError(
+        `cannot open --audit-log-file: ${messageOf(error)}; name a file in a writable directory`,
+      );
+    });
+    return new MemberAudit(name, output, logger);
+  }
+
+  /** Starts to record the node's expired leases, and returns methods that record their calls. */
+  attach(node: Node, policy: ActivePolicy, methods: readonly BoundMethod[]): readonly BoundMethod[] {
+    const log = new AuditLog({ node, policy, json: this.#json, write: (line) => this.#writer.write(line) });
+    auditLeaseExpiry(node.leases, log);
+    return auditCalls(methods, log);
+  }
+
+  registerMetrics(metrics: Metrics): void {
+    const writer = this.#writer;
+    registerRows(metrics, {
+      counters: [
+        ["kvorum_audit_lines_total", "The total number of audit lines, including dropped ones.", () => writer.lines],
+        [
+          "kvorum_audit_dropped_lines_total",
+          "The total number of audit lines that were dropped, because their output was too slow or failed.",
+          () => writer.droppedLines,
+        ],
+      ],
+    });
+  }
+
+  /** Writes the queued lines. Call it after the node has stopped, because a stop ends the pending writes. */
+  flush(): Promise<void> {
+    return this.#writer.flush();
+  }
+}
