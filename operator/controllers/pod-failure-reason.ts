@@ -1,4 +1,5 @@
 import type { podKind } from "../kube/kinds.ts";
+import { withoutAuditLines } from "../types/without-audit-lines.ts";
 
 /** The waiting reasons of a container that is starting normally. */
 const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
@@ -28,7 +29,7 @@ function containerFailureReason({ state, lastState }: ContainerStatus): string |
   const isCrashing = waiting?.reason === "CrashLoopBackOff" || terminated !== undefined;
   if (isCrashing && termination && termination.exitCode !== 0) {
     const reason = waiting?.reason ?? termination.reason ?? "Error";
-    const lastLine = termination.message?.trimEnd().split("\n").at(-1) ?? "";
+    const lastLine = withoutAuditLines(termination.message?.trimEnd() ?? "").at(-1) ?? "";
     return formatReason(
       `${reason}, exit code ${String(termination.exitCode)}`,
       lastLine === "" ? termination.reason : lastLine,

@@ -2,6 +2,7 @@ import { Command, CommanderError } from "commander";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { ConnectionError } from "../kube/connection.ts";
 import { isFault, KubeError } from "../kube/kube-error.ts";
+import { addAudit } from "./commands/audit.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addEtcdctl } from "./commands/etcdctl.ts";
 import { addImport } from "./commands/import.ts";
@@ -24,6 +25,7 @@ const COMMANDS = [
   addEtcdctl,
   addBackup,
   addRestore,
+  addAudit,
   addUndo,
   addImport,
   addRecover,

@@ -1,4 +1,5 @@
 import type { KubeObject } from "../../kube/kube-object.ts";
+import { withoutAuditLines } from "../../types/without-audit-lines.ts";
 
 const REDACTED = "(redacted)";
 
@@ -13,7 +14,6 @@ const SAFE_FIELDS: ReadonlySet<string> = new Set([
   "reason",
   "remedy",
   "code",
-  "request",
   "response type",
   "controller",
   "cluster",
@@ -22,21 +22,29 @@ const SAFE_FIELDS: ReadonlySet<string> = new Set([
 ]);
 /** Matches the names of further safe fields, such as those for member IDs, durations, member URLs and versions. */
 const SAFE_FIELD_PATTERN = /(^|[- ])(id|took|duration|spent|version|urls|state|leader|term|index|revision|size|bytes)$/;
-/** Matches the stack trace and fatal error lines that Node prints when a process crashes. */
-const CRASH_LINE = /^( {4}at |FATAL ERROR: )/;
+/**
+ * Matches the stack trace and fatal error lines that Node prints when a process crashes. A line with a quote does not
+ * match, because it could be a piece of an audit line that was split inside a key.
+ */
+const CRASH_LINE = /^( {4}at |FATAL ERROR: )[^"]*$/;
+/** Matches the start of a message about a mistake in the policy. The rest may quote a prefix or a user. */
+const POLICY_MISTAKE = /(limits\[\d+\]|audit\.rules\[\d+\]|cannot use --policy-file)[^\n]*/g;
+/** The reasons of the conditions and events whose message reports such a mistake. */
+const POLICY_REASONS: ReadonlySet<unknown> = new Set(["PolicyInvalid", "PolicyRejected"]);
+/** The fields of a limit or an audit rule that name a tenant. */
+const TENANT_FIELDS = ["prefix", "eachUnder", "user"];
 
 /** Redacts a JSON log. It keeps only the parts that cannot contain a key, a value or a credential. */
 export function redactedLog(
   log: string,
   shouldInclude: (entry: Record<string, unknown>) => boolean = () => true,
 ): string {
-  return log
-    .split("\n")
-    .filter((line) => line !== "")
+  return withoutAuditLines(log)
     .flatMap((line) => {
       const entry = parseLogLine(line);
       if (!entry) return [CRASH_LINE.test(line) ? line : REDACTED];
       if (!shouldInclude(entry)) return [];
+      if (String(entry["msg"]).includes("policy file") && "error" in entry) entry["error"] = REDACTED;
       const fields = Object.entries(entry).map(([name, value]) => [
         name,
         isSafeField(name, value) ? redactedValue(value) : REDACTED,
@@ -47,20 +55,49 @@ export function redactedLog(
     .join("");
 }
 
-/** Redacts the parts of an object in which users and other tools put free text: annotations and environment values. */
+/** Removes the series of the tenants, and the reason why a policy file was rejected. */
+export function redactedMetrics(metrics: string): string {
+  return metrics
+    .split("\n")
+    .filter((line) => !line.startsWith("kvorum_tenant_"))
+    .map((line) =>
+      line.startsWith("kvorum_policy_error{") ? `kvorum_policy_error${line.slice(line.lastIndexOf(" "))}` : line,
+    )
+    .join("\n");
+}
+
+/**
+ * Redacts the parts of an object in which users and other tools put free text: annotations, environment values, and the
+ * prefixes and users of a policy.
+ */
 export function redactedObject(object: KubeObject): unknown {
   return JSON.parse(JSON.stringify(object), (name, value: unknown) => {
     if (name === "managedFields") return undefined;
     if (name === "annotations") return redactedAnnotations(value as Record<string, string>);
     if (name === "env" && Array.isArray(value)) return value.map(redactedVariable);
     if (name === "terminated") return redactedTermination(value as { readonly message?: string });
+    if ((name === "limits" || name === "rules") && Array.isArray(value)) return value.map(redactedPolicyEntry);
+    if (isAboutPolicyMistake(value)) return { ...value, message: REDACTED };
     return typeof value === "string" ? redactedText(value) : value;
   });
 }
 
-/** Redacts credentials in URLs, and the log line that a message quotes after a container's exit code. */
+/** Redacts credentials in URLs, mistakes in a policy, and the log line that follows a container's exit code. */
 export function redactedText(text: string): string {
-  return withoutPassword(text).replaceAll(/(exit code \d+): .*/g, `$1: ${REDACTED}`);
+  return withoutPassword(text)
+    .replaceAll(/(exit code \d+): [^\n]*/g, `$1: ${REDACTED}`)
+    .replaceAll(POLICY_MISTAKE, `$1 ${REDACTED}`);
+}
+
+function redactedPolicyEntry(entry: object): object {
+  return {
+    ...entry,
+    ...Object.fromEntries(TENANT_FIELDS.filter((field) => field in entry).map((field) => [field, REDACTED])),
+  };
+}
+
+function isAboutPolicyMistake(value: unknown): value is object {
+  return typeof value === "object" && value !== null && "reason" in value && POLICY_REASONS.has(value.reason);
 }
 
 /** Redacts a container's termination message, because the kubelet copies the end of the log into it after a crash. */

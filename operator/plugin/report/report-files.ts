@@ -11,25 +11,25 @@ import {
 } from "../../kube/kinds.ts";
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { backupKind, backupScheduleKind, backupStoreKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import { resourcePath, type ResourceKind } from "../../kube/resource-kind.ts";
-import { statusMessage, type StatusBody } from "../../kube/status-fault.ts";
+import type { ResourceKind } from "../../kube/resource-kind.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
-import { getText } from "../kubectl/get-text.ts";
+import { withoutAuditLines } from "../../types/without-audit-lines.ts";
+import { readPodLog } from "../members/pod-log.ts";
 import { serialize } from "../output.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
 import { statusText } from "../status/status-text.ts";
-import { redactedLog, redactedObject, redactedText } from "./redact.ts";
+import { redactedLog, redactedMetrics, redactedObject, redactedText } from "./redact.ts";
 
 const MAX_LOG_LINES = 10_000;
-const MAX_LOG_BYTES = 64 * 2 ** 20;
-const LOG_TIMEOUT_MS = 60_000;
+/** With audit rules, most lines of a member's log may be audit lines, which the report leaves out. */
+const MAX_AUDITED_LOG_LINES = 100_000;
 const DEFAULT_CONTAINER_ANNOTATION = "kubectl.kubernetes.io/default-container";
 
 /**
- * The kinds that carry the cluster's label. The report never reads Secrets. It also omits EtcdUsers, because their
- * permissions contain key names.
+ * The kinds that carry the cluster's label. The report never reads Secrets. It also omits EtcdUsers and ConfigMaps,
+ * because permissions and the policy contain key names.
  */
 const LABELED_KINDS: readonly ResourceKind[] = [
   statefulSetKind,
@@ -45,9 +45,12 @@ const LABELED_KINDS: readonly ResourceKind[] = [
 export async function reportFiles(session: Session, inputs: StatusInputs): Promise<ReadonlyMap<string, string>> {
   const report = new Report(session, inputs.cluster);
   const { files, missing } = report;
-  const summary = redactedText(statusText(clusterSummary(inputs), inputs.nowMs, (_style, text) => text));
+  const cluster = redactedObject(inputs.cluster) as EtcdCluster;
+  const summary = redactedText(
+    statusText(clusterSummary({ ...inputs, cluster }), inputs.nowMs, (_style, text) => text),
+  );
   files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(inputs.nowMs).toISOString()}\n\n${summary}`);
-  for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, metrics);
+  for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, redactedMetrics(metrics));
   missing.push(...inputs.scrapes.failures);
   session.printNote("reading the objects and events");
   await report.addObjects();
@@ -107,28 +110,15 @@ class Report {
     const { name } = pod.metadata;
     this.#session.printNote(`reading the log of ${name}`);
     const hasRestarted = pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) === true;
+    const tailLines = this.#cluster.spec.audit ? MAX_AUDITED_LOG_LINES : MAX_LOG_LINES;
     for (const isPrevious of hasRestarted ? [false, true] : [false]) {
       const path = `logs/${name}${isPrevious ? ".previous" : ""}.log`;
-      const log = await this.#tryRead(path, () => this.#readLog(pod, container, isPrevious));
-      if (log !== undefined) this.files.set(path, redactedLog(log, shouldInclude));
+      const log = await this.#tryRead(path, () =>
+        readPodLog(this.#session, pod, { container, previous: isPrevious, tailLines }),
+      );
+      if (log === undefined) continue;
+      this.files.set(path, redactedLog(withoutAuditLines(log).slice(-MAX_LOG_LINES).join("\n"), shouldInclude));
     }
-  }
-
-  async #readLog(
-    { metadata: { name, namespace = "" } }: MemberPod,
-    container: string,
-    isPrevious: boolean,
-  ): Promise<string> {
-    const query = new URLSearchParams({
-      container,
-      previous: String(isPrevious),
-      tailLines: String(MAX_LOG_LINES),
-      limitBytes: String(MAX_LOG_BYTES),
-    });
-    const path = `${resourcePath(podKind, { namespace, name, subresource: "log" })}?${query.toString()}`;
-    const { status, text } = await getText(this.#session.connection, path, AbortSignal.timeout(LOG_TIMEOUT_MS));
-    if (status === 200) return text;
-    throw new Error(text.startsWith("{") ? statusMessage(status, JSON.parse(text) as StatusBody) : text.trim());
   }
 
   async #addObjectsOfKind<T extends KubeObject>(

@@ -67,3 +67,14 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
 ])("%s", (_name, status, expectedReason) => {
   expect(podFailureReason({ status })).toBe(expectedReason);
 });
+
+const AUDIT_LINE = '{"kind":"audit","keys":[{"action":"put","key":"/hidden"}]}\n';
+
+test.each([
+  [`${AUDIT_LINE}{"level":"error"}\n${AUDIT_LINE}`, '{"level":"error"}'],
+  [AUDIT_LINE.slice(20) + AUDIT_LINE, "Error"],
+  [AUDIT_LINE.slice(20), "Error"],
+])("the last output of a crashed member is never an audit line (case %#)", (message, quoted) => {
+  const status = { containerStatuses: [{ state: { terminated: { ...terminated, message } } }] };
+  expect(podFailureReason({ status })).toBe(`Error, exit code 1: ${quoted}`);
+});

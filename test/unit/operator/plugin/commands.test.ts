@@ -337,6 +337,141 @@ test("the report command includes events and logs for a user who may read events
   expect(all.match(/about [xy]|the log of \w+|cannot read/g)).toEqual(["about x", `the log of ${MEMBER_CONTAINER}`]);
 });
 
+const auditLine = (fields) => JSON.stringify({ kind: "audit", member: "x-0", result: "OK", ...fields });
+
+/** Serves pod logs by name, such as `x-0` or `x-0 previous`. A log is its start time and its lines. */
+function serveLogs(logs) {
+  kube.fail(({ subresource, name, query }) => {
+    if (subresource !== "log") return undefined;
+    const log = logs[query.get("previous") === "true" ? `${name} previous` : name];
+    if (!log) return { kind: "status", code: 500, body: "the node is down" };
+    const [start, ...lines] = log;
+    return { kind: "status", code: 200, body: query.get("timestamps") ? `${start} {"level"` : `${lines.join("\n")}\n` };
+  });
+}
+
+function createMemberPod(name, containerStatus = {}) {
+  const status = { containerStatuses: [{ name: MEMBER_CONTAINER, restartCount: 0, ...containerStatus }] };
+  create("pods", { apiVersion: "v1", kind: "Pod", metadata: { name, labels: memberSelector("x") } }, status);
+}
+
+test("a report names no tenant and no audited key", async () => {
+  const limits = [{ prefix: "/hidden/", bytes: "7Mi" }, { eachUnder: "/hidden/" }, { user: "hidden" }];
+  objects.patch("clusters", "x", {
+    spec: { limits, audit: { rules: [{ prefix: "/hidden/", operations: ["Write"] }] } },
+  });
+  const mistake = { reason: "PolicyRejected", message: "x-0 rejects the file: line 1: hidden" };
+  objects.setStatus("clusters", "x", { conditions: [{ type: "PolicyApplied", status: "False", ...mistake }] });
+  const event = { metadata: { name: "e" }, involvedObject: { kind: "EtcdCluster", name: "x" }, ...mistake };
+  await fetch(`${kube.url}/api/v1/namespaces/ns/events`, { method: "POST", body: JSON.stringify(event) });
+  const line = auditLine({ user: "hidden", method: "Put", keys: [{ action: "put", key: "/hidden/1" }] });
+  createMemberPod("x-0", { lastState: { terminated: { message: line.slice(9) } } });
+  serveLogs({ "x-0": ["", '{"level":"info","msg":"before the flood"}', ...Array(10_000).fill(line)] });
+  const file = join(tempFolder(), "report.tar.gz");
+  await run(`report x --file ${file}`);
+  const all = gunzipSync(readFileSync(file)).toString();
+  for (const kept of ["7Mi", "PolicyRejected", "before the flood"]) expect(all).toContain(kept);
+  expect(all).not.toMatch(/hidden|"audit"/);
+});
+
+describe("audit", () => {
+  const at = (minutesAgo) => new Date(Math.floor(nowMs / 1000) * 1000 - minutesAgo * 60_000).toISOString();
+  const change = (minutesAgo, revision, action, keys, fields = {}) =>
+    auditLine({
+      time: at(minutesAgo),
+      user: "shop",
+      address: "10.0.0.1:5",
+      method: action === "put" ? "Put" : "DeleteRange",
+      revision,
+      changed: keys.length,
+      keys: keys.map((key) => ({ action, key })),
+      ...fields,
+    });
+  let nowMs;
+  beforeEach(() => {
+    nowMs = Date.now();
+    objects.patch("clusters", "x", { spec: { audit: { rules: [{ prefix: "/a/", operations: ["Write"] }] } } });
+  });
+
+  test("merges current and previous logs in the order of revisions, and shows their periods and losses", async () => {
+    createMemberPod("x-0", { state: { running: {} }, lastState: { terminated: { finishedAt: at(30) } } });
+    createMemberPod("x-1");
+    serveLogs({
+      "x-0 previous": [at(600), change(90, 2, "put", ["/a/old"]), change(40, 3, "put", ["/a/1"])],
+      "x-0": [at(29), '{"level":"info"}', change(11, 6, "put", ["/a/3"]), auditLine({ time: at(9), dropped: 4 })],
+      // The clock of x-1 is ahead.
+      "x-1": [
+        at(20),
+        change(10, 5, "delete", ["/a/1", "/a/2", "/b"]),
+        change(9, 7, "put", ["/b"]),
+        '{"kind":"audit","ti',
+      ],
+    });
+    const { lines, logs } = JSON.parse((await run("audit x --prefix /a/ -o json")).stdout);
+    expect(lines.map(({ revision, keys }) => [revision, keys.length])).toEqual([
+      [3, 1],
+      [5, 2],
+      [6, 1],
+    ]);
+    expect(logs).toMatchObject([
+      { member: "x-0", isPrevious: true, to: at(30), droppedLines: 0 },
+      { member: "x-0", isPrevious: false, from: at(29), droppedLines: 4 },
+      { member: "x-1", from: at(20), damagedLines: 1 },
+    ]);
+    expect(Date.parse(logs[0].from)).toBeGreaterThanOrEqual(nowMs - 3_600_000);
+    const { stdout, stderr } = await run("audit x --prefix /a/");
+    expect(stdout).toMatch(/^\S+Z +shop +10\.0\.0\.1:5 +DeleteRange +OK +5 +delete \/a\/2$/m);
+    expect(stdout).toMatch(/^x-0 \(previous\) +\S+Z +\S+Z +0 +0$/m);
+    expect([stdout.split("\n").at(-2), stderr]).toEqual(["  kubectl kvorum undo x -n ns --prefix /a/ --to 4", ""]);
+  });
+
+  test("finds a prefix among omitted, binary and unknown keys, and keeps keys from controlling the terminal", async () => {
+    createMemberPod("x-0", { state: { waiting: {} }, lastState: { terminated: { finishedAt: at(1) } } });
+    const omitted = { count: 9, deletions: 9, first: "/a/0", last: "/a/z" };
+    const log = [
+      at(50),
+      change(9, 3, "delete", ["/a/!"], { omitted }),
+      change(8, 4, "delete", ["/a/!"], { omitted: { ...omitted, last: "/a/b" } }),
+      auditLine({ time: at(7), method: "LeaseExpiry", result: "Unknown", target: { lease: "1f" } }),
+      change(6, 5, "put", ["/a/m\\xc3\\xa9\\x0a"]),
+      change(5, 6, "delete", ["/a/mé$(x)\u202E\u001B[2J"]),
+    ];
+    serveLogs({ "x-0": log, "x-0 previous": log });
+    const { stdout, stderr } = await run("audit x --prefix /a/mé");
+    expect(
+      stdout
+        .split("\n")
+        .slice(1, 5)
+        .map((row) => row.slice(stdout.indexOf("KEY"))),
+    ).toEqual([
+      "9 more (9 deletions), from /a/0 to /a/z",
+      "lease=1f",
+      "put /a/m\\xc3\\xa9\\x0a",
+      "delete /a/mé$(x)\\xe2\\x80\\xae\\x1b[2J",
+    ]);
+    expect(stdout).toContain("--prefix '/a/mé' --to 5\n");
+    expect(stdout.match(/^x-0/gm)).toHaveLength(1);
+    expect(stderr).toBe("warning: cannot read the log of x-1: it has no pod\n");
+  });
+
+  test("names an unreadable member, a prefix without a rule, and a cluster without rules", async () => {
+    for (const name of ["x-0", "x-1"]) createMemberPod(name);
+    const logs = { "x-0": [at(5)] };
+    serveLogs(logs);
+    expect(await run("audit x --prefix /b/")).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^No audit line matches/),
+      stderr: expect.stringMatching(
+        /no audit rule records .*\nwarning: cannot read the log of x-1: the node is down\n$/,
+      ),
+    });
+    delete logs["x-0"];
+    expect(await run("audit x")).toMatchObject({ code: 1, stderr: expect.stringContaining("the log of any member") });
+    objects.patch("clusters", "x", { spec: { audit: null } });
+    expect(await run("audit x")).toMatchObject({ code: 1, stderr: expect.stringContaining("x has no audit rules") });
+  });
+});
+
 const dryRunImport = (flags) => run(`import y --endpoints https://a:1 ${flags} --dry-run`);
 
 describe("import", () => {

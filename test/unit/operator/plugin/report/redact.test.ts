@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { redactedLog, redactedObject } from "../../../../../operator/plugin/report/redact.ts";
+import { redactedLog, redactedMetrics, redactedObject } from "../../../../../operator/plugin/report/redact.ts";
 
 test("a log keeps its messages, numbers, IDs and stack frames, and no other text", () => {
   const entry = { msg: "slow", took: "2ms", "local-member-id": "8e9e", index: 7 };
@@ -16,6 +16,42 @@ test("a log keeps its messages, numbers, IDs and stack frames, and no other text
     "(redacted)",
     "",
   ]);
+});
+
+test("a log keeps no piece of an audit line, wherever the line is split or cut", () => {
+  const keys = ["hidden    at hidden", "FATAL ERROR: hidden", '{"msg":"hidden"}'].map((key) => ({
+    action: "put",
+    key,
+  }));
+  const line = JSON.stringify({ kind: "audit", error: "hidden", revision: 7, keys });
+  const other = '{"level":"info","msg":"other"}';
+  expect(redactedLog(`${line}\n${other}\n`)).toBe(`${other}\n`);
+  for (let at = 0; at < line.length; at++) {
+    const [head, tail] = [line.slice(0, at), line.slice(at)];
+    for (const log of [tail, head, `${head}${other}\n${tail}`, `${other}\n${head}\n${tail}`])
+      expect(redactedLog(log)).not.toContain("hidden");
+  }
+});
+
+test.each([
+  { msg: "apply request took too long", request: 'put:<key:"/hidden">' },
+  { msg: "rejected the policy file; the previous policy stays in force", error: "line 2: Unresolved alias: hidden" },
+  { msg: "cannot use --policy-file /p: line 2: hidden", error: "cannot use --policy-file /p: line 2: hidden" },
+  { msg: "reconcile failed", error: 'spec.limits[1].prefix: Invalid value: "/hidden"' },
+])("the log line $msg loses its keys and prefixes", (entry) => {
+  const redacted = redactedLog(JSON.stringify({ level: "warn", ...entry }));
+  expect(redacted).toContain(entry.msg.slice(0, 16));
+  expect(redacted).not.toContain("hidden");
+});
+
+test("the metrics lose the tenants, and the reason for a rejected policy", () => {
+  const lines = [
+    'kvorum_tenant_keys{prefix="/hidden/"} 3',
+    'kvorum_policy_error{error="a \\"hidden\\"} b"} 1',
+    "up 1",
+    "",
+  ];
+  expect(redactedMetrics(lines.join("\n"))).toBe("kvorum_policy_error 1\nup 1\n");
 });
 
 test("redaction removes an object's third-party annotations, environment values, quoted logs and URL credentials", () => {
