@@ -63,7 +63,7 @@ export class CallAuditor implements CallAudit {
     this.#name = methodName;
     this.#method = AUDITED_METHODS[methodName] ?? ONLY_IF_DENIED;
     this.#address = origin?.remote;
-    this.#certificate = origin?.peerCommonName();
+    this.#certificate = origin?.peerCommonName() || undefined;
     this.request = request;
   }
 

@@ -46,7 +46,7 @@ function auditedMember(...rules) {
     const [method] = auditCalls([{ name, kind: "unary", handle: handler }], log);
     const before = texts.length;
     try {
-      await method.handle(request, { origin: { remote: "10.0.0.1:5", peerCommonName: () => undefined } });
+      await method.handle(request, { origin: { remote: "10.0.0.1:5", peerCommonName: () => "" } });
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
     }
