@@ -47,6 +47,9 @@ async function checkFullTenant(test: TestCase, cluster: ClusterUnderTest): Promi
   const top = await runPlugin(test, ["top", "x", "--duration=1s"]);
   const rows = /^\/tenants\/a\/ +keys +2 +2 +100% +1\n\/tenants\/b\/ +keys +1 +2 +50% +0$/m;
   test.check(rows.test(top.stdout), `top shows each limit beside its usage${top.text}`);
+  const audit = await runPlugin(test, ["audit", "x", "--prefix=/tenants/a/"]);
+  const calls = /OK +\d+ +put \/tenants\/a\/2\n.*Failed \(quota-exceeded\) .* put \/tenants\/a\/3\n\nLOG/;
+  test.check(calls.test(audit.stdout) && audit.stderr === "", `audit shows the tenant's writes${audit.text}`);
 }
 
 async function checkMistakes(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
