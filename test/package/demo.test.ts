@@ -5,6 +5,9 @@ test("an installed package runs the demo on this machine, and tears it down", { 
   const { folder } = await installInNewProject(await packKvorum());
   try {
     const { stdout } = await runInShell("npx kvorum demo --on machine", folder);
+    expect(stdout).toMatch(
+      /^\S+Z +alice +\S+ +DeleteRange +OK +7 +delete demo\/5$[^]*undo example --prefix=demo\/ --to=6/m,
+    );
     expect(stdout).toContain("Wrote 5 keys.");
     expect(stdout).toContain("5 of 5 keys are equal");
     expect(stdout).toMatch(/\$ kubectl kvorum status example.*\nCluster: +kvorum-demo\/example\nStatus: +Ready/);

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runCommand, type Program } from "./shell.ts";
 
-/** The certificates and the key from the Secret NAME-connection, as temporary files for a client. */
+/** The certificates and the key from a Secret such as NAME-connection, as temporary files for a client. */
 export class ClientFiles {
   /** The environment variables that point the client to the files. */
   readonly env: Readonly<Record<string, string>>;
@@ -15,11 +15,11 @@ export class ClientFiles {
     this.#folder = folder;
   }
 
-  static async fetch(kubectl: Program, namespace: string, cluster: string): Promise<ClientFiles> {
+  static async fetch(kubectl: Program, namespace: string, secret: string): Promise<ClientFiles> {
     const folder = mkdtempSync(join(tmpdir(), "kvorum-demo-"));
     for (const file of FILES) {
       const template = `--output=go-template={{index .data "${file}" | base64decode}}`;
-      const args = [`--namespace=${namespace}`, "get", "secret", `${cluster}-connection`, template];
+      const args = [`--namespace=${namespace}`, "get", "secret", secret, template];
       const text = await runCommand(kubectl, args, { outputFile: file });
       writeFileSync(join(folder, file), text, { mode: 0o600 });
     }

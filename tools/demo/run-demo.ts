@@ -1,4 +1,5 @@
 import { delimiter, dirname } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
@@ -18,6 +19,24 @@ const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
 const KEY_COUNT = 5;
 const TIMEOUT_FLAG = "--timeout=5m";
+/** Continues the `spec` of the example cluster. */
+const AUDIT_RULES = `  audit:
+    rules:
+      - { prefix: demo/, operations: [Write] }
+`;
+/** The user who deletes the keys. The audit log shows the name in the user's certificate. */
+const USER_NAME = "alice";
+const USER = `apiVersion: kvorum.io/v1alpha1
+kind: EtcdUser
+metadata:
+  name: ${USER_NAME}
+spec:
+  clusterRef: { name: example }
+  permissions:
+    - { access: ReadWrite, prefix: demo/ }
+`;
+/** How long the demo waits for an audit line to pass from the member through the container runtime to the pod's log. */
+const AUDIT_DELAY_MS = 2000;
 
 export interface DemoOptions extends TargetOptions {
   readonly namespace: string;
@@ -125,7 +144,7 @@ class Demo {
 
   async createCluster(): Promise<void> {
     printHeading("Create a cluster of three members");
-    await this.#kubectl(["apply", "-f", "-"], this.#withPullPolicy(readChartExample("cluster.yaml")));
+    await this.#kubectl(["apply", "-f", "-"], this.#withPullPolicy(readChartExample("cluster.yaml") + AUDIT_RULES));
     await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", TIMEOUT_FLAG]);
     await this.#waitForVoters("example", 3);
     await this.#kubectl(["get", "etcdcluster,pods,pvc"]);
@@ -133,19 +152,22 @@ class Demo {
 
   async write(): Promise<void> {
     printHeading("Write some keys");
-    await this.#withClient("example", async (kvorum) => {
+    await this.#withClient({ cluster: "example" }, async (kvorum) => {
       for (let n = 1; n <= KEY_COUNT; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
       await kvorum(["get", "--prefix", "demo/"]);
     });
   }
 
   async undo(): Promise<void> {
-    printHeading("Delete the keys by mistake, and bring them back");
-    await this.#withClient("example", async (kvorum) => {
-      const [headings = "", row = ""] = (await kvorum(["status"])).split("\n");
-      const revision = Number.parseInt(row.slice(headings.indexOf("REVISION")), 10);
+    printHeading("Delete the keys by mistake, see who did it, and bring them back");
+    await this.#kubectl(["apply", "-f", "-"], USER);
+    await this.#kubectl(["wait", "--for=condition=Ready", `etcduser/${USER_NAME}`, TIMEOUT_FLAG]);
+    await this.#withClient({ cluster: "example", secret: USER_NAME }, async (kvorum) => {
       await kvorum(["del", "--prefix", "demo/"]);
-      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${String(revision)}`, "--apply"]);
+      await sleep(AUDIT_DELAY_MS);
+      const revision = / --to (\d+)$/m.exec(await this.#plugin(["audit", "example", "--prefix=demo/"]))?.[1];
+      if (revision === undefined) throw new DemoError("the audit log does not show the deletion");
+      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${revision}`, "--apply"]);
       await kvorum(["get", "--prefix", "demo/"]);
     });
   }
@@ -183,7 +205,7 @@ class Demo {
     printHeading("Compare the two clusters");
     const keys: string[] = [];
     for (const cluster of ["example", "copy"]) {
-      await this.#withClient(cluster, async (kvorum) => {
+      await this.#withClient({ cluster }, async (kvorum) => {
         keys.push(await kvorum(["get", "--prefix", "demo/"]));
       });
     }
@@ -197,12 +219,12 @@ class Demo {
     await this.#plugin(["status", "example"]);
   }
 
-  async #plugin(command: readonly string[]): Promise<void> {
+  async #plugin(command: readonly string[]): Promise<string> {
     const { kubectl } = this.#target;
     // kubectl finds a plugin on the PATH, and accepts no flags before the plugin's name.
     const PATH = [dirname(KVORUM.path), dirname(kubectl.path), process.env["PATH"] ?? ""].join(delimiter);
     const args = ["kvorum", ...command, `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
-    await runCommand({ ...kubectl, args: [] }, args, { env: { PATH } });
+    return runCommand({ ...kubectl, args: [] }, args, { env: { PATH } });
   }
 
   /** Waits until the cluster has `count` voters, all of them are ready, and there are no extra pods. */
@@ -245,10 +267,10 @@ class Demo {
   }
 
   async #withClient(
-    cluster: string,
+    { cluster, secret = `${cluster}-connection` }: { readonly cluster: string; readonly secret?: string },
     work: (kvorum: (args: readonly string[]) => Promise<string>) => Promise<void>,
   ): Promise<void> {
-    const files = await ClientFiles.fetch(this.#target.kubectl, this.#namespace, cluster);
+    const files = await ClientFiles.fetch(this.#target.kubectl, this.#namespace, secret);
     const forward = await PortForward.start(this.#target.kubectl, this.#namespace, `${cluster}-client`);
     try {
       const env = { ETCDCTL_ENDPOINTS: forward.endpoint, ...files.env };
