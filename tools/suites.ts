@@ -32,6 +32,7 @@ export const SUITES = {
   "restart-loop": "test/integration/restart-loop.ts",
   robustness: "tools/robustness.ts",
   sbom: "tools/sbom.ts",
+  "shared-control-planes": "test/integration/shared-control-planes.ts",
   sim: "tools/sim.ts",
   standstills: "test/integration/process-pauses.ts",
 } as const;

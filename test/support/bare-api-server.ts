@@ -35,16 +35,23 @@ export class BareApiServer {
     this.#kubectl = kubectl;
   }
 
-  static async start(minor = KUBERNETES_MINOR): Promise<BareApiServer> {
-    const bin = releasedEtcdBinaries();
+  /** With `external`, the API server uses those members and that prefix instead of an etcd of its own. */
+  static async start(
+    minor = KUBERNETES_MINOR,
+    external?: { readonly endpoints: readonly string[]; readonly prefix: string },
+  ): Promise<BareApiServer> {
     const apiServer = kubernetesBinaryForVersion(minor, "kube-apiserver");
     const kubectl = kubernetesBinaryForVersion(minor, "kubectl");
     const folder = mkdtempSync(join(tmpdir(), "kvorum-api-server-"));
     const [client = 0, peer = 0, api = 0] = await freePorts(3);
-    const store = `http://127.0.0.1:${String(client)}`;
+    const store = external?.endpoints.join(",") ?? `http://127.0.0.1:${String(client)}`;
+    const peerUrl = `http://127.0.0.1:${String(peer)}`;
+    const prefixFlags = external ? [`--etcd-prefix=${external.prefix}`] : [];
     const processes = [
-      startProcess(folder, join(bin, "etcd"), etcdFlags(folder, store, `http://127.0.0.1:${String(peer)}`)),
-      startProcess(folder, apiServer, apiServerFlags(folder, store, api)),
+      ...(external
+        ? []
+        : [startProcess(folder, join(releasedEtcdBinaries(), "etcd"), etcdFlags(folder, store, peerUrl))]),
+      startProcess(folder, apiServer, [...apiServerFlags(folder, store, api), ...prefixFlags]),
     ];
     writeFileSync(join(folder, "kubeconfig"), kubeconfig(api), { mode: 0o600 });
     const server = new BareApiServer(folder, processes, kubectl);

@@ -65,6 +65,6 @@ test("the usage is the same after a lease expiry, a restart and a snapshot, also
   await cluster.start();
   for (const member of [leader, follower])
     await expect.poll(() => metricByLabel(member, "kvorum_tenant_bytes", "prefix")).toEqual(usage);
-  await follower.logged("snapshot");
+  await follower.logged("applied snapshot");
   await leader.logged("the tenants' quotas add up to more than the cluster's");
 });
