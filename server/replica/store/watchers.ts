@@ -7,7 +7,7 @@ import { HistoryEvents } from "../../mvcc/history-events.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
-import type { Clock } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Pins, Unpin } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
@@ -131,7 +131,7 @@ export class Watchers {
   readonly #unsynced = new Set<Watcher>();
   /** The watchers whose history is currently being read. */
   readonly #readingHistory = new Set<Watcher>();
-  readonly #catchUpLoops: Readonly<Record<Distance, { isRunning: boolean }>> = {
+  readonly #catchUpLoops: Readonly<Record<Distance, { isRunning: boolean; retry?: Timer | undefined }>> = {
     near: { isRunning: false },
     far: { isRunning: false },
   };
@@ -252,9 +252,13 @@ export class Watchers {
 
   #startCatchUp(distance: Distance, delayMs: number): void {
     const loop = this.#catchUpLoops[distance];
-    if (loop.isRunning) return;
+    // A watcher that can read now does not wait for the retry of one that cannot.
+    if (loop.isRunning && (delayMs > 0 || !loop.retry)) return;
+    loop.retry?.cancel();
+    loop.retry = undefined;
     loop.isRunning = true;
     const run = (): void => {
+      loop.retry = undefined;
       this.#catchUp(distance).then(
         () => {
           loop.isRunning = false;
@@ -266,7 +270,7 @@ export class Watchers {
       );
     };
     if (delayMs === 0) this.#clock.nextIteration(run);
-    else this.#clock.after(delayMs, run);
+    else loop.retry = this.#clock.after(delayMs, run);
   }
 
   /**

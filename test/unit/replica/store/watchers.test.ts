@@ -109,6 +109,16 @@ describe("watchers", () => {
     expect(rowsRead).toBeLessThan(5 * rows);
   });
 
+  test("a new watcher gets its history without waiting for the retry of a blocked watcher", async () => {
+    testMachine.put("a", "1");
+    const [blocked, ready] = [Object.assign(new TestSink(), { hasRoom: false }), new TestSink()];
+    for (const sink of [blocked, ready]) {
+      watch(2, sink);
+      await runIterations();
+    }
+    expect([blocked.received, ready.received]).toEqual([[], ["2 a=1"]]);
+  });
+
   test("a watcher gets stored, buffered and then live events, each once and in order", async () => {
     testMachine.put("a", "1");
     testMachine.put("b", "2");
