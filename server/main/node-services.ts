@@ -35,7 +35,7 @@ export function nodeMethods(
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
   const services = clientServices(node, limits, auth, policy?.active);
-  const methods = policy ? policy.audit.attach(node, policy.active, services) : services;
+  const methods = policy ? policy.audit.wrap(services) : services;
   return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
 }
 

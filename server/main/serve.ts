@@ -16,6 +16,7 @@ import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
 import { MemberPolicy } from "./policy/member-policy.ts";
+import { RemovedError } from "./removed-error.ts";
 import { startFields } from "./start-fields.ts";
 import { resolveDataFolder, startMember } from "./start-member.ts";
 import { setUpTls } from "./listeners/tls.ts";
@@ -43,7 +44,12 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     // Bind before touching the disk, so that a port in use does not leave a half-initialized data directory behind.
     await peerServer.listen();
     await clientPort.listen(clientServer);
-    const node = await startMember({ config, logger, peerServer, peerTls, onFatal });
+    const onMemberExit = (error: unknown): void => {
+      // The last audit line may record this member's own removal.
+      if (policy && error instanceof RemovedError) void policy.audit.flush().then(() => onFatal(error), onFatal);
+      else onFatal(error);
+    };
+    const node = await startMember({ config, logger, peerServer, peerTls, onFatal: onMemberExit });
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
@@ -57,9 +63,9 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     observeEventLoopDelay(metrics);
     const http = new ClientHttp({ config, logger, sources: nodeHttpSources(node, metrics) });
     clientPort.startProbes(http.probes);
+    await policy?.start(node, metrics, onFatal);
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await node.published;
-    await policy?.start(node, metrics, onFatal);
     const methods = nodeMethods(node, config, { auth, tracer, policy });
     const observers = callObservers(methods, metrics, { config, logger });
     http.serveGateway(node, methods, {

@@ -311,9 +311,9 @@ export class MemberRun {
    */
   async #serve(node: Node): Promise<void> {
     const { config, logger, clientPort, clientHttp, metrics, policy, guard, onFatal } = this.#options;
+    await policy?.start(node, metrics, onFatal);
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await this.#waitUntilPublishedOrLeaderless(node);
-    await policy?.start(node, metrics, onFatal);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
     registerNodeMetrics(node, metrics, nodeIdentity(config));
     const methods = nodeMethods(node, config, this.#options);

@@ -3,6 +3,7 @@ import { AuditJson } from "../../api/audit/audit-json.ts";
 import { auditLeaseExpiry } from "../../api/audit/audit-lease-expiry.ts";
 import { AuditLog } from "../../api/audit/audit-log.ts";
 import { registerRows } from "../../api/telemetry/metric-rows.ts";
+import { must } from "../../base/assert.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import { messageOf } from "../../base/message-of.ts";
 import type { Config } from "../../config/config.ts";
@@ -20,6 +21,7 @@ import type { BoundMethod } from "../../rpc/service.ts";
 export class MemberAudit {
   readonly #json: AuditJson;
   readonly #writer: AuditWriter;
+  #log: AuditLog | undefined;
 
   private constructor(name: string, output: LineOutput, logger: Logger) {
     this.#json = new AuditJson(name);
@@ -39,11 +41,15 @@ export class MemberAudit {
     return new MemberAudit(name, output, logger);
   }
 
-  /** Starts to record the node's expired leases, and returns methods that record their calls. */
-  attach(node: Node, policy: ActivePolicy, methods: readonly BoundMethod[]): readonly BoundMethod[] {
-    const log = new AuditLog({ node, policy, json: this.#json, write: (line) => this.#writer.write(line) });
-    auditLeaseExpiry(node.leases, log);
-    return auditCalls(methods, log);
+  /** Starts to record the node's expired leases. */
+  start(node: Node, policy: ActivePolicy): void {
+    this.#log = new AuditLog({ node, policy, json: this.#json, write: (line) => this.#writer.write(line) });
+    auditLeaseExpiry(node.leases, this.#log);
+  }
+
+  /** Returns methods that record their calls. */
+  wrap(methods: readonly BoundMethod[]): readonly BoundMethod[] {
+    return auditCalls(methods, must(this.#log, "the audit log starts before the member serves clients"));
   }
 
   registerMetrics(metrics: Metrics): void {

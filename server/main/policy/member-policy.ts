@@ -1,5 +1,6 @@
 import { registerTenantMetrics } from "../../api/policy/tenant-metrics.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
+import { runToCompletion } from "../../base/slices.ts";
 import type { Config } from "../../config/config.ts";
 import type { Node } from "../../node/node.ts";
 import { ActivePolicy } from "../../policy/active-policy.ts";
@@ -66,6 +67,9 @@ export class MemberPolicy {
   /** Resolves once the policy is in force. From then on, it follows changes of the file and of the member's store. */
   async start(node: Node, metrics: Metrics, onFatal: (error: unknown) => void): Promise<void> {
     const warnings = new PolicyWarnings(node.config.quotaBytes, this.#logger);
+    // Leases can expire while the usage is being counted, so the audit rules come into force first.
+    runToCompletion(this.active.adopt({ ...this.#file.policy, limits: [] }, node.machine.mvcc));
+    this.audit.start(node, this.active);
     await this.#adopt(node, warnings);
     this.#registerMetrics(metrics);
     const schedule = (count: number): void => {

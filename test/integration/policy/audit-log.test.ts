@@ -8,7 +8,7 @@ import { create, fromJson, toJson } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { GATEWAY_ROUTES } from "../../../server/gateway/gateway-routes.ts";
-import { Auth, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, Cluster as ClusterService, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { TestCA } from "../../support/certificates.ts";
@@ -281,4 +281,15 @@ test("a member follows new rules and a rotated file, and names the certificate o
     1,
     expect.stringContaining("cannot open --audit-log-file: ENOENT"),
   ]);
+});
+
+test("a member records its own removal before it exits", async () => {
+  const flags = ["--strict-reconfig-check=false"];
+  const { cluster } = await auditedCluster([{ operations: ["Admin"] }], { size: 2, flags });
+  const leader = await cluster.leader();
+  const follower = cluster.members.find((member) => member !== leader)!;
+  const { header } = await follower.client.status();
+  await follower.client.call(ClusterService.method.memberRemove, { ID: header!.memberId }).catch(() => undefined);
+  await follower.ended();
+  expect(linesIn(follower.logPath)).toMatchObject([{ method: "MemberRemove" }]);
 });
