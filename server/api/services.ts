@@ -104,5 +104,5 @@ export function clientServices(
     ...bindService(Auth, authService({ node, access, hasher })),
     ...bindService(Health, healthService(serving)),
   ];
-  return requireLeader(node, limitRates(node, limiter, methods));
+  return requireLeader(node, limitRates(node, limiter, methods, limits.maxTxnOps));
 }

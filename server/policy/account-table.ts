@@ -3,7 +3,14 @@ import { lowerBound, upperBound } from "../base/sorted-array.ts";
 import { isWithin, type KeyRange } from "../mvcc/key-range.ts";
 import { Account } from "./account.ts";
 import type { LimitEntry } from "./policy.ts";
-import { MAX_TENANTS, TenantGroup, type TenantCapacity } from "./tenant-group.ts";
+import { TenantGroup } from "./tenant-group.ts";
+
+/**
+ * The `eachUnder` entries divide this number of tenants evenly, so that the tenants of one entry cannot displace those
+ * of another. Each entry still has space for `MIN_GROUP_TENANTS`.
+ */
+const MAX_TENANTS = 10_000;
+const MIN_GROUP_TENANTS = 1000;
 
 /** The entries of one prefix. */
 interface PrefixNode {
@@ -20,12 +27,9 @@ export class AccountTable {
   readonly #prefixes: readonly ByteString[];
   readonly #nodes: PrefixNode[] = [];
   readonly #users = new Map<string, Account>();
-  readonly #maxTenants: number;
-  readonly #capacity: TenantCapacity;
+  readonly #groups: readonly TenantGroup[];
 
-  constructor(entries: readonly LimitEntry[], maxTenants = MAX_TENANTS) {
-    this.#maxTenants = maxTenants;
-    this.#capacity = { remaining: maxTenants, hasOverflowed: false };
+  constructor(entries: readonly LimitEntry[], maxTenants = maxGroupTenants(entries)) {
     const prefixEntries = entries.filter((entry) => entry.kind !== "user");
     this.#prefixes = [...new Set(prefixEntries.map(({ prefix }) => prefix))].toSorted();
     for (const prefix of this.#prefixes) {
@@ -36,8 +40,9 @@ export class AccountTable {
     for (const { kind, prefix, limits } of prefixEntries) {
       const node = this.#nodeOf(prefix) as PrefixNode;
       if (kind === "prefix") node.account = Account.forPrefix(prefix, limits);
-      else node.group = new TenantGroup(prefix, limits, this.#capacity, overrides);
+      else node.group = new TenantGroup(prefix, limits, maxTenants, overrides);
     }
+    this.#groups = this.#nodes.flatMap(({ group }) => group ?? []);
     for (const entry of entries)
       if (entry.kind === "user") this.#users.set(entry.user, Account.forUser(entry.user, entry.limits));
   }
@@ -52,12 +57,11 @@ export class AccountTable {
 
   /** Whether some tenants share an account, because there were too many. */
   get hasOverflowed(): boolean {
-    return this.#capacity.hasOverflowed;
+    return this.#groups.some(({ hasOverflowed }) => hasOverflowed);
   }
 
-  /** Whether enough tenants have left since an overflow that a new count would give others their own accounts. */
   get needsRecount(): boolean {
-    return this.hasOverflowed && this.#capacity.remaining >= this.#maxTenants / 10;
+    return this.#groups.some(({ needsRecount }) => needsRecount);
   }
 
   /** The accounts that the policy's entries name, and the shared account of each `eachUnder` entry. */
@@ -71,7 +75,7 @@ export class AccountTable {
 
   /** The accounts of the tenants under the `eachUnder` entries. */
   *tenantAccounts(): Generator<Account> {
-    for (const { group } of this.#nodes) if (group) yield* group.tenants;
+    for (const group of this.#groups) yield* group.tenants;
   }
 
   forUser(user: string): Account | undefined {
@@ -115,7 +119,7 @@ export class AccountTable {
   }
 
   dropUnusedTenants(): void {
-    for (const { group } of this.#nodes) group?.dropUnused();
+    for (const group of this.#groups) group.dropUnused();
   }
 
   /** Returns the node of the longest prefix that contains the key. */
@@ -123,6 +127,11 @@ export class AccountTable {
     const index = upperBound(this.#prefixes, key);
     return index === 0 ? undefined : closestContaining(this.#nodes[index - 1], key);
   }
+}
+
+function maxGroupTenants(entries: readonly LimitEntry[]): number {
+  const groups = entries.filter(({ kind }) => kind === "eachUnder").length;
+  return Math.max(MIN_GROUP_TENANTS, Math.floor(MAX_TENANTS / groups));
 }
 
 /** Every prefix of a key is also a prefix of the last node that does not sort after the key, which is `start`. */
@@ -137,7 +146,13 @@ function endsWithin(to: ByteString | undefined, tenantPrefix: ByteString | undef
   return to !== undefined && tenantPrefix !== undefined && to <= `${tenantPrefix.slice(0, -1)}0`;
 }
 
+/**
+ * Adds the tenants whose prefix lies in the range. An empty shared account counts only if there are none. Otherwise all
+ * tenants that leave out their trailing slash would share its limits.
+ */
 function addTenants(accounts: Set<Account>, group: TenantGroup, range: KeyRange): void {
-  accounts.add(group.shared);
-  for (const tenant of group.tenants) if (isWithin(range, tenant.prefix)) accounts.add(tenant);
+  const tenants = [...group.tenants].filter(({ prefix }) => isWithin(range, prefix));
+  if (tenants.length > 0 && group.shared.keys === 0) accounts.delete(group.shared);
+  else accounts.add(group.shared);
+  for (const tenant of tenants) accounts.add(tenant);
 }

@@ -36,6 +36,8 @@ export class ActivePolicy {
    */
   *adopt(policy: Policy, mvcc: Mvcc): Slices<void> {
     const accounts = new AccountTable(policy.limits, this.#maxTenants);
+    // If there are too many tenants, those that already have an account keep one.
+    for (const { prefix, keys } of this.#accounts.tenantAccounts()) if (keys > 0) accounts.forKey(prefix);
     const counter = new UsageCounter(accounts);
     const stopCounting = accounts.hasPrefixes ? mvcc.observeKeys(counter) : undefined;
     if (accounts.hasPrefixes) yield* counter.count(mvcc.index);

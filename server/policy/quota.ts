@@ -49,6 +49,6 @@ export function reserveGrowth(growths: readonly Growth[]): () => void {
 function addPending(growths: readonly Growth[], sign: 1 | -1): void {
   for (const { account, keys, bytes } of growths) {
     account.activity.pendingKeys += sign * keys;
-    account.activity.pendingBytes += sign * Math.max(bytes, 0);
+    account.activity.pendingBytes += sign * bytes;
   }
 }

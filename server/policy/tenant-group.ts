@@ -3,40 +3,41 @@ import { copyPrefix } from "../mvcc/key-prefix.ts";
 import { Account } from "./account.ts";
 import { MAX_NAME_BYTES, type Limits } from "./policy.ts";
 
-/** The maximum number of tenants under all `eachUnder` entries together. */
-export const MAX_TENANTS = 10_000;
-
-/** The number of further tenants that the groups of one policy may create. */
-export interface TenantCapacity {
-  remaining: number;
-  /**
-   * Whether a tenant has been refused an account. No account is created from then on, because the shared account may
-   * already count some of the new tenant's keys.
-   */
-  hasOverflowed: boolean;
-}
-
 /** The tenants of one `eachUnder` entry. A tenant's prefix is the entry's prefix, a path segment and a slash. */
 export class TenantGroup {
   /** The account of the keys that have no further slash, and of the tenants that exceed a maximum. */
   readonly shared: Account;
   readonly #prefix: ByteString;
   readonly #limits: Limits;
-  readonly #capacity: TenantCapacity;
+  readonly #maxTenants: number;
   /** The prefixes that have their own entry, which replaces this one. */
   readonly #overrides: ReadonlySet<ByteString>;
   readonly #tenants = new Map<ByteString, Account>();
+  /**
+   * Whether a tenant has been refused an account. No account is created from then on, because the shared account may
+   * already count some of the new tenant's keys.
+   */
+  #hasOverflowed = false;
 
-  constructor(prefix: ByteString, limits: Limits, capacity: TenantCapacity, overrides: ReadonlySet<ByteString>) {
+  constructor(prefix: ByteString, limits: Limits, maxTenants: number, overrides: ReadonlySet<ByteString>) {
     this.shared = Account.forPrefix(`${prefix}*`, limits);
     this.#prefix = prefix;
     this.#limits = limits;
-    this.#capacity = capacity;
+    this.#maxTenants = maxTenants;
     this.#overrides = overrides;
   }
 
   get tenants(): Iterable<Account> {
     return this.#tenants.values();
+  }
+
+  get hasOverflowed(): boolean {
+    return this.#hasOverflowed;
+  }
+
+  /** Whether enough tenants have left since an overflow that a new count would give others their own accounts. */
+  get needsRecount(): boolean {
+    return this.#hasOverflowed && this.#tenants.size <= 0.9 * this.#maxTenants;
   }
 
   /** Returns the prefix of the tenant that owns a key under this group's prefix, or undefined if no tenant does. */
@@ -57,18 +58,13 @@ export class TenantGroup {
 
   /** Drops the accounts of the tenants that have no keys and no requests. */
   dropUnused(): void {
-    for (const [prefix, { keys, activity }] of this.#tenants) {
-      if (keys > 0 || !activity.isIdle) continue;
-      this.#tenants.delete(prefix);
-      this.#capacity.remaining++;
-    }
+    for (const [prefix, { keys, activity }] of this.#tenants)
+      if (keys === 0 && activity.isIdle) this.#tenants.delete(prefix);
   }
 
   #addTenant(prefix: ByteString): Account {
-    const capacity = this.#capacity;
-    capacity.hasOverflowed ||= capacity.remaining === 0;
-    if (capacity.hasOverflowed) return this.shared;
-    capacity.remaining--;
+    this.#hasOverflowed ||= this.#tenants.size >= this.#maxTenants;
+    if (this.#hasOverflowed) return this.shared;
     const account = Account.forPrefix(copyPrefix(prefix, prefix.length), this.#limits);
     this.#tenants.set(account.prefix, account);
     return account;

@@ -7,7 +7,7 @@ import type { PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
 import type { AccountTable } from "./account-table.ts";
 import type { Account } from "./account.ts";
 
-/** The most that a write can add to an account. `bytes` is negative if the write shrinks its values. */
+/** The most that a write can add to an account. */
 export interface Growth {
   readonly account: Account;
   readonly keys: number;
@@ -33,13 +33,14 @@ export function putGrowth({ accounts, index }: GrowthSources, put: PutRequest): 
   if (limited.length === 0) return NO_GROWTH;
   const history = index.get(key);
   const keys = history?.isAlive ? 0 : 1;
-  const bytes = putPayloadBytes(put) - (history ? payloadBytes(history.newest()) : 0);
+  const bytes = Math.max(0, putPayloadBytes(put) - (history ? payloadBytes(history.newest()) : 0));
   return keys === 0 && bytes === 0 ? NO_GROWTH : limited.map((account) => ({ account, keys, bytes }));
 }
 
 /**
  * Returns a transaction's growth for each account that has a quota. The branch that could grow more counts, because
- * the comparisons are evaluated only when the entry is applied. Deletions do not offset puts.
+ * the comparisons are evaluated only when the entry is applied. Deletions and smaller values offset nothing,
+ * because concurrent transactions could all claim the same space.
  */
 export function* txnGrowth(sources: GrowthSources, txn: TxnRequest): Slices<readonly Growth[]> {
   return [...(yield* largerBranch(sources, txn, new Pace())).values()];

@@ -152,13 +152,13 @@ function rangeResultAt(responses: TxnResponse["responses"], position: number): r
 
 /**
  * Converts every fault to status Unknown, and keeps its message. etcd behaves this way because its Lock and Election
- * services are clients of their own server.
+ * services are clients of their own server. A tenant's quota, which etcd lacks, keeps its status.
  */
 export async function withFaultsAsUnknown<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (error) {
-    const status = error instanceof DomainError ? statusOf(error) : undefined;
+    const status = error instanceof DomainError && error.fault !== "quota-exceeded" ? statusOf(error) : undefined;
     if (status) throw new RpcError(Code.UNKNOWN, status.message, { cause: error });
     throw error;
   }

@@ -44,7 +44,8 @@ export function* checkTxn(request: TxnRequest, maxOps: number): Slices<void> {
   yield* checkOverlaps(request.failure);
 }
 
-function checkTxnShape({ compare, success, failure }: TxnRequest, maxOps: number): void {
+/** Runs the checks of `checkTxn` that need no time slices. */
+export function checkTxnShape({ compare, success, failure }: TxnRequest, maxOps: number): void {
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > maxOps) throw new DomainError("too-many-ops");
   for (const { key } of compare) if (key.length === 0) throw new DomainError("empty-key");

@@ -2,8 +2,9 @@ import { byteString } from "../../base/byte-string.ts";
 import type { Node } from "../../node/node.ts";
 import type { Admission } from "../../policy/rates/admission.ts";
 import type { Demand, Operation } from "../../policy/rates/demand.ts";
-import type { RangeRequest } from "../../proto/gen/rpc_pb.js";
+import type { RangeRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../rpc/service.ts";
+import { checkTxnShape } from "../kv/kv-checks.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 import { LIMITED_OPERATIONS } from "./limited-operations.ts";
 import { DEMAND_BYTES, type RequestLimiter } from "./request-limiter.ts";
@@ -21,6 +22,7 @@ export function limitRates(
   node: Node,
   limiter: RequestLimiter | undefined,
   methods: readonly BoundMethod[],
+  maxTxnOps: number,
 ): readonly BoundMethod[] {
   if (!limiter) return methods;
   return methods.map((method): BoundMethod => {
@@ -30,6 +32,14 @@ export function limitRates(
       return { ...method, handle: limitStream(limiter, operationOf, method.handle, method.name === "Observe") };
     const { handle } = method;
     const limited = limitUnary(limiter, operationOf, handle);
+    if (method.name === "Txn") {
+      const checked: Handle = (request, call) => {
+        // The member must not look up the accounts of every operation in a transaction that has too many.
+        checkTxnShape(request as TxnRequest, maxTxnOps);
+        return limited(request, call);
+      };
+      return { ...method, handle: checked };
+    }
     if (method.name !== "Range") return { ...method, handle: limited };
     return {
       ...method,

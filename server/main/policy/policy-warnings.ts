@@ -1,7 +1,6 @@
 import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
 import type { AccountTable } from "../../policy/account-table.ts";
 import { committedBytes } from "../../policy/committed-bytes.ts";
-import { MAX_TENANTS } from "../../policy/tenant-group.ts";
 import type { Logger } from "../../ports/logger.ts";
 
 /** Logs a warning when a valid policy begins to protect its tenants less than it appears to. */
@@ -30,7 +29,6 @@ export class PolicyWarnings {
     if (accounts.hasOverflowed && !this.#hasOverflowed) {
       this.#logger.warn(
         "there are too many tenants, so the others share one set of limits; check the policy's eachUnder entries",
-        { "max-tenants": MAX_TENANTS },
       );
     }
     this.#isOvercommitted = isOvercommitted;

@@ -36,11 +36,12 @@ export class CountedWatch {
     return this.#overlapped.length * ACCOUNT_BYTES;
   }
 
-  /** Whether the read limits allow the watch to read more events from the history. */
+  /** Whether the read limits allow the watch to read more events from the history. Waiting requests come first. */
   get mayReadHistory(): boolean {
-    return !this.#containing.some(
-      (activity) => activity.rateLimit("readBytesPerSecond", this.#clock)?.hasDebt === true,
-    );
+    return this.#containing.every((activity) => {
+      const limit = activity.rateLimit("readBytesPerSecond", this.#clock);
+      return !limit || (!limit.hasDebt && limit.waiting === 0);
+    });
   }
 
   /**

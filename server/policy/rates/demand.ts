@@ -89,7 +89,9 @@ function* addTxn(total: DemandByAccount, sources: DemandSources, txn: TxnRequest
 }
 
 function putDemands(sources: DemandSources, put: PutRequest): readonly Demand[] {
-  const writeBytes = putPayloadBytes(put);
+  // A put that keeps its value still stores that value again.
+  const kept = put.ignoreValue ? sources.index.get(byteString(put.key)) : undefined;
+  const writeBytes = Math.max(putPayloadBytes(put), kept ? payloadBytes(kept.newest()) : 0);
   if (!put.prevKv)
     return withUser(sources, sources.accounts.forKey(byteString(put.key))).map((each) => bareDemand(each, writeBytes));
   const reads = rangeDemands(sources, { key: put.key, rangeEnd: new Uint8Array() }, true);

@@ -2,6 +2,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { Cluster } from "../../support/cluster.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
@@ -37,6 +38,7 @@ test("a member follows its policy file, and keeps the previous policy while the 
   rmSync(join(volume.path, "../..data"));
   await member.logged("no such file");
   await expect(member.client.put("/a/2", "v")).rejects.toThrow('quota exceeded for prefix "/a/"');
+  await expect(member.client.call(Lock.method.lock, { name: bytes("/a/lock") })).rejects.toThrow("RESOURCE_EXHAUSTED");
   const body = JSON.stringify({ key: btoa("/a/2") });
   expect((await fetch(`${member.clientUrl}/v3/kv/put`, { method: "POST", body })).status).toBe(429);
 
@@ -44,9 +46,14 @@ test("a member follows its policy file, and keeps the previous policy while the 
   await expect.poll(() => metricByLabel(member, "kvorum_policy_info", "checksum")).toEqual({ [volume.checksum]: 1 });
   await member.client.put("/a/2", "v");
   await member.client.put('/"\n/1', "v");
+  const success = Array.from({ length: 129 }, (_, i) => ({
+    request: { case: "requestPut" as const, value: { key: bytes(`/${String(i)}/`) } },
+  }));
+  // An invalid transaction creates no tenants.
+  await expect(member.client.call(KV.method.txn, { success })).rejects.toThrow("too many operations");
   expect(await errors()).toEqual({ "": 0 });
   expect(Object.values(await metricByLabel(member, "kvorum_tenant_bytes", "prefix"))).toEqual([0, 18, 10]);
-  expect(await metricByLabel(member, "kvorum_tenant_refused_requests_total", "limit")).toEqual({ keys: 2 });
+  expect(await metricByLabel(member, "kvorum_tenant_refused_requests_total", "limit")).toEqual({ keys: 3 });
 });
 
 test("the usage is the same after a lease expiry, a restart and a snapshot, also with value files", async () => {

@@ -108,6 +108,13 @@ test("concurrent writes through one member do not exceed the quota together", as
   expect(member.machine.mvcc.keyCount).toBe(3);
 });
 
+test("concurrent transactions cannot each spend the space of the same shrinking value", async () => {
+  const { put, txn } = memberWith({ prefix: "/a/", bytes: 200 });
+  await put("/a/0", 100);
+  const results = await Promise.all(["/a/1", "/a/2"].map((key) => txn({ success: [op("/a/0", 10), op(key, 90)] })));
+  expect(results).toEqual(["ok", refusal("190 of 200 bytes")]);
+});
+
 test("a write that fails gives its share of the quota back", async () => {
   const { put, write } = memberWith({ prefix: "/a/", keys: 1 });
   expect(await write({ put: { ...putOf("/a/1"), lease: 9n } })).toMatchObject({ code: Code.NOT_FOUND });

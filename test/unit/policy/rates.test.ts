@@ -9,7 +9,7 @@ import { simpleDemands, slicedDemands, type Operation } from "../../../server/po
 import { RequestOpSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { statusOf } from "../../../server/rpc/fault-status.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
 
@@ -172,4 +172,32 @@ test("events from the history use the read limit, and live events are only count
   expect(watch.mayReadHistory).toBe(false);
   clock.advance(1000);
   expect([watch.mayReadHistory, account("/a/").activity.readBytes]).toEqual([true, 1200]);
+});
+
+test("a watch reads no history while a request of its tenant waits for the read limit", async () => {
+  const { clock, demands, send, advance } = setUp({ prefix: "/a/", readBytesPerSecond: 100 });
+  const watch = new CountedWatch(clock, demands(range("/a/", "/a0")));
+  watch.countEvents(100, "history");
+  const list = send(range("/a/", "/a0"));
+  await advance(100);
+  expect([watch.mayReadHistory, list.result]).toEqual([false, "waiting"]);
+  await advance(150);
+  expect([watch.mayReadHistory, list.result]).toEqual([true, "admitted"]);
+});
+
+test("a put that keeps its value costs the size of that value", () => {
+  const member = new TestMachine();
+  member.put("k", "v".repeat(100));
+  const accounts = new AccountTable(parsePolicy({ limits: [{ prefix: "" }] }).limits);
+  const { request } = create(RequestOpSchema, {
+    request: { case: "requestPut", value: { key: bytes("k"), ignoreValue: true } },
+  });
+  const sources = { accounts, index: member.machine.mvcc.index, user: undefined };
+  expect(simpleDemands(sources, request)).toMatchObject([{ writeBytes: 105 }]);
+});
+
+test("a tenant's range without its trailing slash does not use the empty shared account", () => {
+  const { demands, account } = setUp({ eachUnder: "/" });
+  account("/a/x");
+  expect(demands(range("/a", "/b")).map((demand) => demand.account.name)).toEqual(["/a/"]);
 });

@@ -121,7 +121,8 @@ test("a range has the accounts of all keys in it, and of no prefix that lies out
     (inForce, keys, from, to) => {
       fc.pre(to === "\0" || from < to);
       const accounts = new AccountTable(inForce.limits);
-      const inRange = keys.filter((name) => accounts.forKey(name) && name >= from && (to === "\0" || name < to));
+      for (const account of keys.flatMap((name) => accounts.forKey(name))) account.keys++;
+      const inRange = keys.filter((name) => name >= from && (to === "\0" || name < to));
       const found = accounts.forRange(keyRange(bytes(from), bytes(to))).map(({ name }) => name);
       expect(found).toEqual(expect.arrayContaining(inRange.flatMap((name) => expectedAccounts(inForce, name))));
       const overlaps = (prefix: string) => from.startsWith(prefix) || (prefix > from && (to === "\0" || prefix < to));
@@ -145,6 +146,18 @@ test("tenants beyond the maximum share an account until enough others have left"
   expect(active.isCurrent(inForce, mvcc)).toBe(false);
   runToCompletion(active.adopt(inForce, mvcc));
   expect(countedUsage(active)).toEqual({ "/b/": { keys: 1, bytes: 6 }, "/c/": { keys: 2, bytes: 12 } });
+});
+
+test("too many tenants under one entry displace neither that entry's earlier tenants nor those of another entry", () => {
+  const [member, active] = [new TestMachine(), new ActivePolicy(1)];
+  const adopt = () =>
+    runToCompletion(
+      active.adopt(parsePolicy({ limits: [{ eachUnder: "a/" }, { eachUnder: "b/" }] }), member.machine.mvcc),
+    );
+  adopt();
+  for (const name of ["a/old/1", "a/new/1", "b/other/1"]) member.put(name, "");
+  adopt();
+  expect(Object.keys(countedUsage(active))).toEqual(["a/*", "a/old/", "b/other/"]);
 });
 
 test("an account keeps its activity when another entry takes over its prefix", () => {
