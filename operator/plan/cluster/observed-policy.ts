@@ -10,4 +10,6 @@ export interface ObservedPolicy {
   readonly isConfigMissing: boolean;
   /** Whether the pod template is about to get another image. */
   readonly isImageChanging: boolean;
+  /** Whether an entry or a rule has the field `user`. */
+  readonly namesUsers: boolean;
 }

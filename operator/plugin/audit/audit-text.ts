@@ -34,31 +34,34 @@ export function coverageTable(logs: readonly LogCoverage[]): string {
   return formatTable([["LOG", "FROM", "TO", "DROPPED", "DAMAGED"], ...rows]);
 }
 
-/**
- * Returns the arguments with which `undo` shows the keys of the last deletion, or undefined if there is none. It skips
- * the end of a lease, because `undo` does not bring back keys that had one.
- */
-export function undoArguments(lines: readonly CallLine[], prefix: string): string | undefined {
-  const deletion = lines.findLast(
-    ({ changed, target, keys = [], omitted }) =>
-      changed !== undefined && !target?.["lease"] && (keys.some(isDeletion) || (omitted?.deletions ?? 0) > 0),
-  );
-  if (deletion?.revision === undefined) return undefined;
-  const { keys = [], omitted } = deletion;
-  const deleted = [
-    ...keys.filter(isDeletion).map(({ key }) => key),
-    ...(omitted ? [omitted.first, omitted.last ?? ""] : []),
-  ];
-  const common = commonPlainPrefix(deleted);
-  return `--prefix ${shellWord(common.startsWith(prefix) ? common : prefix)} --to ${String(deletion.revision - 1)}`;
+/** Returns the number of keys that a call changed, and that its line neither lists nor summarizes. */
+export function hiddenKeyCount({ changed = 0, keys = [], omitted }: CallLine): number {
+  const listed = keys.filter(({ action }) => action === "put" || action === "delete").length;
+  return Math.max(0, changed - listed - (omitted?.count ?? 0));
 }
 
-function subjects({ keys = [], omitted, target = {} }: CallLine): readonly string[] {
+/** Returns a text such as `3 more keys`. */
+export function moreKeys(count: number): string {
+  return `${String(count)} more ${count === 1 ? "key" : "keys"}`;
+}
+
+/** Removes the fraction of a second from a time. */
+export function toSeconds(time: string): string {
+  return time.replace(/\.\d+Z$/, "Z");
+}
+
+function subjects(line: CallLine): readonly string[] {
+  const { keys = [], omitted, target = {} } = line;
   const targets = Object.entries(target).map(([name, value]) => `${name}=${value}`);
   const rest =
     omitted &&
     `${String(omitted.count)} more (${String(omitted.deletions)} deletions), from ${omitted.first} to ${omitted.last ?? "the end"}`;
-  const rows = [...keys.map(keyCell), ...(rest === undefined ? [] : [rest])];
+  const hidden = hiddenKeyCount(line);
+  const rows = [
+    ...keys.map(keyCell),
+    ...(rest === undefined ? [] : [rest]),
+    ...(hidden > 0 ? [`${moreKeys(hidden)}, not shown`] : []),
+  ];
   if (rows.length === 0) return [targets.join(" ") || NONE];
   return rows.map((row) => [row, ...targets].join(" "));
 }
@@ -66,23 +69,4 @@ function subjects({ keys = [], omitted, target = {} }: CallLine): readonly strin
 function keyCell({ action, key, rangeEnd, truncated }: AuditKey): string {
   const end = rangeEnd === undefined ? "" : ` to ${rangeEnd === "\\x00" ? "the end" : rangeEnd}`;
   return `${action} ${key}${end}${truncated ? " (truncated)" : ""}`;
-}
-
-function isDeletion({ action }: AuditKey): boolean {
-  return action === "delete";
-}
-
-/** Returns the start that all keys share, up to the first character that a shell or a terminal might interpret. */
-function commonPlainPrefix([first = "", ...others]: readonly string[]): string {
-  let prefix = /^[\w@%+=:,./-]*/.exec(first)?.[0] ?? "";
-  for (const other of others) while (!other.startsWith(prefix)) prefix = prefix.slice(0, -1);
-  return prefix;
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
-
-function toSeconds(time: string): string {
-  return time.replace(/\.\d+Z$/, "Z");
 }

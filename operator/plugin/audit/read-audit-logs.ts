@@ -3,11 +3,14 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { MEMBER_CONTAINER } from "../../types/names.ts";
 import { MAX_LOG_BYTES, readPodLog } from "../members/pod-log.ts";
 import type { MemberPod, Session } from "../session.ts";
+import { findPolicyLoads, type PolicyLoad } from "./policy-loads.ts";
 
 /** Enough of a log's start to hold the timestamp of its first line. */
 const TIMESTAMP_BYTES = 64;
 /** The kubelet's message when it has lost a container's log. It arrives with the status 200. */
 const LOST_LOG_TEXT = "unable to retrieve container logs";
+/** If a log begins later than this after the start of its container, the kubelet has rotated it. */
+const MAX_FIRST_LINE_DELAY_MS = 30_000;
 
 /** What the plugin has read of one container's log. */
 export interface LogCoverage {
@@ -27,6 +30,7 @@ export interface LogCoverage {
 export interface AuditLogs {
   readonly lines: readonly CallLine[];
   readonly logs: readonly LogCoverage[];
+  readonly policyLoads: readonly PolicyLoad[];
   /** One message for each log that could not be read. */
   readonly failures: readonly string[];
 }
@@ -41,6 +45,7 @@ export interface AuditQuery {
 interface Container {
   readonly pod: MemberPod;
   readonly isPrevious: boolean;
+  readonly startedAt: string | undefined;
   readonly finishedAt: string | undefined;
 }
 
@@ -50,48 +55,62 @@ export async function readAuditLogs(session: Session, cluster: EtcdCluster, quer
   const failures = (cluster.status?.members ?? [])
     .filter(({ name }) => !pods.some(({ metadata }) => metadata.name === name))
     .map(({ name }) => `cannot read the log of ${name}: it has no pod`);
-  const [lines, logs]: [(readonly CallLine[])[], LogCoverage[]] = [[], []];
+  const [lines, logs, policyLoads]: [(readonly CallLine[])[], LogCoverage[], PolicyLoad[]] = [[], [], []];
   for (const container of pods.flatMap(containersOf)) {
     if (container.finishedAt !== undefined && Date.parse(container.finishedAt) + 1000 < query.sinceMs) continue;
     try {
-      const { selected, coverage } = await readContainer(session, container, query);
+      const { selected, coverage, loads } = await readContainer(session, container, query);
       lines.push(selected);
       logs.push(coverage);
+      policyLoads.push(...loads);
     } catch (error) {
       const log = `the ${container.isPrevious ? "previous " : ""}log of ${container.pod.metadata.name}`;
       failures.push(`cannot read ${log}: ${(error as Error).message}`);
     }
   }
-  return { lines: lines.flat(), logs, failures };
+  return { lines: lines.flat(), logs, policyLoads, failures };
 }
 
 function containersOf(pod: MemberPod): readonly Container[] {
   const { state, lastState } = pod.status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
-  const current = { pod, isPrevious: false, finishedAt: state?.terminated?.finishedAt };
+  const startedAt = (state?.running ?? state?.terminated)?.startedAt;
+  const current = { pod, isPrevious: false, startedAt, finishedAt: state?.terminated?.finishedAt };
   if (!lastState?.terminated) return [current];
-  const previous = { pod, isPrevious: true, finishedAt: lastState.terminated.finishedAt };
+  const previous = {
+    pod,
+    isPrevious: true,
+    startedAt: lastState.terminated.startedAt,
+    finishedAt: lastState.terminated.finishedAt,
+  };
   // While a container waits for its restart, the kubelet returns the previous log for both requests.
   return state?.waiting ? [previous] : [previous, current];
 }
 
 async function readContainer(
   session: Session,
-  { pod, isPrevious, finishedAt }: Container,
+  { pod, isPrevious, startedAt, finishedAt }: Container,
   { sinceMs, select }: AuditQuery,
-): Promise<{ readonly selected: readonly CallLine[]; readonly coverage: LogCoverage }> {
+): Promise<{
+  readonly selected: readonly CallLine[];
+  readonly coverage: LogCoverage;
+  readonly loads: readonly PolicyLoad[];
+}> {
   const source = { container: MEMBER_CONTAINER, previous: isPrevious };
   const readAtMs = Date.now();
   const log = await readPodLog(session, pod, { ...source, sinceTime: new Date(sinceMs).toISOString() });
   if (log.startsWith(LOST_LOG_TEXT)) throw new Error("the kubelet no longer has it");
   // The start is read last. If the kubelet rotates the log in between, the period is too short instead of too long.
   const start = await readPodLog(session, pod, { ...source, timestamps: true, limitBytes: TIMESTAMP_BYTES });
-  const parsed = log.split("\n").flatMap((text) => (text.includes(AUDIT_LINE_START) ? [parseLine(text)] : []));
+  const texts = log.split("\n");
+  const parsed = texts.flatMap((text) => (text.includes(AUDIT_LINE_START) ? [parseLine(text)] : []));
   const lines = parsed.filter((line) => line !== undefined).filter(({ time }) => Date.parse(time) >= sinceMs);
   const isCut = Buffer.byteLength(log) >= MAX_LOG_BYTES;
   const end = isCut ? lines.at(-1)?.time : finishedAt;
   const toMs = end === undefined ? readAtMs : Date.parse(end);
   const firstLineMs = Date.parse(start.split(" ", 1)[0] ?? "");
+  const startedMs = Date.parse(startedAt ?? "");
   return {
+    loads: findPolicyLoads(texts, firstLineMs >= sinceMs && firstLineMs - startedMs < MAX_FIRST_LINE_DELAY_MS),
     selected: lines.flatMap((line) => ("method" in line ? (select(line) ?? []) : [])),
     coverage: {
       member: pod.metadata.name,

@@ -1,9 +1,11 @@
 import { Option, type Command } from "commander";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { coverageTable, linesTable, undoArguments } from "../audit/audit-text.ts";
-import { readAuditLogs } from "../audit/read-audit-logs.ts";
+import { coverageTable, linesTable, toSeconds } from "../audit/audit-text.ts";
+import { lastPolicyChangeMs } from "../audit/policy-loads.ts";
+import { readAuditLogs, type AuditLogs } from "../audit/read-audit-logs.ts";
 import { inOrder, narrowToPrefix } from "../audit/select-lines.ts";
+import { undoHint } from "../audit/undo-hint.ts";
 import { parseDuration } from "../flag-values.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -31,15 +33,16 @@ export function addAudit(program: Command, open: OpenSession): void {
 
 async function audit(session: Session, name: string, { prefix, since, output }: Flags): Promise<void> {
   const cluster = await session.cluster(name);
-  const { lines, logs, failures } = await readAuditLogs(session, cluster, {
+  const auditLogs = await readAuditLogs(session, cluster, {
     // As with kubectl logs, 0 means no limit.
     sinceMs: since === 0 ? 0 : Math.max(0, Date.now() - since),
     select: (line) => narrowToPrefix(line, prefix),
   });
+  const { lines, logs, failures } = auditLogs;
   const rules = cluster.spec.audit?.rules ?? [];
   if (rules.length === 0 && lines.length === 0)
     throw new PluginError(`${name} has no audit rules, so its members record nothing: add a rule to spec.audit.rules`);
-  const warnings = [...ruleWarnings(cluster, prefix), ...failures];
+  const warnings = [...ruleWarnings(cluster, prefix), ...changeWarnings(cluster, auditLogs), ...failures];
   for (const warning of warnings) session.printNote(`warning: ${warning}`);
   if (logs.length === 0)
     throw new PluginError(
@@ -49,26 +52,39 @@ async function audit(session: Session, name: string, { prefix, since, output }: 
   const { stdout } = session.streams;
   if (output) return void stdout.write(serialize({ lines: ordered, logs, warnings }, output));
   stdout.write(`${ordered.length > 0 ? linesTable(ordered) : "No audit line matches.\n"}\n${coverageTable(logs)}`);
-  const undo = undoArguments(ordered, prefix);
-  if (undo !== undefined)
-    stdout.write(
-      `\nTo see what would undo the last deletion:\n  kubectl kvorum undo ${name} -n ${session.namespace} ${undo}\n`,
-    );
+  const login = cluster.status?.auth?.enabled === true ? " --as-root" : "";
+  stdout.write(undoHint(ordered, prefix, `kubectl kvorum undo ${name} -n ${session.namespace}${login}`));
+}
+
+/** Warns if other rules applied during a part of the period that the logs cover. */
+function changeWarnings({ status }: EtcdCluster, { logs, policyLoads }: AuditLogs): readonly string[] {
+  const transitionMs = Date.parse(findCondition(status?.conditions, "PolicyApplied")?.lastTransitionTime ?? "");
+  const isTransitionCovered = logs.some(({ from }) => Date.parse(from) < transitionMs);
+  // The condition also changes for other causes. It is the only source if the members' log level hides the loads.
+  const changeMs = policyLoads.length === 0 && isTransitionCovered ? transitionMs : lastPolicyChangeMs(policyLoads);
+  if (changeMs === undefined) return [];
+  const time = toSeconds(new Date(changeMs).toISOString());
+  return [
+    `the audit rules may have changed at ${time}, so the logs may lack earlier calls that the current rules select`,
+  ];
 }
 
 /** Explains why the logs may lack lines that the user expects. */
 function ruleWarnings({ metadata: { name }, spec, status }: EtcdCluster, prefix: string): readonly string[] {
   const rules = spec.audit?.rules ?? [];
   if (rules.length === 0) return [`${name} has no audit rules, so these lines are from earlier rules`];
-  const recordsWrites = rules.some(
-    ({ operations, prefix: audited = "" }) =>
-      operations.includes("Write") && (audited.startsWith(prefix) || prefix.startsWith(audited)),
+  const writeRules = rules.filter(({ operations }) => operations.includes("Write"));
+  const recordsAll = writeRules.some(
+    ({ user, prefix: audited = "" }) => user === undefined && prefix.startsWith(audited),
   );
+  const recordsSome = writeRules.some(
+    ({ prefix: audited = "" }) => audited.startsWith(prefix) || prefix.startsWith(audited),
+  );
+  const writes = prefix === "" ? "the writes" : "the writes under this prefix";
+  const gap = recordsSome ? `the audit rules record only some of ${writes}` : `no audit rule records ${writes}`;
   const applied = findCondition(status?.conditions, "PolicyApplied");
   return [
-    ...(recordsWrites || prefix === ""
-      ? []
-      : ["no audit rule records the writes under this prefix: see spec.audit.rules"]),
+    ...(recordsAll ? [] : [`${gap}: see spec.audit.rules`]),
     ...(applied?.status === "False"
       ? [`some members lack the current rules (${applied.reason}): see "kubectl kvorum status ${name}"`]
       : []),

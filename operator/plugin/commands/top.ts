@@ -10,7 +10,7 @@ import { formatBytes, outputOption, serialize, formatTable, type OutputFormat } 
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { limitTable } from "../top/limit-table.ts";
-import { limitUsage, overlapsPrefix, type TimedScrapes } from "../top/limit-usage.ts";
+import { limitsOfPrefix, limitUsage, type LimitUsage, type TimedScrapes } from "../top/limit-usage.ts";
 import { measureUsage } from "../top/measure-usage.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
 
@@ -43,10 +43,13 @@ export function addTop(program: Command, open: OpenSession): void {
     const session = await open();
     const cluster = await session.cluster(name);
     const earlier = flags.duration > 0 ? await scrapeLimits(session, cluster, flags) : undefined;
-    const usage = await measure(session, cluster, flags);
-    const latest = await scrapeLimits(session, cluster, flags);
-    for (const failure of latest?.failures ?? []) session.printNote(`warning: ${failure}`);
-    const limits = latest && limitUsage(latest, earlier).filter((limit) => overlapsPrefix(limit, flags.prefix));
+    const usage = await measure(session, cluster, flags).catch(async (error: unknown) => {
+      // The limits need only the metrics. The failed scan leaves too little time to measure a rate.
+      const limits = flags.output ? undefined : await readLimits(session, cluster, flags, undefined);
+      if (limits?.length) session.streams.stdout.write(limitTable(limits, flags.limit));
+      throw error;
+    });
+    const limits = await readLimits(session, cluster, flags, earlier);
     const topPrefixes = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
     const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
     const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
@@ -65,6 +68,17 @@ export function addTop(program: Command, open: OpenSession): void {
     );
     if (!flags.output && limits?.length) session.streams.stdout.write(`\n${limitTable(limits, flags.limit)}`);
   });
+}
+
+async function readLimits(
+  session: Session,
+  cluster: EtcdCluster,
+  flags: Flags,
+  earlier: TimedScrapes | undefined,
+): Promise<readonly LimitUsage[] | undefined> {
+  const latest = await scrapeLimits(session, cluster, flags);
+  for (const failure of latest?.failures ?? []) session.printNote(`warning: ${failure}`);
+  return latest && limitsOfPrefix(limitUsage(latest, earlier), flags.prefix);
 }
 
 /** Reads the metrics, which have the limits and the usage that the members enforce. Skips a cluster without a policy. */

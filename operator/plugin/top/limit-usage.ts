@@ -42,7 +42,13 @@ export function limitUsage(latest: TimedScrapes, earlier: TimedScrapes | undefin
       rows.set(key, { ...busier, refused: row.refused + (other?.refused ?? 0) });
     }
   }
-  return [...rows.values()].toSorted((a, b) => (usedShare(b) ?? -1) - (usedShare(a) ?? -1));
+  return [...rows.values()].toSorted((a, b) => rank(b) - rank(a));
+}
+
+/** A limit of 0 that nothing has run into comes last, so that it does not displace the tenants that are full. */
+function rank(usage: LimitUsage): number {
+  const { maximum, used = 0, refused } = usage;
+  return maximum === 0 && used === 0 && refused === 0 ? -2 : (usedShare(usage) ?? -1);
 }
 
 /** Returns the share of a limit that is used. A limit of 0 is always exhausted. */
@@ -51,10 +57,17 @@ export function usedShare({ used, maximum }: LimitUsage): number | undefined {
   return maximum === 0 ? 1 : used / maximum;
 }
 
-/** Checks whether a limit applies to any key with the given prefix. A user's limit matches only the empty prefix. */
-export function overlapsPrefix({ prefix }: LimitUsage, selected: string): boolean {
-  if (prefix === undefined) return selected === "";
-  return prefix.startsWith(selected) || selected.startsWith(prefix);
+/** Selects the limits that apply to any key with the given prefix. A user's limit matches only the empty prefix. */
+export function limitsOfPrefix(limits: readonly LimitUsage[], selected: string): readonly LimitUsage[] {
+  const prefixes = new Set(limits.map(({ prefix }) => prefix));
+  return limits.filter(({ prefix }) => {
+    if (prefix === undefined) return selected === "";
+    if (prefix.startsWith(selected) || selected.startsWith(prefix)) return true;
+    // The shared limits of an eachUnder entry apply to the keys whose tenant has no limits of its own.
+    if (!prefix.endsWith("*") || !selected.startsWith(prefix.slice(0, -1))) return false;
+    const slash = selected.indexOf("/", prefix.length - 1);
+    return slash < 0 || !prefixes.has(selected.slice(0, slash + 1));
+  });
 }
 
 function memberUsage(text: string, earlierText: string | undefined, seconds: number): readonly LimitUsage[] {

@@ -67,6 +67,7 @@ export const CLUSTER_REASONS = {
   VolumesGrowing: "the database has reached 80% of its quota, and spec.storage.autoGrow expands the volumes",
   PolicyLoaded: "the members have the current limits and audit rules",
   QuotasOvercommitted: "the members have the current policy, but its byte quotas add up to more than the cluster's",
+  UsersUnidentified: "the members have the current policy, but it names users, and no call has one without TLS",
   PolicyPending: "a member does not have the current policy yet, or has not reported it",
   PolicyInvalid: "spec.limits or spec.audit has a mistake, so the members do not receive them",
   PolicyRejected: "a member rejects its policy file, and keeps its previous policy",

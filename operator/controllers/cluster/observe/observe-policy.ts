@@ -40,7 +40,9 @@ export function observePolicy(
   const text = "text" in rendered ? rendered.text : validOrEmpty(storedText);
   const image = template?.spec?.containers[0]?.image;
   const isImageChanging = image !== undefined && image !== memberImage(spec, dependencies.platform);
-  const mayCreate = "text" in rendered && (pods.length === 0 || isImageChanging || pods.some(supportsPolicy));
+  // A pod that is missing only briefly comes back with the same image.
+  const isStopped = pods.length === 0 && (objects.statefulSet?.spec?.replicas ?? 0) === 0;
+  const mayCreate = "text" in rendered && (isStopped || isImageChanging || pods.some(supportsPolicy));
   return {
     ...((config !== undefined || isMounted || mayCreate) && { policyConfig: { text } }),
     policy: {
@@ -49,6 +51,7 @@ export function observePolicy(
       hasStoredPolicy: text === storedText && text !== EMPTY_POLICY_FILE,
       isConfigMissing: mountsPolicy(template) && !config,
       isImageChanging,
+      namesUsers: [...(spec.limits ?? []), ...(spec.audit?.rules ?? [])].some(({ user }) => user !== undefined),
     },
   };
 }

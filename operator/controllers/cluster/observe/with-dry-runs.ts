@@ -2,6 +2,7 @@ import { claimKind, podKind } from "../../../kube/kinds.ts";
 import type { KubeClient } from "../../../kube/kube-client.ts";
 import { replacementRefusal, type QuotaUsage } from "../../../kube/replacement-refusal.ts";
 import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
+import { mountsPolicy } from "../../../resources/pod/policy-mount.ts";
 import { DATA_VOLUME, memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { claimName, policyConfigName } from "../../../types/names.ts";
@@ -24,6 +25,7 @@ export async function withDryRuns(
     renewalCause !== undefined || (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
   const ordinalsWithNewVolume = new Set(observation.claims.filter(needsNewVolume).map(({ ordinal }) => ordinal));
   const isRestoreNext = observation.inPlaceRestore?.isRequested === true && !observation.inPlaceRestore.inProgress;
+  const rejecting = podThatRejectsPolicy(statefulSet, pods, observation);
   const checkPod = async (observed: Pod): Promise<Pod> => {
     const { ordinal, upToDate } = observed;
     const oldPod = pods.find((entry) => entry.ordinal === ordinal)?.pod;
@@ -32,6 +34,10 @@ export async function withDryRuns(
     if (observation.policy?.isConfigMissing) {
       const config = `the ConfigMap ${policyConfigName(cluster.metadata.name)}`;
       return { ...observed, replacementRefusal: `the new pod ${observed.name} could not start without ${config}` };
+    }
+    if (rejecting) {
+      const file = `the policy file that ${rejecting.name} rejects`;
+      return { ...observed, replacementRefusal: `the new pod ${observed.name} could not start with ${file}` };
     }
     const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, observed), podUsage(oldPod));
     return withRefusal(observed, `the new pod ${observed.name}`, refusal);
@@ -52,6 +58,21 @@ export async function withDryRuns(
     Promise.all(observation.claims.map(checkClaim)),
   ]);
   return { ...observation, pods: checkedPods, claims: checkedClaims };
+}
+
+/** Finds a pod that has the image of a new pod, and that rejects the policy file which a new pod would mount. */
+function podThatRejectsPolicy(
+  set: StoredStatefulSet,
+  pods: ClusterObjects["pods"],
+  observation: Observation,
+): Pod | undefined {
+  const template = set.spec?.template;
+  if (!mountsPolicy(template)) return undefined;
+  return observation.pods.find(({ ordinal, process }) => {
+    if (process.kind !== "Running" || process.policy?.error === undefined) return false;
+    const image = pods.find((entry) => entry.ordinal === ordinal)?.pod.spec?.containers[0]?.image;
+    return image === template?.spec?.containers[0]?.image;
+  });
 }
 
 function mayRestart({ cluster, pods, members }: Observation): boolean {

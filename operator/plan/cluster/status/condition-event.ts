@@ -6,6 +6,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "RolloutBlocked",
   "QuotaAlmostReached",
   "QuotasOvercommitted",
+  "UsersUnidentified",
   "PolicyInvalid",
   "PolicyRejected",
   "PolicyUnsupported",

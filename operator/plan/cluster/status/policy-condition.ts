@@ -36,6 +36,7 @@ export function policyCondition(observation: Observation, previous: readonly Con
       (behind.length > 0 ? membersBehind(observation, policy, behind) : undefined) ??
       otherMembers(observation) ??
       silentMembers(observation, running, findCondition(previous, type)) ??
+      unidentifiedUsers(observation) ??
       applied(running),
   ];
 }
@@ -69,8 +70,10 @@ function membersBehind({ cluster }: Observation, policy: ObservedPolicy, behind:
 }
 
 /** Reports the members that are not pods of this cluster, such as those of the etcd in a takeover. */
-function otherMembers({ members = [] }: Observation): Update | undefined {
-  const others = members.filter(({ ordinal }) => ordinal === undefined).map(({ id, name }) => name || id);
+function otherMembers({ members, takeOver }: Observation): Update | undefined {
+  if (!members && takeOver?.hasBegun)
+    return notApplied("PolicyPending", "the takeover is not finished, and the members of the etcd lack the policy");
+  const others = (members ?? []).filter(({ ordinal }) => ordinal === undefined).map(({ id, name }) => name || id);
   if (others.length === 0) return undefined;
   return notApplied(
     "PolicyPending",
@@ -100,6 +103,19 @@ function silentMembers(
   if (silent.length === 0 || wasApplied) return undefined;
   const message = `the running members have the current policy; waiting for a report from ${silent.join(", ")}`;
   return { type, status: "Unknown", reason: "PolicyPending", message };
+}
+
+/** A call has a user only if authentication is enabled, or if it has a client certificate. */
+function unidentifiedUsers({ cluster, policy }: Observation): Update | undefined {
+  if (!policy?.namesUsers || cluster.tls.mode !== "Disabled" || cluster.auth?.isEnabled === true) return undefined;
+  const cause = "its entries and rules with a user never apply, because no call has a user without TLS";
+  const remedy = "set spec.tls.mode to Required and give each user an EtcdUser, or select by prefix";
+  return {
+    type,
+    status: "True",
+    reason: "UsersUnidentified",
+    message: `the members have the current policy, but ${cause}: ${remedy}`,
+  };
 }
 
 function applied(running: readonly RunningPod[]): Update {

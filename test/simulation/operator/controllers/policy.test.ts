@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { observePolicy } from "../../../../operator/controllers/cluster/observe/observe-policy.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { PLAIN } from "../../../support/operator-objects.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { IMAGE_WITHOUT_POLICY } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
@@ -59,7 +60,7 @@ test("an edit restarts no member, even if a grown volume would allow a larger qu
   await createHealthyCluster(simulation, { ...SPEC, limits: LIMITS });
   await simulation.settle({ storage: { size: "2Gi" } });
   await simulation.settle({ limits: [{ user: "u", watches: 1 }] });
-  expect([podsCreated(), condition()?.status]).toEqual([1, "True"]);
+  expect([podsCreated(), condition()?.status, condition()?.reason]).toEqual([1, "True", "UsersUnidentified"]);
 });
 
 test("removing the last entry restarts nothing, and the next rolling update removes the mount and the ConfigMap", async () => {
@@ -117,6 +118,26 @@ test("no pod restarts while its ConfigMap cannot be created again", async () => 
   simulation.kube.refuse = () => undefined;
   await simulation.runUntil("the pod has restarted", () => podsCreated() === 2 && isClusterHealthy(simulation));
   expect([mounts(), condition()?.status]).toEqual([[true], "True"]);
+});
+
+test("a member that rejects its policy file restarts only with another image", async () => {
+  await createHealthyCluster(simulation, { ...SPEC, limits: LIMITS });
+  for (const { policy } of simulation.members.processes.values()) policy!.error = "unknown field";
+  await simulation.settle({ server: { snapshotCount: 500 } });
+  const progressing = findCondition(simulation.cluster().status?.conditions, "Progressing");
+  expect([podsCreated(), progressing?.reason]).toEqual([1, "RolloutBlocked"]);
+  await simulation.settle({ version: "9.9.9" });
+  await simulation.runUntil("the pod has restarted", () => podsCreated() === 2 && isClusterHealthy(simulation));
+});
+
+test.each([
+  [0, true],
+  [1, false],
+])("without pods and with %i replicas, the ConfigMap is wanted: %s", (replicas, isWanted) => {
+  const dependencies = { informers: { configMaps: new Map() } };
+  const objects = { statefulSet: { spec: { replicas } }, pods: [] };
+  const state = observePolicy(dependencies as never, etcdCluster({ limits: LIMITS }), objects as never, []);
+  expect(state.policyConfig !== undefined).toBe(isWanted);
 });
 
 test("another application's ConfigMap is neither mounted nor changed", async () => {

@@ -45,7 +45,7 @@ export interface PodProcess {
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
   /** The mounted policy file, if there is one. Undefined if the image cannot enforce a policy. */
-  readonly policy?: { file: string | undefined };
+  readonly policy?: { file: string | undefined; error?: string | undefined };
 }
 
 const NAMESPACE = "ns";
@@ -145,7 +145,10 @@ export class SimulatedMembers {
         ...ids,
         dataFormat: disk.dataFormat ?? 1,
         space: this.space.report(memberId),
-        policy: process.policy && { checksum: process.policy.file && hash("sha256", process.policy.file) },
+        policy: process.policy && {
+          checksum: process.policy.file && hash("sha256", process.policy.file),
+          error: process.policy.error,
+        },
       };
     }
     const permittedMember = permit?.memberId === undefined ? {} : { memberId: permit.memberId };

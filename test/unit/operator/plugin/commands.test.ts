@@ -422,7 +422,11 @@ describe("audit", () => {
     const { stdout, stderr } = await run("audit x --prefix /a/");
     expect(stdout).toMatch(/^\S+Z +shop +10\.0\.0\.1:5 +DeleteRange +OK +5 +delete \/a\/2$/m);
     expect(stdout).toMatch(/^x-0 \(previous\) +\S+Z +\S+Z +0 +0$/m);
-    expect([stdout.split("\n").at(-2), stderr]).toEqual(["  kubectl kvorum undo x -n ns --prefix /a/ --to 4", ""]);
+    expect(stdout).toMatch(/ DeleteRange +OK +5 +1 more key, not shown$/m);
+    expect(stdout).toContain(
+      "\n  kubectl kvorum undo x -n ns --prefix /a/ --to 4\nThe call changed 1 more key, not shown.",
+    );
+    expect(stderr).toBe("");
   });
 
   test("finds a prefix among omitted, binary and unknown keys, and keeps keys from controlling the terminal", async () => {
@@ -449,9 +453,52 @@ describe("audit", () => {
       "put /a/m\\xc3\\xa9\\x0a",
       "delete /a/mé$(x)\\xe2\\x80\\xae\\x1b[2J",
     ]);
-    expect(stdout).toContain("--prefix '/a/mé' --to 5\n");
+    expect(stdout).toContain("--prefix '/a/mé$(x)' --to 5\n");
     expect(stdout.match(/^x-0/gm)).toHaveLength(1);
     expect(stderr).toBe("warning: cannot read the log of x-1: it has no pod\n");
+  });
+
+  /** Runs the command on a cluster whose members started 50 minutes ago. Only the first has lines. */
+  function auditOf(lines, flags = "", firstLineAt = at(50)) {
+    for (const name of ["x-0", "x-1"]) createMemberPod(name, { state: { running: { startedAt: at(50) } } });
+    serveLogs({ "x-0": [firstLineAt, ...lines], "x-1": [at(50)] });
+    return run(`audit x${flags}`);
+  }
+
+  test.each([
+    [{ prefix: "/a/b/", operations: ["Write"] }, " --prefix /a/", /only some of the writes under this prefix/],
+    [{ user: "shop", operations: ["Write"] }, " --prefix /a/", /only some of the writes under this prefix/],
+    [{ operations: ["Admin", "Login"] }, "", /no audit rule records the writes:/],
+    [{ operations: ["Write"] }, "", /^$/],
+  ])("with the rule %j and the flags %j, the warnings match %s", async (rule, flags, expected) => {
+    objects.patch("clusters", "x", { spec: { audit: { rules: [rule] } } });
+    expect((await auditOf([], flags)).stderr).toMatch(expected);
+  });
+
+  test.each([
+    ["a load at the start", [50], 50, undefined],
+    ["a second load", [50, 20], 50, 20],
+    ["a load in a rotated log", [20], 30, 20],
+    ["only the condition", [], 50, 10],
+  ])("finds out from %s whether the policy has changed", async (_title, loads, firstLine, changed) => {
+    const conditions = [{ type: "PolicyApplied", status: "True", lastTransitionTime: at(10) }];
+    objects.setStatus("clusters", "x", { conditions });
+    const lines = loads.map((minutesAgo) =>
+      JSON.stringify({ ts: at(minutesAgo), msg: "loaded the policy file", checksum: String(minutesAgo).repeat(32) }),
+    );
+    const { stderr } = await auditOf(lines, " --prefix /a/", at(firstLine));
+    expect(/may have changed at (\S+),/.exec(stderr)?.[1]).toBe(changed && at(changed).replace(".000", ""));
+  });
+
+  test.each([
+    [["é/1", "é/2"], /--as-root --prefix 'é\/' --to 4\n$/],
+    [["it's\\x0a1"], /--prefix 'it'\\''s' --to 4\n$/],
+    [["/a/x", "/b/y"], /--prefix \/ --to 4\nThis prefix is wide/],
+    [["\\xff"], /--prefix '' --to 4\nThis prefix is wide/],
+  ])("suggests how to undo the deletion of %j as root, and skips a later Unlock", async (keys, expected) => {
+    objects.setStatus("clusters", "x", { auth: { enabled: true } });
+    const lines = [change(9, 5, "delete", keys), change(8, 6, "delete", ["/lock/1"], { method: "Unlock" })];
+    expect((await auditOf(lines)).stdout).toMatch(expected);
   });
 
   test("names an unreadable member, a prefix without a rule, and a cluster without rules", async () => {

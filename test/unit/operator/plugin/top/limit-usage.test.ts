@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { limitTable } from "../../../../../operator/plugin/top/limit-table.ts";
-import { limitUsage, overlapsPrefix } from "../../../../../operator/plugin/top/limit-usage.ts";
+import { limitsOfPrefix, limitUsage } from "../../../../../operator/plugin/top/limit-usage.ts";
 
 const metrics = (bytes: number, requests: number, refused: number): string => `
 kvorum_tenant_bytes{prefix="/t/a/"} ${bytes}
@@ -42,6 +42,24 @@ test.each([
   ["/t/a/pods/", ["/t/a/", ""]],
   ["/u/", [""]],
 ])("--prefix %j selects the limits of %j", (selected, prefixes) => {
-  const selection = limitUsage(LATEST, EARLIER).filter((limit) => overlapsPrefix(limit, selected));
+  const selection = limitsOfPrefix(limitUsage(LATEST, EARLIER), selected);
+  expect(selection.map(({ prefix }) => prefix)).toEqual(prefixes);
+});
+
+const SHARED = `
+kvorum_tenant_limit{prefix="/t/*",limit="watches"} 0
+kvorum_tenant_limit{prefix="/t/a/",limit="keys"} 10
+kvorum_tenant_limit{prefix="/t/b/",limit="watches"} 0
+kvorum_tenant_refused_requests_total{prefix="/t/b/",limit="watches"} 1
+`;
+
+test.each([
+  ["/t/", ["/t/b/", "/t/a/", "/t/*"]],
+  ["/t/app", ["/t/*"]],
+  ["/t/c/", ["/t/*"]],
+  ["/t/a/x", ["/t/a/"]],
+  ["/u/", []],
+])("with shared limits, --prefix %j selects %j, and an unused limit of 0 comes last", (selected, prefixes) => {
+  const selection = limitsOfPrefix(limitUsage(scrapes(0, SHARED), undefined), selected);
   expect(selection.map(({ prefix }) => prefix)).toEqual(prefixes);
 });

@@ -8,6 +8,7 @@ const POLICY = {
   hasStoredPolicy: true,
   isConfigMissing: false,
   isImageChanging: false,
+  namesUsers: false,
 };
 const reporting = (ordinal, policy, overrides = {}) =>
   pod(ordinal, { process: running(ordinal, { policy, dbSizeQuota: 2 ** 30 }), ...overrides });
@@ -55,4 +56,19 @@ test("a silent member makes the condition Unknown, unless it has reported the po
 test("the condition is False while the etcd of a takeover still has members", () => {
   const members = [voter(0), voter(1), { id: "e", name: "etcd-0", ordinal: undefined, isLearner: false }];
   expect(conditionWith(reporting(1, { checksum: "new" }), { members })).toMatch(/^False PolicyPending: .* etcd-0$/);
+});
+
+test("the condition stays False during a takeover whose member list cannot be read", () => {
+  const second = reporting(1, { checksum: "new" });
+  expect(conditionWith(second, { members: undefined, takeOver: { hasBegun: true } })).toMatch("False PolicyPending");
+  expect(conditionWith(second, { members: undefined })).toMatch("True PolicyLoaded");
+});
+
+test.each([
+  [{ tls: { mode: "Disabled" } }, "True UsersUnidentified"],
+  [{ tls: { mode: "Optional" } }, "True PolicyLoaded"],
+  [{ tls: { mode: "Disabled" }, auth: { isEnabled: true } }, "True PolicyLoaded"],
+])("a policy that names users in a cluster with %j makes the condition %s", (cluster, expected) => {
+  const policy = { ...POLICY, namesUsers: true };
+  expect(conditionWith(reporting(1, { checksum: "new" }), { policy, cluster })).toMatch(expected);
 });
