@@ -234,14 +234,14 @@ export function callFs<T = unknown>(
 
 /** Fills `target` from a position in an open file. At the file's end, returns only the filled part. */
 export async function readInto(
-  path: string,
+  filePath: string,
   descriptor: number,
   position: number,
   target: Uint8Array,
 ): Promise<Uint8Array> {
   for (let filled = 0; filled < target.length;) {
     const from = filled;
-    const count = await callFs<number>("read", path, (done) =>
+    const count = await callFs<number>("read", filePath, (done) =>
       fs.read(descriptor, target, from, target.length - from, position + from, done),
     );
     if (count === 0) return target.subarray(0, filled);
