@@ -9,13 +9,13 @@ const HELP = `npm run bench -- tenants [options]
 floods  A quiet tenant sends 100 Kubernetes updates a second: alone, and while another process floods the member with large
         lists, with watches and with puts. It runs on etcd 3.7, on Kvorum without limits and on Kvorum with limits.
 cpu     Kvorum's CPU time per put without a policy, with 1,000 tenants under quotas, and with every write audited. The
-        members run one after the other in short rounds, and each ratio is the median of the rounds' ratios.
+        members run at the same time in short rounds, and each ratio is the median of the rounds' ratios.
 
   --only PART       "floods" or "cpu"
   --rounds N        rounds of the floods, each with fresh members (default 2)
   --seconds N       measured time under each flood (default 7)
   --cpu-rounds N    rounds of the CPU comparison (default 8)
-  --cpu-seconds N   length of one member's turn in such a round (default 2)
+  --cpu-seconds N   length of such a round (default 5)
   --trial           a run of about a minute, which checks the setup and measures nothing reliably; writes nothing
   --server NAME     ${SERVER_HELP}
   --before SERVER   an earlier build, as for --server. The CPU time without a policy is compared with it
@@ -37,7 +37,7 @@ const OPTIONS = {
   help: { type: "boolean", default: false },
 } as const;
 
-const DEFAULTS = { rounds: "2", seconds: "7", "cpu-rounds": "8", "cpu-seconds": "2" };
+const DEFAULTS = { rounds: "2", seconds: "7", "cpu-rounds": "8", "cpu-seconds": "5" };
 const TRIAL_DEFAULTS = { rounds: "1", seconds: "1", "cpu-rounds": "1", "cpu-seconds": "1" };
 
 export interface Options {

@@ -28,7 +28,10 @@ export function costContenders({ kvorum, before }: Options): readonly PolicyCont
   ];
 }
 
-/** Starts all servers, and yields one sample for each in every round. The order is reversed in every second round. */
+/**
+ * Starts all servers, and yields one sample for each in every round. The servers run at the same time, because the speed
+ * of a shared machine changes from second to second by far more than they differ.
+ */
 export async function* measurePutCost(program: string, options: Options): AsyncGenerator<Sample> {
   await using cleanUp = new AsyncDisposableStack();
   const turns = [];
@@ -40,8 +43,8 @@ export async function* measurePutCost(program: string, options: Options): AsyncG
     turns.push({ server, member, put });
   }
   for (let round = 1; round <= options.cpuRounds; round++) {
-    for (const { server, put } of round % 2 === 1 ? turns : turns.toReversed())
-      yield { round, server: server.label, step: "put", figures: await put(options.cpuSeconds) };
+    const samples = turns.map(async ({ server, put }) => ({ round, server: server.label, step: "put", figures: await put(options.cpuSeconds) }));
+    yield* await Promise.all(samples);
   }
   for (const { server, member } of turns) if (server.label === AUDITED) await requireCompleteAudit(member);
 }
