@@ -28,6 +28,9 @@ export class AccountTable {
   readonly #nodes: PrefixNode[] = [];
   readonly #users = new Map<string, Account>();
   readonly #groups: readonly TenantGroup[];
+  /** The last result of `forKey`. The rate limits and the quotas look up the same key in turn. */
+  #lastKey: ByteString | undefined;
+  #lastAccounts: readonly Account[] = [];
 
   constructor(entries: readonly LimitEntry[], maxTenants = maxGroupTenants(entries)) {
     const prefixEntries = entries.filter((entry) => entry.kind !== "user");
@@ -84,12 +87,15 @@ export class AccountTable {
 
   /** Returns the accounts whose prefix contains the key. It creates the account of a new tenant. */
   forKey(key: ByteString): readonly Account[] {
+    if (key === this.#lastKey) return this.#lastAccounts;
     const accounts: Account[] = [];
     for (let node = this.#nodeOf(key); node; node = node.parent) {
       const tenant = node.group?.accountOf(key);
       if (tenant) accounts.push(tenant);
       if (node.account) accounts.push(node.account);
     }
+    this.#lastKey = key;
+    this.#lastAccounts = accounts;
     return accounts;
   }
 
@@ -119,6 +125,7 @@ export class AccountTable {
   }
 
   dropUnusedTenants(): void {
+    this.#lastKey = undefined;
     for (const group of this.#groups) group.dropUnused();
   }
 

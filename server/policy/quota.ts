@@ -28,6 +28,16 @@ export function findExcess(growths: readonly Growth[]): Excess | undefined {
   return undefined;
 }
 
+/** Checks whether a write leaves every account at most half full, so that an estimate of its growth is good enough. */
+export function fitsEasily(growths: readonly Growth[]): boolean {
+  for (const { account, keys, bytes } of growths) {
+    const { limits, activity } = account;
+    if (2 * (account.keys + activity.pendingKeys + keys) > (limits.keys ?? Infinity)) return false;
+    if (2 * (account.bytes + activity.pendingBytes + bytes) > (limits.bytes ?? Infinity)) return false;
+  }
+  return true;
+}
+
 /** Counts a refusal, and returns the error for the client. */
 export function refuseExcess({ growth, quota, used }: Excess): DomainError {
   const { name, limits, activity } = growth.account;

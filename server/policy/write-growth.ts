@@ -17,7 +17,8 @@ export interface Growth {
 /** The state against which a write is measured. */
 export interface GrowthSources {
   readonly accounts: AccountTable;
-  readonly index: TreeIndex;
+  /** Without the index, every put counts as a new key, which is a cheap upper bound. */
+  readonly index?: TreeIndex;
 }
 
 type GrowthByAccount = Map<Account, Growth>;
@@ -29,9 +30,10 @@ export function putGrowth({ accounts, index }: GrowthSources, put: PutRequest): 
   // Such a put keeps the value, and fails if the key does not exist.
   if (put.ignoreValue) return NO_GROWTH;
   const key = byteString(put.key);
-  const limited = accounts.forKey(key).filter(hasQuota);
+  const matching = accounts.forKey(key);
+  const limited = matching.every(hasQuota) ? matching : matching.filter(hasQuota);
   if (limited.length === 0) return NO_GROWTH;
-  const history = index.get(key);
+  const history = index?.get(key);
   const keys = history?.isAlive ? 0 : 1;
   const bytes = Math.max(0, putPayloadBytes(put) - (history ? payloadBytes(history.newest()) : 0));
   return keys === 0 && bytes === 0 ? NO_GROWTH : limited.map((account) => ({ account, keys, bytes }));

@@ -1,11 +1,12 @@
 import { checkPutPermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
 import type { ResponseMessage } from "../../apply/outcome.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../../auth/caller.ts";
+import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Node } from "../../node/node.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
-import { findExcess, refuseExcess, reserveGrowth } from "../../policy/quota.ts";
-import { putGrowth, txnGrowth, type Growth } from "../../policy/write-growth.ts";
+import { findExcess, fitsEasily, refuseExcess, reserveGrowth } from "../../policy/quota.ts";
+import { putGrowth, txnGrowth, type Growth, type GrowthSources } from "../../policy/write-growth.ts";
 import type { PutRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
@@ -21,46 +22,62 @@ export interface QuotaSources {
   readonly policy: ActivePolicy;
 }
 
-/**
- * Like `write`, but fails with "quota-exceeded" if the write would exceed a quota of the member's policy. The member
- * catches up before it refuses, because the client may just have deleted keys through another member.
- */
-export async function writeWithinQuota<T extends ResponseMessage>(
+interface Write {
+  readonly sources: QuotaSources;
+  readonly call: CallContext;
+  readonly command: GrowingCommand;
+  readonly caller: Caller | undefined;
+}
+
+/** Like `write`, but fails with "quota-exceeded" if the write would exceed a quota of the member's policy. */
+export function writeWithinQuota<T extends ResponseMessage>(
   sources: QuotaSources,
   call: CallContext,
   command: GrowingCommand,
 ): Promise<T> {
-  const { node, access } = sources;
-  const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
+  const { access } = sources;
+  if (!access.isEnabled) return writeByEstimate<T>({ sources, call, command, caller: undefined });
+  return access.requireCaller(call).then((caller) => writeByEstimate<T>({ sources, call, command, caller }));
+}
+
+/** Admits a write of a tenant that is far from its quotas, without a lookup in the key index. */
+function writeByEstimate<T extends ResponseMessage>(write: Write): Promise<T> {
+  const { sources, call, command, caller } = write;
+  const { node, policy } = sources;
   if (isExempt(node, call, caller ?? ANONYMOUS_CALLER)) return writeAs<T>(node, caller, call, command);
-  for (let hasCaughtUp = false; ; hasCaughtUp = true) {
-    // A caller without permission must neither learn nor reserve another tenant's quota, nor create an account.
-    const denial = caller && findDenial(node, caller, command);
-    const measured = denial ? [] : measureGrowth(sources, call, command);
-    const growths = measured instanceof Promise ? await measured : measured;
-    const excess = findExcess(growths);
-    if (hasCaughtUp && denial) throw denial;
-    if (hasCaughtUp && excess) throw refuseExcess(excess);
-    if (denial ?? excess) {
-      await node.linearizable();
-      continue;
-    }
-    const release = reserveGrowth(growths);
-    try {
-      return await writeAs<T>(node, caller, call, command);
-    } finally {
-      release();
-    }
-  }
+  // A caller without permission must neither learn nor reserve another tenant's quota, nor create an account.
+  if (caller && findDenial(node, caller, command)) return writeExactly<T>(write);
+  const estimate = measureGrowth(write, { accounts: policy.accounts });
+  if (estimate instanceof Promise) return estimate.then(() => writeExactly<T>(write));
+  return fitsEasily(estimate) ? writeReserved<T>(write, estimate) : writeExactly<T>(write);
+}
+
+/** The member catches up before it refuses, because the client may just have deleted keys through another member. */
+async function writeExactly<T extends ResponseMessage>(write: Write, hasCaughtUp = false): Promise<T> {
+  const { node, policy } = write.sources;
+  const denial = write.caller && findDenial(node, write.caller, write.command);
+  const growths = denial
+    ? []
+    : await measureGrowth(write, { accounts: policy.accounts, index: node.machine.mvcc.index });
+  const excess = findExcess(growths);
+  if (!denial && !excess) return writeReserved<T>(write, growths);
+  if (hasCaughtUp) throw denial ?? refuseExcess(must(excess));
+  await node.linearizable();
+  return writeExactly<T>(write, true);
+}
+
+function writeReserved<T extends ResponseMessage>(write: Write, growths: readonly Growth[]): Promise<T> {
+  const release = reserveGrowth(growths);
+  const response = writeAs<T>(write.sources.node, write.caller, write.call, write.command);
+  response.then(release, release);
+  return response;
 }
 
 function measureGrowth(
-  { node, policy }: QuotaSources,
-  call: CallContext,
-  command: GrowingCommand,
+  { sources, call, command }: Write,
+  state: GrowthSources,
 ): readonly Growth[] | Promise<readonly Growth[]> {
-  const state = { accounts: policy.accounts, index: node.machine.mvcc.index };
-  return "put" in command ? putGrowth(state, command.put) : node.read(txnGrowth(state, command.txn), call);
+  return "put" in command ? putGrowth(state, command.put) : sources.node.read(txnGrowth(state, command.txn), call);
 }
 
 function findDenial({ machine }: Node, caller: Caller, command: GrowingCommand): DomainError | undefined {
