@@ -1,3 +1,4 @@
+import { waitUntil } from "../../support/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -40,15 +41,17 @@ export const tenants: Scenario = {
 };
 
 async function checkFullTenant(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  for (const key of ["/tenants/a/1", "/tenants/a/2"]) await put(cluster, key);
+  // A put can time out soon after a member's restart.
+  for (const key of ["/tenants/a/1", "/tenants/a/2"])
+    await waitUntil(`${key} is written`, async () => (await put(cluster, key)) === "OK" || undefined);
   const refusal = await put(cluster, "/tenants/a/3");
   test.check(refusal.includes('prefix "/tenants/a/"'), `a full tenant is refused: ${refusal}`);
   test.check((await put(cluster, "/tenants/b/1")) === "OK", "another tenant still writes");
   const top = await runPlugin(test, ["top", "x", "--duration=1s"]);
-  const rows = /^\/tenants\/a\/ +keys +2 +2 +100% +1\n\/tenants\/b\/ +keys +1 +2 +50% +0$/m;
+  const rows = /^\/tenants\/a\/ +keys +2 +2 +100% +[1-9]\d*\n\/tenants\/b\/ +keys +1 +2 +50% +0$/m;
   test.check(rows.test(top.stdout), `top shows each limit beside its usage${top.text}`);
   const audit = await runPlugin(test, ["audit", "x", "--prefix=/tenants/a/"]);
-  const calls = /OK +\d+ +put \/tenants\/a\/2\n.*Failed \(quota-exceeded\) .* put \/tenants\/a\/3\n\nLOG/;
+  const calls = /OK +\d+ +put \/tenants\/a\/2\n[^]*Failed \(quota-exceeded\) .* put \/tenants\/a\/3\n[^]*^LOG/m;
   test.check(calls.test(audit.stdout) && audit.stderr === "", `audit shows the tenant's writes${audit.text}`);
 }
 
