@@ -43,7 +43,12 @@ export async function* measurePutCost(program: string, options: Options): AsyncG
     turns.push({ server, member, put });
   }
   for (let round = 1; round <= options.cpuRounds; round++) {
-    const samples = turns.map(async ({ server, put }) => ({ round, server: server.label, step: "put", figures: await put(options.cpuSeconds) }));
+    const samples = turns.map(async ({ server, put }) => ({
+      round,
+      server: server.label,
+      step: "put",
+      figures: await put(options.cpuSeconds),
+    }));
     yield* await Promise.all(samples);
   }
   for (const { server, member } of turns) if (server.label === AUDITED) await requireCompleteAudit(member);
