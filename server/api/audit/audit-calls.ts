@@ -1,5 +1,5 @@
-import type { ResponseConsumer } from "../../memory/response-consumer.ts";
 import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
+import { WrappedCall } from "../wrapped-call.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 import type { AuditLog } from "./audit-log.ts";
 import { AUDITED_METHODS } from "./audited-methods.ts";
@@ -62,31 +62,16 @@ async function* noteRequests(requests: AsyncIterable<unknown>, auditor: CallAudi
 }
 
 /** The context of a unary call, with its auditor. */
-class AuditedCall implements CallContext {
-  readonly audit: CallAuditor;
-  readonly consumer: ResponseConsumer | undefined;
-  readonly #call: CallContext;
+class AuditedCall extends WrappedCall {
+  readonly #auditor: CallAuditor;
 
   constructor(call: CallContext, auditor: CallAuditor) {
-    this.#call = call;
-    this.consumer = call.consumer;
-    this.audit = auditor;
+    super(call);
+    this.#auditor = auditor;
   }
 
-  get isCancelled(): boolean {
-    return this.#call.isCancelled;
-  }
-
-  onCancelled(run: () => void): void {
-    this.#call.onCancelled(run);
-  }
-
-  metadata(key: string): string | undefined {
-    return this.#call.metadata(key);
-  }
-
-  peerCommonName(): string | undefined {
-    return this.#call.peerCommonName();
+  override get audit(): CallAuditor {
+    return this.#auditor;
   }
 }
 

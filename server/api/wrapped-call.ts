@@ -1,0 +1,40 @@
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
+import type { CallAudit } from "../rpc/call-audit.ts";
+import type { CallOrigin, CallContext } from "../rpc/service.ts";
+
+/** A base class for wrappers of a call's context. It forwards everything that a subclass does not override. */
+export abstract class WrappedCall implements CallContext {
+  readonly #call: CallContext;
+
+  constructor(call: CallContext) {
+    this.#call = call;
+  }
+
+  get isCancelled(): boolean {
+    return this.#call.isCancelled;
+  }
+
+  get consumer(): ResponseConsumer | undefined {
+    return this.#call.consumer;
+  }
+
+  get origin(): CallOrigin | undefined {
+    return this.#call.origin;
+  }
+
+  get audit(): CallAudit | undefined {
+    return this.#call.audit;
+  }
+
+  onCancelled(run: () => void): void {
+    this.#call.onCancelled(run);
+  }
+
+  metadata(key: string): string | undefined {
+    return this.#call.metadata(key);
+  }
+
+  peerCommonName(): string | undefined {
+    return this.#call.peerCommonName();
+  }
+}
