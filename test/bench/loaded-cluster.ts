@@ -95,7 +95,7 @@ function warmUpRuns(runs: readonly BenchmarkRun[], total: number): readonly Benc
       })),
     ),
     // Code that runs once per batch has rarely run so far. Without this step, V8 would compile that code during the
-    // single-client measurement (docs/performance.md).
+    // single-client measurement (docs/performance/small-requests.md).
     ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total: Math.ceil(total / 3) })),
   ];
 }

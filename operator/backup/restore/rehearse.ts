@@ -15,7 +15,7 @@ const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
 /**
  * How long the member may take to become ready. This is six times the startup time of the largest store in the sizing
- * table of docs/performance.md.
+ * table of docs/performance/sizing.md.
  */
 const START_TIMEOUT_MS = 3_600_000;
 
