@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { flagsReference } from "../server/config/flags/flags-reference.ts";
 import { dashboardJson } from "./dashboard/dashboard-json.ts";
 import { generateCrds } from "./generate-crds.ts";
+import { generateReference } from "./reference/generate-reference.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { terminalPicture } from "./terminal-picture.ts";
 
@@ -20,3 +21,4 @@ writeFileSync(join(target, "docs/demo.svg"), terminalPicture(transcript, "What n
 mkdirSync(join(target, "charts/kvorum/files"), { recursive: true });
 writeFileSync(join(target, "charts/kvorum/files/dashboard.json"), dashboardJson());
 await generateCrds(target);
+await generateReference(target);

@@ -88,7 +88,8 @@ export const ETCD_RESTORE_SPEC = {
     },
     template: {
       ...ETCD_CLUSTER_TEMPLATE,
-      description: "The spec of the new cluster, with the fields of EtcdCluster.spec.",
+      description:
+        "The spec of the new cluster, with the fields of EtcdCluster.spec except bootstrap, recovery and paused.",
       default: {},
     },
   },

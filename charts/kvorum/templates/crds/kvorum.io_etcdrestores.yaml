@@ -1315,7 +1315,7 @@ spec:
                     - rule: "!has(self.service) || self.service.type == 'ClusterIP' || (has(self.tls) && has(self.tls.mode))"
                       message: "a Service of type NodePort or LoadBalancer requires an explicit tls.mode: set Required, or Disabled to give full access to every client that can reach it"
                       fieldPath: .service
-                  description: The spec of the new cluster, with the fields of EtcdCluster.spec.
+                  description: The spec of the new cluster, with the fields of EtcdCluster.spec except bootstrap, recovery and paused.
                   default:
                     replicas: 3
                     image:

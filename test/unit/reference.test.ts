@@ -1,0 +1,47 @@
+import { marked } from "marked";
+import { expect, test } from "vitest";
+import { KINDS } from "../../operator/types/custom-resource-definition.ts";
+import { kindPage } from "../../tools/reference/kind-page.ts";
+import { LINKED_TYPES } from "../../tools/reference/linked-types.ts";
+import { prose } from "../../tools/reference/markdown.ts";
+
+/** Returns the path and the schema of every field, except for the fields inside a linked type. */
+function fieldsOf(schema, prefix = "") {
+  return Object.entries((schema.items ?? schema).properties ?? {}).flatMap(([name, field]) => {
+    const path = `${prefix}${name}`;
+    return [[path, field], ...(path in LINKED_TYPES ? [] : fieldsOf(field, `${path}${field.items ? "[]" : ""}.`))];
+  });
+}
+
+/** Returns the full path of each row in the tables of a page's spec and status. */
+function documentedPaths(page) {
+  let heading = "";
+  return marked.lexer(page).flatMap((token) => {
+    if (token.type === "heading") heading = token.text;
+    if (token.type !== "table" || token.header[0].text !== "Field") return [];
+    return token.rows.map(([{ text }]) => `${heading}.${/`(.*)`/.exec(text)[1]}`.replace(".[]", "[]"));
+  });
+}
+
+test.each(KINDS)("the page of $kind has one row for each field, and every validation message", (kind) => {
+  const [page, fields] = [kindPage(kind), fieldsOf(kind.schema)];
+  const paths = fields.map(([path]) => path).filter((path) => path.includes("."));
+  expect(documentedPaths(page).toSorted()).toEqual(paths.toSorted());
+  const rules = [kind.schema, ...fields.flatMap(([, field]) => [field, field.items ?? {}])].flatMap(
+    (schema) => schema["x-kubernetes-validations"] ?? [],
+  );
+  expect(rules.filter(({ message }) => !page.includes(prose(message)))).toEqual([]);
+});
+
+test("every linked type belongs to an existing field", () => {
+  const paths = KINDS.flatMap(({ schema }) => fieldsOf(schema).map(([path]) => path));
+  expect(Object.keys(LINKED_TYPES).filter((path) => !paths.includes(path))).toEqual([]);
+});
+
+test("a description stays text in Markdown, and links only to the manual", () => {
+  expect(
+    marked.parseInline(prose("0 * * * *, <name>, [a](b), https://example.com/a_b. See docs/server/flags.md.")),
+  ).toBe(
+    '0 * * * *, &lt;name&gt;, [a](b), <code>https://example.com/a_b</code>. See <a href="../server/flags.md">docs/server/flags.md</a>.',
+  );
+});

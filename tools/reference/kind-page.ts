@@ -1,0 +1,83 @@
+import { API_VERSION, type KindDefinition } from "../../operator/types/kind.ts";
+import type { Schema } from "../../operator/types/schema/schema.ts";
+import { code, GENERATED_NOTE, prose, table } from "./markdown.ts";
+import { childFields, nestedFields, typeText, type Field } from "./schema-fields.ts";
+
+/** Builds the reference page of one kind, in Markdown. */
+export function kindPage(definition: KindDefinition): string {
+  const { kind, schema, columns } = definition;
+  const columnRows = columns.map(({ name, jsonPath, description, priority }) => [
+    `${name}${priority === 1 ? " (with `-o wide`)" : ""}`,
+    code(jsonPath),
+    prose(description),
+  ]);
+  return [
+    `# ${kind}`,
+    GENERATED_NOTE,
+    `${prose(schema.description ?? "")} The [index](README.md#how-to-read-the-tables) explains the tables.`,
+    namesTable(definition),
+    ...ruleList(ruleMessages(schema).map(prose)),
+    ...Object.entries(schema.properties ?? {}).flatMap(([path, part]) =>
+      partSections({ path, schema: part, isRequired: false }),
+    ),
+    "## Columns of kubectl get",
+    table(["Column", "Source", "Description"], columnRows),
+  ].join("\n\n");
+}
+
+function namesTable({ plural, shortNames, hasStatus, scale }: KindDefinition): string {
+  const list = (names: readonly string[]): string => names.map(code).join(", ") || "None";
+  const subresources = [...(hasStatus ? ["status"] : []), ...(scale ? ["scale"] : [])];
+  return table(
+    ["API version", "Resource", "Short names", "Subresources"],
+    [[code(API_VERSION), code(plural), list(shortNames), list(subresources)]],
+  );
+}
+
+/** Describes the spec or the status. A field that has several fields of its own gets a separate section. */
+function partSections(part: Field): readonly string[] {
+  const children = childFields(part);
+  const large = children.filter((child) => nestedFields(child).length > 1);
+  const rows = children.flatMap((child) => (large.includes(child) ? [child] : [child, ...nestedFields(child)]));
+  return [
+    `## ${part.path}`,
+    ...section(part, rows, large),
+    ...large.flatMap((field) => [`### ${field.path}`, ...section(field, nestedFields(field), [])]),
+  ];
+}
+
+/** Describes the fields of `parent`. Those in `linked` have their own section, which lists their rules. */
+function section(parent: Field, fields: readonly Field[], linked: readonly Field[]): readonly string[] {
+  const nameOf = ({ path }: Field): string => code(path.slice(parent.path.length).replace(/^\./, ""));
+  const rows = fields.map((field) => [
+    linked.includes(field) ? `[${nameOf(field)}](#${field.path.replaceAll(".", "").toLowerCase()})` : nameOf(field),
+    typeText(field),
+    defaultText(field),
+    prose(field.schema.description ?? ""),
+  ]);
+  const fieldRules = fields
+    .filter((field) => !linked.includes(field))
+    .flatMap((field) => ruleMessages(field.schema).map((message) => `${nameOf(field)}: ${prose(message)}`));
+  return [
+    prose(parent.schema.description ?? ""),
+    table(["Field", "Type", "Default", "Description"], rows),
+    ...ruleList([...ruleMessages(parent.schema).map(prose), ...fieldRules]),
+  ];
+}
+
+function defaultText({ schema, isRequired }: Field): string {
+  if (schema.default === undefined) return isRequired ? "**Required**" : "";
+  const isPlain = typeof schema.default === "string" && schema.default !== "";
+  return code(isPlain ? String(schema.default) : JSON.stringify(schema.default));
+}
+
+/** Returns the messages of the rules for a value, and for the elements of a list or a map. */
+function ruleMessages(schema: Schema): readonly string[] {
+  const element = schema.items ?? schema.additionalProperties;
+  const messages = (schema["x-kubernetes-validations"] ?? []).map(({ message }) => message);
+  return [...new Set([...messages, ...(element ? ruleMessages(element) : [])])];
+}
+
+function ruleList(messages: readonly string[]): readonly string[] {
+  return messages.length === 0 ? [] : ["Validation messages:", messages.map((message) => `- ${message}`).join("\n")];
+}
