@@ -3,6 +3,8 @@ import { stripVTControlCharacters } from "node:util";
 import { join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 import { repositoryRoot } from "./repository-root.ts";
+import { StepOutput } from "./verify/step-output.ts";
+import type { Outcome } from "./verify/step-results.ts";
 
 /**
  * One command of a test run. Its test counts are parsed from its summary lines. A step without a summary counts as one
@@ -13,37 +15,34 @@ export interface Step {
   readonly command: readonly string[];
   /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
   readonly isSetUp?: boolean;
+  /**
+   * Set if the step has parts that are recorded singly. With `--list`, its command prints one line per part, which
+   * begins with the part's name. `flag` selects parts by a list with commas.
+   */
+  readonly parts?: { readonly flag: string };
 }
-
-interface Counts {
-  passed: number;
-  failed: number;
-}
-
-/** These match vitest's summary and the last line of this project's own test runners. */
-const VITEST_SUMMARY = /^\s*Tests\s+(?:(\d+) failed \| )?(?:(\d+) passed)?/;
-const RUNNER_SUMMARY = /^(\d+) passed, (\d+) failed$/;
 
 /**
- * Runs the steps in order, and continues after a failure. Prints the total counts on a separate last line, and sets a
- * nonzero exit code if anything failed.
+ * Runs the steps in order, and continues after a failure. Reports each outcome as soon as it is known. Prints the total
+ * counts on a separate last line, and sets a nonzero exit code if anything failed.
  */
-export async function runSteps(steps: readonly Step[]): Promise<void> {
-  const sum: Counts = { passed: 0, failed: 0 };
+export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outcome) => void): Promise<void> {
+  const sum = { passed: 0, failed: 0 };
   const rows: string[] = [];
-  for (const step of steps) {
-    console.log(`\n=== ${step.name}: ${step.command.join(" ")}`);
+  for (const [index, step] of steps.entries()) {
+    console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${step.command.join(" ")}`);
     const startMs = performance.now();
-    const { code, counts } = await runStep(step);
-    if (code !== 0 && counts.failed === 0) counts.failed = 1;
-    if (code === 0 && step.isSetUp !== true && counts.passed + counts.failed === 0) counts.passed = 1;
-    sum.passed += counts.passed;
-    sum.failed += counts.failed;
-    const seconds = ((performance.now() - startMs) / 1000).toFixed(0);
-    const verdict = counts.failed === 0 ? "ok  " : "FAIL";
-    rows.push(
-      `${verdict} ${step.name}: ${String(counts.passed)} passed, ${String(counts.failed)} failed (${seconds} s)`,
-    );
+    const { code, output } = await runStep(step, (part) => {
+      if (step.parts) onOutcome({ ...part, name: `${step.name}/${part.name}` });
+    });
+    const failed = code !== 0 && output.failed === 0 ? 1 : output.failed;
+    const passed = output.passed + failed === 0 && step.isSetUp !== true ? 1 : output.passed;
+    sum.passed += passed;
+    sum.failed += failed;
+    const seconds = Math.round((performance.now() - startMs) / 1000);
+    if (!step.parts) onOutcome({ name: step.name, passed, failed, seconds, missed: output.missed });
+    const verdict = failed === 0 ? "ok  " : "FAIL";
+    rows.push(`${verdict} ${step.name}: ${String(passed)} passed, ${String(failed)} failed (${String(seconds)} s)`);
     console.log(rows.at(-1));
   }
   console.log(`\n${rows.join("\n")}`);
@@ -51,7 +50,10 @@ export async function runSteps(steps: readonly Step[]): Promise<void> {
   process.exitCode = sum.failed === 0 ? 0 : 1;
 }
 
-function runStep(step: Step): Promise<{ readonly code: number; readonly counts: Counts }> {
+function runStep(
+  step: Step,
+  onPart: (outcome: Outcome) => void,
+): Promise<{ readonly code: number; readonly output: StepOutput }> {
   const [command = "", ...args] = step.command;
   const child = spawn(command, args, {
     cwd: repositoryRoot,
@@ -65,31 +67,22 @@ function runStep(step: Step): Promise<{ readonly code: number; readonly counts: 
       NO_COLOR: "1",
     },
   });
-  const counts: Counts = { passed: 0, failed: 0 };
+  const output = new StepOutput();
+  const readLine = (line: string): void => {
+    const part = output.read(stripVTControlCharacters(line));
+    if (part) onPart(part);
+  };
   let partialLine = "";
   child.stdout.on("data", (data: Buffer) => {
     process.stdout.write(data);
     const lines = (partialLine + data.toString()).split("\n");
     partialLine = lines.pop() ?? "";
-    for (const line of lines) updateCounts(stripVTControlCharacters(line), counts);
+    for (const line of lines) readLine(line);
   });
   return new Promise((resolve) => {
     child.on("close", (code) => {
-      updateCounts(stripVTControlCharacters(partialLine), counts);
-      resolve({ code: code ?? 1, counts });
+      readLine(partialLine);
+      resolve({ code: code ?? 1, output });
     });
   });
-}
-
-function updateCounts(line: string, counts: Counts): void {
-  const vitest = VITEST_SUMMARY.exec(line);
-  const runnerSummary = RUNNER_SUMMARY.exec(line.trim());
-  if (vitest) {
-    counts.failed += Number(vitest[1] ?? 0);
-    counts.passed += Number(vitest[2] ?? 0);
-  } else if (runnerSummary) {
-    // A runner's own total replaces the earlier counts.
-    counts.passed = Number(runnerSummary[1]);
-    counts.failed = Number(runnerSummary[2]);
-  }
 }

@@ -1,20 +1,79 @@
-import { runSteps } from "./steps.ts";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { Argument, Command } from "commander";
+import { cacheFolder } from "./cache-folder.ts";
+import { repositoryRoot } from "./repository-root.ts";
+import { runSteps, type Step } from "./steps.ts";
 import { TIERS } from "./tiers.ts";
+import { resultsTable } from "./verify/results-table.ts";
+import { isNamedBy, selectSteps, type NamedStep } from "./verify/select-steps.ts";
+import { appendResult, commitsSince, countingResults, currentConditions, readResults } from "./verify/step-results.ts";
 
-/**
- * `node tools/tier.ts TIER [STEP…]`: runs a tier, which is a named list of test steps. If steps are named, it runs only
- * those steps and the build.
- */
-const [tier = "", ...names] = process.argv.slice(2);
-const steps = TIERS[tier];
-if (steps === undefined) throw new Error(`name a tier: ${Object.keys(TIERS).join(", ")}`);
+const RESULTS_FILE = join(cacheFolder(), "step-results.jsonl");
 
-const unknown = names.find((name) => !steps.some((step) => step.name === name));
-if (unknown === undefined) {
-  await runSteps(steps.filter(({ name }) => names.length === 0 || name === "build" || names.includes(name)));
-} else {
-  const isHelp = unknown === "--help" || unknown === "--list";
-  if (!isHelp) console.error(`There is no step "${unknown}". These are the steps:`);
-  console.log(steps.map(({ name, command }) => `${name.padEnd(22)}${command.join(" ")}`).join("\n"));
-  process.exitCode = isHelp ? 0 : 1;
+interface Flags {
+  readonly list?: true;
+  readonly status?: true;
+  readonly since?: string;
+  readonly again?: true;
+  readonly skip?: string;
+}
+
+const program = new Command("node tools/tier.ts")
+  .description(`Runs a tier, which is a list of test steps, and records each result in ${RESULTS_FILE}.`)
+  .addArgument(new Argument("<tier>").choices(Object.keys(TIERS)))
+  .argument("[steps...]", "run only these steps and the build; scenarios/NAME is one scenario")
+  .option("--list", "list the steps and their commands")
+  .option("--status", "print the latest result of each step, and run nothing")
+  .option("--since <commit>", "leave out the steps that have passed on this commit or a later one")
+  .option("--again", "run all of verify, also the steps that have passed on HEAD")
+  .option("--skip <steps>", "leave out these steps, separated by commas")
+  .action(async (tier: string, named: readonly string[], flags: Flags) => {
+    const steps = TIERS[tier] ?? [];
+    if (flags.list) console.log(steps.map(({ name, command }) => `${name.padEnd(22)}${command.join(" ")}`).join("\n"));
+    else await runTier(tier, steps, named, flags);
+  });
+await program.parseAsync();
+
+async function runTier(tier: string, all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
+  const skipped = flags.skip?.split(",") ?? [];
+  const steps = all.map(withResultNames);
+  const names = steps.flatMap((step) => step.names);
+  const unknown = [...named, ...skipped].find((argument) => !names.some((name) => isNamedBy(argument, name)));
+  if (unknown !== undefined) program.error(`There is no step "${unknown}": see --status.`);
+  const chosen = names
+    .filter((name) => named.length === 0 || named.some((argument) => isNamedBy(argument, name)))
+    .filter((name) => !skipped.some((argument) => isNamedBy(argument, name)));
+  const setUps = all.flatMap(({ name, isSetUp }) => (isSetUp ? [name] : []));
+  const tests = chosen.filter((name) => !setUps.includes(name));
+  if (flags.status) return console.log(resultsTable(tests, readResults(RESULTS_FILE)));
+  const conditions = currentConditions(repositoryRoot, process.env);
+  const resumes = tier === "verify" && named.length === 0 && !flags.again && !conditions.isModified;
+  const since = flags.since ?? (resumes ? "HEAD" : undefined);
+  const passed = since === undefined ? [] : passedSince(since, tests, conditions.switches);
+  if (passed.length > 0)
+    console.log(`${String(passed.length)} of ${String(tests.length)} steps have passed already: see --status.`);
+  const selected = selectSteps(steps, (name) => chosen.includes(name) && !passed.includes(name));
+  await runSteps(selected, (outcome) => {
+    // A result that may mix two versions of the code must not count for either.
+    const now = currentConditions(repositoryRoot, process.env);
+    const isModified = conditions.isModified || now.isModified || now.commit !== conditions.commit;
+    appendResult(RESULTS_FILE, { ...outcome, ...conditions, isModified, endedAt: new Date().toISOString() });
+  });
+}
+
+function passedSince(since: string, names: readonly string[], switches: string): readonly string[] {
+  try {
+    const results = countingResults(readResults(RESULTS_FILE), commitsSince(repositoryRoot, since), switches);
+    return names.filter((name) => results.get(name)?.failed === 0);
+  } catch (error) {
+    return program.error((error as Error).message);
+  }
+}
+
+function withResultNames(step: Step): NamedStep {
+  if (!step.parts) return { step, names: [step.name] };
+  const [command = "", ...args] = step.command;
+  const list = execFileSync(command, [...args, "--list"], { cwd: repositoryRoot, encoding: "utf8" });
+  return { step, names: Array.from(list.matchAll(/^\S+/gm), ([part]) => `${step.name}/${part}`) };
 }

@@ -41,7 +41,7 @@ const { values } = parseArgs({
   },
 });
 if (values.help || values.list) {
-  console.log(values.help ? HELP : ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(18)}${title}`).join("\n"));
+  console.log(values.help ? HELP : ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(17)} ${title}`).join("\n"));
   process.exit(0);
 }
 
@@ -89,6 +89,7 @@ async function install(operator: OperatorDeployment): Promise<string> {
 async function runScenario(environment: TestEnvironment, { id, title, needsS3 = false, run }: Scenario): Promise<void> {
   console.log(`\n${id}: ${title}`);
   const startMs = performance.now();
+  const before = verdicts.counts;
   const test = new TestCase(environment, `e2e-${id}`);
   try {
     await test.open();
@@ -107,11 +108,13 @@ async function runScenario(environment: TestEnvironment, { id, title, needsS3 = 
     .catch((error: unknown) => test.check(false, `the observer checked the invariants: ${formatError(error)}`));
   await test.close();
   if (!values.keep) await test.remove();
-  console.log(`${test.hasFailed ? "FAIL" : "ok  "} ${id}: ${title} (${secondsSince(startMs)} s)`);
+  const [passed, failed] = [verdicts.counts.passed - before.passed, verdicts.counts.failed - before.failed];
+  // `npm run verify` records the scenario's result from this line.
+  console.log(`${failed > 0 ? "FAIL" : "ok  "} ${id}: ${passed} passed, ${failed} failed (${secondsSince(startMs)} s)`);
 }
 
 function secondsSince(sinceMs: number): string {
-  return ((performance.now() - sinceMs) / 1000).toFixed(1);
+  return ((performance.now() - sinceMs) / 1000).toFixed(0);
 }
 
 function formatError(error: unknown): string {

@@ -8,6 +8,10 @@ export class Verdicts {
     return this.#failed > 0;
   }
 
+  get counts(): { readonly passed: number; readonly failed: number } {
+    return { passed: this.#passed, failed: this.#failed };
+  }
+
   check(isPassed: boolean, description: string): boolean {
     if (isPassed) this.#passed++;
     else this.#failed++;

@@ -67,7 +67,7 @@ export class TestCase {
    */
   checkTime(isMet: boolean, message: string): void {
     if (isMet || this.#environment.enforcesTimeLimits === true) this.check(isMet, message);
-    else console.log(`slow   ${message} (fails only with --judge-time)`);
+    else console.log(`slow   ${message}`);
   }
 
   /** Runs kubectl in the scenario's namespace, as a user would. */
