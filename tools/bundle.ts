@@ -154,7 +154,7 @@ export async function bundle(folder: string): Promise<void> {
  */
 export async function bundleTools(folder: string): Promise<void> {
   const bundler = await rolldown({
-    input: ["demo.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>
+    input: ["demo.ts", "path.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>
       join(repositoryRoot, "tools", file),
     ),
     platform: "node",

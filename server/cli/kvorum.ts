@@ -7,9 +7,9 @@ import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts"
 import { addBooleanFlagValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
 import { requireSingleArgument, requireUtf8, runTool, subcommand, toolCommand } from "./command-line.ts";
-import { startDemo } from "./demo-command.ts";
 import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
+import { startTool } from "./start-tool.ts";
 import { dumpLog, type DumpFormat } from "./wal/dump-log.ts";
 import { rawArguments } from "./io/raw-arguments.ts";
 
@@ -21,11 +21,8 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
     )
     .version(`kvorum ${KVORUM_VERSION}`, "--version", "print the version");
   addDevCommand(program);
-  subcommand(program, "demo")
-    .description("create, scale, back up and restore a cluster on a throwaway Kubernetes")
-    .helpOption(false)
-    .allowUnknownOption()
-    .action((_flags: unknown, command: Command) => startDemo(command.args));
+  addToolCommand(program, "demo", "create, scale, back up and restore a cluster on a throwaway Kubernetes");
+  addToolCommand(program, "path", "print the folder of the Helm chart, or of the image's build context");
   addClientCommands(program);
   addDelegatedCommand(program, "etcd", "run a member, with etcd's flags");
   addDelegatedCommand(
@@ -41,6 +38,15 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
     if (!CLIENT_COMMANDS.includes(command.name())) requireUtf8(raw, "ETCD_");
   });
   await runTool(program, addBooleanFlagValues(raw));
+}
+
+/** Adds a command that is a separate program, and that parses its own arguments. */
+function addToolCommand(program: Command, name: "demo" | "path", description: string): void {
+  subcommand(program, name)
+    .description(description)
+    .helpOption(false)
+    .allowUnknownOption()
+    .action((_flags: unknown, command: Command) => startTool(name, command.args));
 }
 
 /**
