@@ -20,7 +20,7 @@ export class ClientFiles {
     for (const file of FILES) {
       const template = `--output=go-template={{index .data "${file}" | base64decode}}`;
       const args = [`--namespace=${namespace}`, "get", "secret", secret, template];
-      const text = await runCommand(kubectl, args, { outputFile: file });
+      const text = await runCommand(kubectl, args, { outputFile: file, show: "detail" });
       writeFileSync(join(folder, file), text, { mode: 0o600 });
     }
     return new ClientFiles(folder);

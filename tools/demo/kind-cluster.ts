@@ -30,10 +30,11 @@ export function findKindProblem(): string | undefined {
 export async function kindUp(): Promise<string> {
   mkdirSync(cacheFolder(), { recursive: true });
   appendFileSync(kindKubeconfig, "", { mode: 0o600 });
-  const exists = (await runCommand(KIND, ["get", "clusters"], { isQuiet: true })).split("\n").includes(NAME);
+  const exists = (await runCommand(KIND, ["get", "clusters"], { show: "never" })).split("\n").includes(NAME);
   await runCommand(
     KIND,
     exists ? ["export", "kubeconfig", ...CLUSTER_FLAGS] : ["create", "cluster", ...CLUSTER_FLAGS, "--wait=5m"],
+    { show: "command" },
   );
   return `kind-${NAME}`;
 }

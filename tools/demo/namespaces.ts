@@ -16,7 +16,7 @@ export function demoNamespace(name: string): string {
  */
 export async function requireOwnNamespaces(kubectl: Program, names: readonly string[]): Promise<void> {
   const listed = await runCommand(kubectl, ["get", "namespaces", `--selector=!${LABEL}`, "--output=name"], {
-    isQuiet: true,
+    show: "never",
   });
   const foreign = names.find((name) => listed.split("\n").includes(`namespace/${name}`));
   if (foreign === undefined) return;

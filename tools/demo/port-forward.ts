@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { DemoError } from "./demo-error.ts";
+import { narrator } from "./narrator.ts";
 import type { Program } from "./shell.ts";
 
 const START_TIMEOUT_MS = 30_000;
@@ -19,7 +20,7 @@ export class PortForward {
 
   static start(kubectl: Program, namespace: string, service: string): Promise<PortForward> {
     const args = ["port-forward", `--namespace=${namespace}`, `service/${service}`, ":2379"];
-    console.log(`$ ${[kubectl.displayName, ...args].join(" ")} &`);
+    narrator.detail(`$ ${[kubectl.displayName, ...args].join(" ")} &`);
     const child = spawn(kubectl.path, [...(kubectl.args ?? []), ...args], { stdio: ["ignore", "pipe", "pipe"] });
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {

@@ -8,7 +8,8 @@ import { chooseHost, parseHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { imageContextFolder, writeImageContext } from "./image-context.ts";
 import { kindDown, kindKubeconfig, findKindProblem, kindUp } from "./kind-cluster.ts";
-import { printHeading, runCommand, type Program } from "./shell.ts";
+import { narrator } from "./narrator.ts";
+import { runCommand, type Program } from "./shell.ts";
 
 /** The Kubernetes cluster that the demo runs on, with the tools and the image to use. */
 export interface Target {
@@ -32,6 +33,12 @@ const DEV_IMAGE = "localhost/kvorum:dev";
 
 const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
 
+/** Splits an image's name into the two values that the chart takes. */
+export function splitImage(image: string): { readonly repository: string; readonly tag: string } {
+  const colon = image.lastIndexOf(":");
+  return { repository: image.slice(0, colon), tag: image.slice(colon + 1) };
+}
+
 /** Prepares the user's own Kubernetes cluster, or starts a throwaway one. */
 export async function prepareTarget({ context, image, on }: TargetOptions): Promise<Target> {
   if (context !== undefined) return contextTarget(context, image);
@@ -53,7 +60,7 @@ export async function removeThrowawayCluster({ on }: TargetOptions): Promise<voi
     const { down } = await import("../kubernetes/cluster.ts");
     await down({ log: console.log });
   } else if (!wasInKind)
-    console.log("The demo has no kind cluster. If it runs directly on this machine, repeat this command as root.");
+    narrator.line("The demo has no kind cluster. If it runs directly on this machine, repeat this command as root.");
 }
 
 async function promptForHost(): Promise<Host> {
@@ -71,8 +78,8 @@ async function promptForHost(): Promise<Host> {
 }
 
 async function startKindTarget(image: string | undefined): Promise<Target> {
-  printHeading("Start a throwaway Kubernetes cluster with kind");
-  console.log(
+  narrator.heading("Start a throwaway Kubernetes cluster with kind");
+  narrator.line(
     `The demo adds the kind cluster kvorum-demo and the image ${DEV_IMAGE} to Docker. Your kubeconfig stays as it is.`,
   );
   const context = await kindUp();
@@ -81,22 +88,26 @@ async function startKindTarget(image: string | undefined): Promise<Target> {
 }
 
 function useKubeconfig(path: string): void {
-  console.log(`$ export KUBECONFIG=${path.replace(homedir(), "~")}`);
+  narrator.line(`$ export KUBECONFIG=${path.replace(homedir(), "~")}`);
   process.env["KUBECONFIG"] = path;
 }
 
 async function startMachineTarget(requestedImage: string | undefined): Promise<Target> {
-  printHeading("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
+  narrator.heading("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
   const { hostChanges } = await import("../kubernetes/host-changes.ts");
-  console.log(hostChanges());
+  narrator.line(hostChanges());
   preferPrebuiltKubernetes();
   const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
-  await up({ store: runningStore() ?? "kvorum" });
-  if (requestedImage !== undefined)
-    return { ...(await programsForMachineCluster()), image: requestedImage, pullPolicy: "IfNotPresent" };
-  printHeading("Build the image from this package's files");
-  const image = await loadImage({ folder: writeImageContext() });
-  return { ...(await programsForMachineCluster()), image, imageId: builtImageId(), pullPolicy: "Never" };
+  const store = runningStore() ?? "kvorum";
+  await narrator.whileWaiting("starting Kubernetes", up({ store, log: (text) => narrator.detail(text) }));
+  const programs = await programsForMachineCluster();
+  if (requestedImage !== undefined) return { ...programs, image: requestedImage, pullPolicy: "IfNotPresent" };
+  narrator.heading("Build the image from this package's files");
+  const image = await narrator.whileWaiting(
+    "building and loading the image",
+    loadImage({ folder: writeImageContext() }),
+  );
+  return { ...programs, image, imageId: builtImageId(), pullPolicy: "Never" };
 }
 
 async function programsForMachineCluster(): Promise<Pick<Target, "kubectl" | "helm">> {
@@ -139,11 +150,13 @@ async function buildAndLoadImage(context: string): Promise<string> {
     );
   }
   const docker = requireProgram("docker", "or name an image with --image REF");
-  await runCommand(docker, ["build", "--tag", DEV_IMAGE, folder]);
+  await runCommand(docker, ["build", "--tag", DEV_IMAGE, folder], { show: "command" });
   if (kind !== undefined)
-    await runCommand(requireProgram("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind]);
+    await runCommand(requireProgram("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind], {
+      show: "command",
+    });
   else await runCommand(requireProgram("minikube", ""), ["image", "load", DEV_IMAGE, "--profile", context]);
-  return (await runCommand(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { isQuiet: true })).trim();
+  return (await runCommand(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { show: "never" })).trim();
 }
 
 function requireProgram(name: string, advice: string): Program {

@@ -1,4 +1,6 @@
 import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { standInPrograms } from "../../support/stand-in-programs.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -28,7 +30,6 @@ test("the kind cluster gets its own kubeconfig and the image, is reused by the n
     "export KUBECONFIG",
     "docker build",
     "kind load",
-    "kubectl apply",
     "helm upgrade",
   ]);
   expect(first).toContain(`helm got --kube-context=kind-kvorum-demo and ${cache}/kvorum/kind-kubeconfig`);
@@ -63,4 +64,56 @@ test.each([
   });
   expect(stdout).toBe("");
   expect(stderr).toContain(`the namespace ${name} exists, and the demo did not create it`);
+});
+
+/** Runs the demo up to its first port-forward, which fails. Every other command prints two lines. */
+function demoUntilPortForward(kubectlScript: string, ...args: readonly string[]) {
+  const kubectl = `${kubectlScript}\n[ "$2" != port-forward ] || exit 1\necho "output of $2 $3"; echo "warning of $2 $3" >&2`;
+  return spawnSync("dist/bin/kvorum", ["demo", "--context=mine", "--image=any:1", ...args], {
+    env: { PATH: standInPrograms({ kubectl, helm: "echo 'STATUS: deployed'; echo NOTES:" }) },
+    encoding: "utf8",
+  });
+}
+
+test("the demo prints the main commands and lines, and --verbose adds the rest", () => {
+  const [story, verbose] = [[], ["--verbose"]].map((args) => demoUntilPortForward("", ...args).stdout);
+  for (const text of ["$ helm upgrade", "STATUS: deployed", "kind: EtcdCluster", "output of wait --for=condition"])
+    for (const output of [story, verbose]) expect(output).toContain(text);
+  const details = [
+    "kind: Namespace",
+    "image.repository=any",
+    "NOTES:",
+    "--namespace=kvorum-demo",
+    "output of get etcdcluster,pods,pvc",
+    "> tls.key",
+    "$ kubectl port-forward",
+  ];
+  expect(details.filter((text) => story.includes(text))).toEqual([]);
+  expect(details.filter((text) => verbose.includes(text))).toEqual(details);
+});
+
+const failOn = (word) => `case "$*" in *${word}*) echo on-stdout; echo on-stderr >&2; exit 3 ;; esac`;
+
+test("a hidden command that fails is shown with its output, except for what it would have written to a file", () => {
+  const { stderr, status } = demoUntilPortForward(failOn("pods,pvc"));
+  expect(status).toBe(1);
+  expect(stderr).toContain('"kubectl get etcdcluster,pods,pvc --namespace=kvorum-demo" failed with exit code 3');
+  expect(stderr.match(/^on-std.*/gm)?.toSorted()).toEqual(["on-stderr", "on-stdout"]);
+  expect(demoUntilPortForward(failOn("ca.crt")).stderr.match(/^on-std.*/gm)).toEqual(["on-stderr"]);
+});
+
+test("--prepare installs nothing, and writes settings that a shell can read", () => {
+  const cache = join(tempFolder(), "it's a cache");
+  const file = join(tempFolder(), "kvorum.env");
+  expect(demo(cache, {}, `--prepare=${file}`).match(/(?<=^\$ )\w+/gm)).toEqual(["kind", "export", "docker", "kind"]);
+  const { stdout } = spawnSync("sh", ["-c", '. "$0"; echo "$IMAGE:$TAG"; printenv KUBECONFIG', file]);
+  expect(String(stdout)).toBe(`localhost/kvorum:dev\n${cache}/kvorum/kind-kubeconfig\n`);
+  expect(demo(cache, {}, `--prepare=${file}`, "--down")).toContain("remove --context, --image and --down");
+});
+
+const path = (...args) => spawnSync("dist/bin/kvorum", ["path", ...args], { encoding: "utf8" });
+
+test("kvorum path prints the chart's folder, and names the choices after a wrong argument", () => {
+  expect(existsSync(join(path("chart").stdout.trimEnd(), "Chart.yaml"))).toBe(true);
+  expect(path("charts")).toMatchObject({ status: 1, stdout: "", stderr: expect.stringContaining("or image-context") });
 });
