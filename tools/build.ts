@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { bundle, bundleTools } from "./bundle.ts";
+import { bundle } from "./bundle.ts";
 import { compileAhead } from "./compile-ahead.ts";
 import { COMMANDS, directLauncher, launcher, SERVER_FOLDER, writeLaunchers } from "./launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
@@ -36,8 +36,7 @@ if (!process.argv.includes("--no-packages")) {
   const { buildClientPackage } = await import("./client-package.ts");
   buildClientPackage(join(stagingFolder, "packages/client"), flags);
 }
-await bundle(stagingFolder);
-if (!isForImage) await bundleTools(stagingFolder);
+await bundle(stagingFolder, { withTools: !isForImage });
 await compileAhead(join(stagingFolder, SERVER_FOLDER)).catch((error: unknown) => {
   console.warn(`continuing without bytecode, so members will start more slowly: ${(error as Error).message}`);
 });

@@ -1,6 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { rolldown, type OutputOptions, type Plugin } from "rolldown";
+import { fileURLToPath } from "node:url";
+import { rolldown, type InputOptions, type OutputOptions, type Plugin } from "rolldown";
+import { BUNDLED_PACKAGES_FILE, bundledPackages } from "./bundle/bundled-packages.ts";
+import { LICENSES_FILE, thirdPartyLicenses } from "./bundle/third-party-licenses.ts";
+import { unbundledImports } from "./bundle/unbundled-imports.ts";
 import { DECODED_DESCRIPTORS } from "./decoded-descriptors.ts";
 import { SERVER_FOLDER } from "./launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
@@ -9,11 +13,8 @@ import { repositoryRoot } from "./repository-root.ts";
 interface Program {
   /** The entry modules, keyed by output file name. */
   readonly entries: Readonly<Record<string, string>>;
-  /**
-   * Packages that are not bundled, because they load native code or neighboring files, or because they are rarely
-   * needed.
-   */
-  readonly external: RegExp;
+  /** Packages that get an entry file of their own, so that the program can `require` them on first use. */
+  readonly libraries?: readonly string[];
   readonly output: OutputOptions & { readonly dir: string };
 }
 
@@ -34,6 +35,19 @@ const NATIVE_LEVELDOWN: Plugin = {
     filter: { id: /^\.\/binding$/ },
     handler: (_, importer) =>
       importer?.includes("/leveldown/") ? { id: "leveldown/binding.js", external: true } : undefined,
+  },
+};
+
+/**
+ * Lets the bundler see which packages OpenTelemetry's exporter loads. Its own build has renamed `require` to
+ * `__require`.
+ */
+const RENAMED_REQUIRE: Plugin = {
+  name: "renamed-require",
+  transform: {
+    filter: { id: /\/node_modules\/@opentelemetry\//, code: '__require("' },
+    // The replacement has the same length, so the source map stays valid.
+    handler: (code) => ({ code: code.replaceAll('__require("', '  require("'), map: null }),
   },
 };
 
@@ -89,7 +103,7 @@ const SERVER: Program = {
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
     "read-thread-worker": "server/host/store/read-thread-worker",
   },
-  external: /^(@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
+  libraries: ["yaml"],
   // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.
   output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
@@ -104,43 +118,28 @@ const OPERATOR: Program = {
     "operator-config": "operator/config/config",
     "run-operator": "operator/cli/run-operator",
   },
-  external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|@azure)(\/|$)/,
   output: { dir: "lib", format: "esm" },
 };
 
 /** `kubectl kvorum`, and the image's `etcdctl`. Neither may load LevelDB. */
 const COMMAND_LINE: Program = {
   entries: { "kubectl-kvorum": "operator/plugin/main", "image-etcdctl": "operator/cli/image-etcdctl" },
-  external: /^(@kubernetes|@grpc|tar-stream|yaml)(\/|$)/,
   output: { dir: "lib", format: "esm" },
 };
 
 /**
- * Bundles the compiled code into a few files in the folder's `lib`. Loading 800 separate modules makes startup 50%
- * slower and costs a member 14 MiB more memory. The server and the operator share no file, so neither loads code that
- * only the other needs.
+ * Bundles the compiled code and its libraries into the folder's `lib`, and writes the libraries' licenses there.
+ * Loading 800 separate modules makes startup 50% slower and costs a member 14 MiB more memory. The server and the
+ * operator share no file, so neither loads code that only the other needs.
  */
-export async function bundle(folder: string): Promise<void> {
-  for (const { entries, external, output } of [SERVER, OPERATOR, COMMAND_LINE]) {
-    const input = Object.fromEntries(
-      Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
-    );
-    const bundler = await rolldown({
-      input,
-      platform: "node",
-      external,
-      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, nativeChacha(folder), DECODED_DESCRIPTORS, NO_SOURCE_IMPORTS],
-      logLevel: "warn",
-    });
-    await bundler.write({
-      ...COMPACT_OUTPUT,
-      ...output,
-      dir: join(folder, output.dir),
-      sourcemap: true,
-      chunkFileNames: "[name]-[hash].js",
-    });
-    await bundler.close();
-  }
+export async function bundle(folder: string, { withTools }: { readonly withTools: boolean }): Promise<void> {
+  const modules: string[] = [];
+  for (const program of [SERVER, OPERATOR, COMMAND_LINE]) modules.push(...(await bundleProgram(folder, program)));
+  if (withTools) modules.push(...(await bundleTools(folder)));
+  const packages = bundledPackages(modules);
+  writeFileSync(join(folder, LICENSES_FILE), thirdPartyLicenses(packages));
+  const ids = packages.map(({ id }) => id);
+  writeFileSync(join(folder, BUNDLED_PACKAGES_FILE), `${JSON.stringify(ids, undefined, 2)}\n`);
   writeFileSync(join(folder, SERVER_FOLDER, "package.json"), '{ "type": "commonjs" }\n');
   for (const name of ["etcd", "kvorum"]) {
     const start = `new (require("./compiled-program.js").CompiledProgram)(__dirname).require("./${name}.js");\n`;
@@ -148,19 +147,47 @@ export async function bundle(folder: string): Promise<void> {
   }
 }
 
+function bundleProgram(folder: string, { entries, libraries = [], output }: Program): Promise<readonly string[]> {
+  const input = Object.fromEntries([
+    ...Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)] as const),
+    ...libraries.map((name) => [name, fileURLToPath(import.meta.resolve(name))] as const),
+  ]);
+  const plugins = [
+    HTTP_WITHOUT_FETCH,
+    NATIVE_LEVELDOWN,
+    RENAMED_REQUIRE,
+    nativeChacha(folder),
+    DECODED_DESCRIPTORS,
+    NO_SOURCE_IMPORTS,
+  ];
+  // The maps translate stack traces. With the source text, they would be larger than the rest of the package.
+  const maps = { sourcemap: true, sourcemapExcludeSources: true };
+  return writeBundle({ input, plugins }, { ...output, ...maps, dir: join(folder, output.dir) });
+}
+
 /**
  * Bundles the demo into `lib/tools`, together with the helper programs that the demo and the kubectl plugin start. They
  * must be bundled because Node does not run TypeScript under node_modules.
  */
-export async function bundleTools(folder: string): Promise<void> {
-  const bundler = await rolldown({
-    input: ["demo.ts", "path.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>
-      join(repositoryRoot, "tools", file),
-    ),
-    platform: "node",
-    external: /^(@kubernetes\/|yaml$)/,
-    logLevel: "warn",
-  });
-  await bundler.write({ dir: join(folder, "lib/tools"), format: "esm" });
+function bundleTools(folder: string): Promise<readonly string[]> {
+  const input = ["demo.ts", "path.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map(
+    (file) => join(repositoryRoot, "tools", file),
+  );
+  return writeBundle({ input }, { dir: join(folder, "lib/tools"), format: "esm" });
+}
+
+/** Writes one bundle, and returns the paths of the modules in it. */
+async function writeBundle(input: InputOptions, output: OutputOptions): Promise<readonly string[]> {
+  const bundler = await rolldown({ ...input, platform: "node", logLevel: "warn" });
+  const written = await bundler.write({ ...COMPACT_OUTPUT, ...output, chunkFileNames: "[name]-[hash].js" });
   await bundler.close();
+  const chunks = written.output.filter((file) => file.type === "chunk");
+  for (const { fileName, code } of chunks) {
+    const missing = unbundledImports(code);
+    if (missing.length > 0)
+      throw new Error(
+        `${fileName} loads ${missing.join(", ")} from node_modules, which works only in a checkout: make the import visible to the bundler in tools/bundle.ts`,
+      );
+  }
+  return chunks.flatMap(({ moduleIds }) => moduleIds);
 }

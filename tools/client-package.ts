@@ -93,7 +93,7 @@ function rewriteImportExtensions(path: string): void {
 function manifest(): Readonly<Record<string, unknown>> {
   const rootManifest = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
     readonly license: string;
-    readonly dependencies: Readonly<Record<string, string>>;
+    readonly devDependencies: Readonly<Record<string, string>>;
   };
   return {
     name: "@kvorum/client",
@@ -111,7 +111,7 @@ function manifest(): Readonly<Record<string, unknown>> {
     },
     sideEffects: false,
     engines: { node: ">=22" },
-    dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, rootManifest.dependencies[name]])),
+    dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, rootManifest.devDependencies[name]])),
     keywords: ["etcd", "kvorum", "etcd3", "client", "grpc", "lock", "election", "watch"],
   };
 }

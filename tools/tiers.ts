@@ -79,6 +79,7 @@ const verify: readonly Step[] = [
     command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
   },
   { name: "random-seeds", command: withRandomSeed(["vitest", "run", "--reporter=default", "test/unit/"]) },
+  { name: "package-libraries", command: testFiles("test/package/bundled-libraries") },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
   { name: "sim", command: suite("sim", "--seeds", "2000") },
   { name: "robustness", command: suite("robustness", "--rounds", "3") },

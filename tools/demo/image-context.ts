@@ -10,7 +10,7 @@ import { DemoError } from "./demo-error.ts";
 export const imageContextFolder = join(cacheFolder(), "demo-image");
 
 /**
- * Fills the build context with the built files and their dependencies. It uses built files because an installed package
+ * Fills the build context with the built files and the native modules. It uses built files because an installed package
  * has no sources and no lock file.
  */
 export function writeImageContext(): string {
@@ -23,7 +23,7 @@ export function writeImageContext(): string {
       dereference: true,
       filter: isNeeded,
     });
-  for (const path of ["package.json", "dist/lib", ...packageFolders()]) copy(path, path);
+  for (const path of ["LICENSE", "package.json", "dist/lib", ...packageFolders()]) copy(path, path);
   copy("tools/demo/Dockerfile", "Dockerfile");
   writeLaunchers(join(imageContextFolder, "dist"), directLauncher);
   // Pods run as another user, so a strict umask must not reach the image.
@@ -35,8 +35,8 @@ export function writeImageContext(): string {
 }
 
 /**
- * Returns the folders of the runtime dependencies. An installed package's node_modules holds exactly those. A
- * checkout's node_modules also holds the development tools, so its lock file selects the folders.
+ * Returns the folders of the native modules and their dependencies. An installed package's node_modules holds exactly
+ * those. A checkout's node_modules also holds the bundled libraries and the tools, so its lock file selects the folders.
  */
 function packageFolders(): readonly string[] {
   const lock = join(repositoryRoot, "package-lock.json");

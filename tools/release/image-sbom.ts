@@ -3,11 +3,11 @@ import { sbom, type Spdx } from "../sbom.ts";
 import type { Runtime } from "./release-image.ts";
 
 /**
- * Returns the SBOM of one image in SPDX format. It lists the lock file's packages, etcdctl, and the Node.js and glibc
- * versions that the image reported.
+ * Returns the SBOM of one image in SPDX format. It lists the native modules, etcdctl, and the bundled packages and the
+ * Node.js and glibc versions that the image reported.
  */
-export function imageSbom({ architecture, node, glibc }: Runtime): string {
-  const npm = sbom();
+export function imageSbom({ architecture, node, glibc, bundled }: Runtime): string {
+  const npm = sbom(bundled);
   const added = [
     { name: "node", versionInfo: node, licenseDeclared: "MIT", product: "nodejs:node.js" },
     { name: "glibc", versionInfo: glibc, licenseDeclared: "LGPL-2.1-or-later", product: "gnu:glibc" },

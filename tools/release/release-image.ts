@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { must } from "../../server/base/assert.ts";
 import { NODE_ARCH, hostArchitecture, type Architecture } from "../architecture.ts";
+import { BUNDLED_PACKAGES_FILE } from "../bundle/bundled-packages.ts";
 import { baseImage, crossBaseImage } from "../kubernetes/base-image.ts";
 import { buildah } from "../kubernetes/buildah.ts";
 import { buildDockerfile } from "../kubernetes/image.ts";
@@ -17,17 +18,20 @@ import type { Release } from "./release.ts";
 export const LOCAL_BASE = "local";
 const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satisfies Record<Architecture, string>;
 /**
- * A script that runs in an image. It loads the native modules, and reports the architecture and the Node and glibc
- * versions.
+ * A script that runs in an image. It loads the native modules, and reports the architecture, the Node and glibc
+ * versions, and the bundled packages.
  */
 const PROBE_SCRIPT = `require("leveldown"); require("@node-rs/crc32");
-JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
+JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime,
+bundled: require("./dist/${BUNDLED_PACKAGES_FILE}") })`;
 
-/** The Node.js and glibc versions in the image of one architecture. */
+/** The Node.js and glibc versions and the bundled packages in the image of one architecture. */
 export interface Runtime {
   readonly architecture: Architecture;
   readonly node: string;
   readonly glibc: string;
+  /** Each as `name@version`. */
+  readonly bundled: readonly string[];
 }
 
 /** The base image, a scratch folder, and the path of the archive to write. */
@@ -123,10 +127,10 @@ async function verifyImage(name: string, architecture: Architecture): Promise<Ru
   const container = (await buildah("from", "--quiet", "--pull-never", name)).trim();
   const run = (...command: readonly string[]): Promise<string> => buildah("run", container, "--", ...command);
   try {
-    const { arch, node, glibc } = JSON.parse(await run("node", "--print", PROBE_SCRIPT)) as Record<
-      "arch" | "node" | "glibc",
-      string
-    >;
+    const { arch, ...contents } = JSON.parse(await run("node", "--print", PROBE_SCRIPT)) as Omit<
+      Runtime,
+      "architecture"
+    > & { readonly arch: string };
     if (declaredArchitecture !== architecture || arch !== NODE_ARCH[architecture])
       throw new Error(
         `the image for ${architecture} is labeled as ${declaredArchitecture}, and its Node.js is for ${arch}`,
@@ -134,7 +138,7 @@ async function verifyImage(name: string, architecture: Architecture): Promise<Ru
     await run("etcd", "--version");
     await run("etcdctl", "version");
     await run("kvorum-operator", "--help");
-    return { architecture, node, glibc };
+    return { architecture, ...contents };
   } finally {
     await buildah("rm", container);
   }

@@ -18,9 +18,12 @@ export function coerceYamlBoolean(value: unknown): unknown {
   return TRUE_PATTERN.test(value) || FALSE_PATTERN.test(value) ? TRUE_PATTERN.test(value) : value;
 }
 
-/** Loads the `yaml` package on first use, because most members start without a configuration file. */
+/**
+ * Loads the `yaml` package on first use, because most members start without a configuration file. The build bundles the
+ * package into a file of its own.
+ */
 export function loadYamlLibrary(): typeof Yaml {
-  return createRequire(import.meta.url)("yaml") as typeof Yaml;
+  return createRequire(import.meta.url)(import.meta.url.endsWith(".ts") ? "yaml" : "./yaml.js") as typeof Yaml;
 }
 
 /** Decodes a file in UTF-8, or in UTF-16 with a byte-order mark, which Windows PowerShell writes. */

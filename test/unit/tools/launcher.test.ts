@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { ETCD } from "../../../tools/etcd-binaries.ts";
 import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "../../../tools/launcher.ts";
 import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
+import { parseBaseImage } from "../../../tools/release/pinned-base.ts";
 
 /** Linux before 5.1 reads only this many bytes of a script's first line. */
 const MAX_SHEBANG_BYTES = 127;
@@ -14,7 +15,9 @@ test.each(DOCKERFILES)(
   (file) => {
     const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(read(file)) ?? [];
     expect(environment.split(" ")).toEqual(Object.entries(LAUNCHER_ENVIRONMENT).map((pair) => pair.join("=")));
-    expect(read(file)).toContain(`ARG BASE=docker.io/library/node:${NODE_VERSION}-`);
+    const nodeImages = read(file).match(/\S*\/node:\S+/g);
+    expect([...new Set(nodeImages)]).toEqual([parseBaseImage(read(file))]);
+    expect(parseBaseImage(read(file))).toContain(`docker.io/library/node:${NODE_VERSION}-`);
     expect(read(file)).toContain(`/etcd:${ETCD}\n`);
   },
 );

@@ -68,14 +68,17 @@ test("every version needs a changelog section, and a tagged version's section mu
   expect(notesFor("1.2.30", false)).toContain("later");
 });
 
-test("the SBOM lists Node.js and every runtime dependency, including those shared with development tools, but not the tools", () => {
-  const { packages, creationInfo } = JSON.parse(
-    imageSbom({ architecture: "arm64", node: "26.0.0", glibc: "2.36" }),
+test("the SBOM lists Node.js, the native modules and the bundled packages, but not the tools", () => {
+  const { packages: locked } = JSON.parse(readFileSync("package-lock.json", "utf8"));
+  const bundled = ["pino", "yaml"].map((name) => `${name}@${locked[`node_modules/${name}`].version}`);
+  const { packages, creationInfo, relationships } = JSON.parse(
+    imageSbom({ architecture: "arm64", node: "26.0.0", glibc: "2.36", bundled }),
   ) as Spdx;
-  const { dependencies } = JSON.parse(readFileSync("package.json", "utf8")) as { readonly dependencies: object };
   const names = packages.map(({ name }) => name);
-  expect(names).toEqual(expect.arrayContaining(["kvorum", "node", ...Object.keys(dependencies)]));
+  expect(names).toEqual(expect.arrayContaining(["kvorum", "node", "leveldown", "@node-rs/crc32", "pino", "yaml"]));
   expect(names).not.toContain("vitest");
+  const types = relationships.map(({ relationshipType }) => relationshipType);
+  expect(types.filter((type) => /CONTAINS|DEV_/.test(type))).toEqual(["CONTAINS", "CONTAINS"]);
   expect(creationInfo.created).toMatch(/:\d\dZ$/);
 });
 
@@ -93,10 +96,13 @@ test("the checksums match the output of sha256sum", () => {
   );
 });
 
+const dockerfile = (image: string) =>
+  `FROM --platform=$A ${image} AS build-node\nFROM ${image} AS target-node\nFROM etcd:3 AS etcd\n`;
+
 test("pins the base image to its tag's current digest, even if it was already pinned", () => {
-  const first = pinBaseImage("ARG BASE=node:26\nFROM scratch\n", () => Buffer.from("old"));
+  const first = pinBaseImage(dockerfile("node:26"), () => Buffer.from("old"));
   expect(["node:26", parseBaseImage(first)].map(isPinned)).toEqual([false, true]);
   expect(pinBaseImage(first, (image) => Buffer.from(image === "node:26" ? "abc" : "old"))).toBe(
-    "ARG BASE=node:26@sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\nFROM scratch\n",
+    dockerfile("node:26@sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"),
   );
 });
