@@ -376,6 +376,70 @@ spec:
                             - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                               message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
                           description: Resource limits. A member that exceeds its memory limit is killed.
+                    inheritedMetadata:
+                      type: object
+                      description: Labels and annotations for new Jobs, archivers and scheduled backups that inherit none from an EtcdCluster, such as those of an external etcd or a deleted cluster.
+                      properties:
+                        labels:
+                          type: object
+                          description: Labels to add.
+                          maxProperties: 32
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                          x-kubernetes-validations:
+                            - rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                              message: each key must be a name of up to 63 characters with an optional DNS prefix, such as example.com/team
+                            - rule: "!self.exists(key, key.startsWith('kvorum.io/') || key == 'app.kubernetes.io/name' || key == 'app.kubernetes.io/instance' || key == 'app.kubernetes.io/component' || key == 'app.kubernetes.io/managed-by' || key == 'azure.workload.identity/use' || key.startsWith('apps.kubernetes.io/') || key.startsWith('batch.kubernetes.io/') || key.startsWith('statefulset.kubernetes.io/') || key == 'controller-revision-hash' || key == 'controller-uid' || key == 'job-name' || key == 'pod-template-hash')"
+                              message: "remove the labels that the operator or Kubernetes sets: kvorum.io/*, app.kubernetes.io/name, app.kubernetes.io/instance, app.kubernetes.io/component, app.kubernetes.io/managed-by, azure.workload.identity/use, apps.kubernetes.io/*, batch.kubernetes.io/*, statefulset.kubernetes.io/*, controller-revision-hash, controller-uid, job-name, pod-template-hash"
+                        annotations:
+                          type: object
+                          description: Annotations to add.
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 4096
+                          x-kubernetes-validations:
+                            - rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                              message: each key must be a name of up to 63 characters with an optional DNS prefix, such as example.com/team
+                            - rule: "!self.exists(key, key.startsWith('kvorum.io/') || key.startsWith('deployment.kubernetes.io/') || key.startsWith('kubectl.kubernetes.io/') || key.startsWith('pv.kubernetes.io/') || key.startsWith('volume.kubernetes.io/') || key.startsWith('volume.beta.kubernetes.io/'))"
+                              message: "remove the annotations that the operator or Kubernetes sets: kvorum.io/*, deployment.kubernetes.io/*, kubectl.kubernetes.io/*, pv.kubernetes.io/*, volume.kubernetes.io/*, volume.beta.kubernetes.io/*"
+                    podSecurityContext:
+                      type: object
+                      description: The user and group IDs of the Jobs, in place of the cluster's. A Job that mounts a member's volume keeps the cluster's IDs.
+                      properties:
+                        runAsUser:
+                          type: integer
+                          format: int32
+                          x-kubernetes-validations:
+                            - rule: self > 0
+                              message: must be greater than 0, because no pod runs as root
+                          description: The user ID. Defaults to 65532.
+                        runAsGroup:
+                          type: integer
+                          format: int32
+                          x-kubernetes-validations:
+                            - rule: self > 0
+                              message: must be greater than 0, because no pod runs as root
+                          description: The primary group ID. Defaults to the user ID.
+                        fsGroup:
+                          type: integer
+                          format: int32
+                          x-kubernetes-validations:
+                            - rule: self > 0
+                              message: must be greater than 0, because no pod runs as root
+                          description: The group that owns the volumes. Defaults to the user ID.
+                      x-kubernetes-validations:
+                        - rule: "!has(self.fsGroup) || self.fsGroup != 65532 || !has(self.runAsUser) || self.runAsUser == 65532"
+                          message: "fsGroup 65532 is reserved for the default user, which could not read another user's files later: choose another fsGroup, or remove it"
+                    serviceAccountName:
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: serviceAccountName must be the name of a ServiceAccount in the same namespace, such as etcd-backups
+                      description: An existing ServiceAccount for the Jobs, in place of the cluster's. A serviceAccountName in s3 or azure takes precedence.
               x-kubernetes-validations:
                 - rule: "[has(self.s3), has(self.azure), has(self.persistentVolumeClaim)].exists_one(isSet, isSet)"
                   message: set exactly one of s3, azure and persistentVolumeClaim

@@ -313,6 +313,558 @@ spec:
                         - Required
                         - None
                       default: Preferred
+                    additionalPodAffinity:
+                      type: object
+                      properties:
+                        requiredDuringSchedulingIgnoredDuringExecution:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: The terms that a node must satisfy.
+                          items:
+                            type: object
+                            description: A set of pods, and the topology domain that counts as being near them.
+                            required:
+                              - topologyKey
+                            properties:
+                              topologyKey:
+                                type: string
+                                minLength: 1
+                                maxLength: 317
+                                description: The node label whose values are the topology domains.
+                              labelSelector:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  matchLabels:
+                                    type: object
+                                    description: Labels that must all be present with these values.
+                                    maxProperties: 16
+                                    additionalProperties:
+                                      type: string
+                                      maxLength: 63
+                                  matchExpressions:
+                                    type: array
+                                    description: Label requirements that must all be met.
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 317
+                                          description: The label key.
+                                        operator:
+                                          type: string
+                                          description: How the label is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                        values:
+                                          type: array
+                                          description: The values for the operators In and NotIn.
+                                          maxItems: 32
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 63
+                                description: Selects the pods. If unset, the term matches none.
+                              namespaces:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: The namespaces of the pods. Defaults to the cluster's namespace.
+                                items:
+                                  type: string
+                                  maxLength: 63
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  matchLabels:
+                                    type: object
+                                    description: Labels that must all be present with these values.
+                                    maxProperties: 16
+                                    additionalProperties:
+                                      type: string
+                                      maxLength: 63
+                                  matchExpressions:
+                                    type: array
+                                    description: Label requirements that must all be met.
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 317
+                                          description: The label key.
+                                        operator:
+                                          type: string
+                                          description: How the label is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                        values:
+                                          type: array
+                                          description: The values for the operators In and NotIn.
+                                          maxItems: 32
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 63
+                                description: Selects further namespaces. {} selects all.
+                              matchLabelKeys:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: Labels whose values must equal the new pod's.
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                              mismatchLabelKeys:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: Labels whose values must differ from the new pod's.
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                        preferredDuringSchedulingIgnoredDuringExecution:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: The scheduler prefers the node whose satisfied terms have the greatest sum of weights.
+                          items:
+                            type: object
+                            required:
+                              - weight
+                              - podAffinityTerm
+                            properties:
+                              weight:
+                                type: integer
+                                format: int32
+                                description: The weight of the term.
+                                minimum: 1
+                                maximum: 100
+                              podAffinityTerm:
+                                type: object
+                                description: A set of pods, and the topology domain that counts as being near them.
+                                required:
+                                  - topologyKey
+                                properties:
+                                  topologyKey:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 317
+                                    description: The node label whose values are the topology domains.
+                                  labelSelector:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      matchLabels:
+                                        type: object
+                                        description: Labels that must all be present with these values.
+                                        maxProperties: 16
+                                        additionalProperties:
+                                          type: string
+                                          maxLength: 63
+                                      matchExpressions:
+                                        type: array
+                                        description: Label requirements that must all be met.
+                                        maxItems: 16
+                                        x-kubernetes-list-type: atomic
+                                        items:
+                                          type: object
+                                          required:
+                                            - key
+                                            - operator
+                                          properties:
+                                            key:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 317
+                                              description: The label key.
+                                            operator:
+                                              type: string
+                                              description: How the label is compared with the values.
+                                              enum:
+                                                - In
+                                                - NotIn
+                                                - Exists
+                                                - DoesNotExist
+                                            values:
+                                              type: array
+                                              description: The values for the operators In and NotIn.
+                                              maxItems: 32
+                                              x-kubernetes-list-type: atomic
+                                              items:
+                                                type: string
+                                                maxLength: 63
+                                    description: Selects the pods. If unset, the term matches none.
+                                  namespaces:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: The namespaces of the pods. Defaults to the cluster's namespace.
+                                    items:
+                                      type: string
+                                      maxLength: 63
+                                  namespaceSelector:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      matchLabels:
+                                        type: object
+                                        description: Labels that must all be present with these values.
+                                        maxProperties: 16
+                                        additionalProperties:
+                                          type: string
+                                          maxLength: 63
+                                      matchExpressions:
+                                        type: array
+                                        description: Label requirements that must all be met.
+                                        maxItems: 16
+                                        x-kubernetes-list-type: atomic
+                                        items:
+                                          type: object
+                                          required:
+                                            - key
+                                            - operator
+                                          properties:
+                                            key:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 317
+                                              description: The label key.
+                                            operator:
+                                              type: string
+                                              description: How the label is compared with the values.
+                                              enum:
+                                                - In
+                                                - NotIn
+                                                - Exists
+                                                - DoesNotExist
+                                            values:
+                                              type: array
+                                              description: The values for the operators In and NotIn.
+                                              maxItems: 32
+                                              x-kubernetes-list-type: atomic
+                                              items:
+                                                type: string
+                                                maxLength: 63
+                                    description: Selects further namespaces. {} selects all.
+                                  matchLabelKeys:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: Labels whose values must equal the new pod's.
+                                    items:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                  mismatchLabelKeys:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: Labels whose values must differ from the new pod's.
+                                    items:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                      description: Pods that the members run near, as in a pod's spec.affinity.podAffinity.
+                    additionalPodAntiAffinity:
+                      type: object
+                      properties:
+                        requiredDuringSchedulingIgnoredDuringExecution:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: The terms that a node must satisfy.
+                          items:
+                            type: object
+                            description: A set of pods, and the topology domain that counts as being near them.
+                            required:
+                              - topologyKey
+                            properties:
+                              topologyKey:
+                                type: string
+                                minLength: 1
+                                maxLength: 317
+                                description: The node label whose values are the topology domains.
+                              labelSelector:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  matchLabels:
+                                    type: object
+                                    description: Labels that must all be present with these values.
+                                    maxProperties: 16
+                                    additionalProperties:
+                                      type: string
+                                      maxLength: 63
+                                  matchExpressions:
+                                    type: array
+                                    description: Label requirements that must all be met.
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 317
+                                          description: The label key.
+                                        operator:
+                                          type: string
+                                          description: How the label is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                        values:
+                                          type: array
+                                          description: The values for the operators In and NotIn.
+                                          maxItems: 32
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 63
+                                description: Selects the pods. If unset, the term matches none.
+                              namespaces:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: The namespaces of the pods. Defaults to the cluster's namespace.
+                                items:
+                                  type: string
+                                  maxLength: 63
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  matchLabels:
+                                    type: object
+                                    description: Labels that must all be present with these values.
+                                    maxProperties: 16
+                                    additionalProperties:
+                                      type: string
+                                      maxLength: 63
+                                  matchExpressions:
+                                    type: array
+                                    description: Label requirements that must all be met.
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          minLength: 1
+                                          maxLength: 317
+                                          description: The label key.
+                                        operator:
+                                          type: string
+                                          description: How the label is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                        values:
+                                          type: array
+                                          description: The values for the operators In and NotIn.
+                                          maxItems: 32
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 63
+                                description: Selects further namespaces. {} selects all.
+                              matchLabelKeys:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: Labels whose values must equal the new pod's.
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                              mismatchLabelKeys:
+                                type: array
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                description: Labels whose values must differ from the new pod's.
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 317
+                        preferredDuringSchedulingIgnoredDuringExecution:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: The scheduler prefers the node whose satisfied terms have the greatest sum of weights.
+                          items:
+                            type: object
+                            required:
+                              - weight
+                              - podAffinityTerm
+                            properties:
+                              weight:
+                                type: integer
+                                format: int32
+                                description: The weight of the term.
+                                minimum: 1
+                                maximum: 100
+                              podAffinityTerm:
+                                type: object
+                                description: A set of pods, and the topology domain that counts as being near them.
+                                required:
+                                  - topologyKey
+                                properties:
+                                  topologyKey:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 317
+                                    description: The node label whose values are the topology domains.
+                                  labelSelector:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      matchLabels:
+                                        type: object
+                                        description: Labels that must all be present with these values.
+                                        maxProperties: 16
+                                        additionalProperties:
+                                          type: string
+                                          maxLength: 63
+                                      matchExpressions:
+                                        type: array
+                                        description: Label requirements that must all be met.
+                                        maxItems: 16
+                                        x-kubernetes-list-type: atomic
+                                        items:
+                                          type: object
+                                          required:
+                                            - key
+                                            - operator
+                                          properties:
+                                            key:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 317
+                                              description: The label key.
+                                            operator:
+                                              type: string
+                                              description: How the label is compared with the values.
+                                              enum:
+                                                - In
+                                                - NotIn
+                                                - Exists
+                                                - DoesNotExist
+                                            values:
+                                              type: array
+                                              description: The values for the operators In and NotIn.
+                                              maxItems: 32
+                                              x-kubernetes-list-type: atomic
+                                              items:
+                                                type: string
+                                                maxLength: 63
+                                    description: Selects the pods. If unset, the term matches none.
+                                  namespaces:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: The namespaces of the pods. Defaults to the cluster's namespace.
+                                    items:
+                                      type: string
+                                      maxLength: 63
+                                  namespaceSelector:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      matchLabels:
+                                        type: object
+                                        description: Labels that must all be present with these values.
+                                        maxProperties: 16
+                                        additionalProperties:
+                                          type: string
+                                          maxLength: 63
+                                      matchExpressions:
+                                        type: array
+                                        description: Label requirements that must all be met.
+                                        maxItems: 16
+                                        x-kubernetes-list-type: atomic
+                                        items:
+                                          type: object
+                                          required:
+                                            - key
+                                            - operator
+                                          properties:
+                                            key:
+                                              type: string
+                                              minLength: 1
+                                              maxLength: 317
+                                              description: The label key.
+                                            operator:
+                                              type: string
+                                              description: How the label is compared with the values.
+                                              enum:
+                                                - In
+                                                - NotIn
+                                                - Exists
+                                                - DoesNotExist
+                                            values:
+                                              type: array
+                                              description: The values for the operators In and NotIn.
+                                              maxItems: 32
+                                              x-kubernetes-list-type: atomic
+                                              items:
+                                                type: string
+                                                maxLength: 63
+                                    description: Selects further namespaces. {} selects all.
+                                  matchLabelKeys:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: Labels whose values must equal the new pod's.
+                                    items:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                  mismatchLabelKeys:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    description: Labels whose values must differ from the new pod's.
+                                    items:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                      description: Pods that the members avoid, as in a pod's spec.affinity.podAntiAffinity. The terms are added to the one that podAntiAffinity sets.
                     topologySpread:
                       type: array
                       description: How members are spread across topology domains. Defaults to a best-effort spread across zones. [] disables spreading.
@@ -597,6 +1149,204 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 4096
+                inheritedMetadata:
+                  type: object
+                  description: Labels and annotations for every object that the operator creates for this cluster, including pods, PVCs, Secrets and Jobs. A change updates the existing objects and restarts no member. See docs/operator/platform-rules.md.
+                  properties:
+                    labels:
+                      type: object
+                      description: Labels to add.
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a name of up to 63 characters with an optional DNS prefix, such as example.com/team
+                        - rule: "!self.exists(key, key.startsWith('kvorum.io/') || key == 'app.kubernetes.io/name' || key == 'app.kubernetes.io/instance' || key == 'app.kubernetes.io/component' || key == 'app.kubernetes.io/managed-by' || key == 'azure.workload.identity/use' || key.startsWith('apps.kubernetes.io/') || key.startsWith('batch.kubernetes.io/') || key.startsWith('statefulset.kubernetes.io/') || key == 'controller-revision-hash' || key == 'controller-uid' || key == 'job-name' || key == 'pod-template-hash')"
+                          message: "remove the labels that the operator or Kubernetes sets: kvorum.io/*, app.kubernetes.io/name, app.kubernetes.io/instance, app.kubernetes.io/component, app.kubernetes.io/managed-by, azure.workload.identity/use, apps.kubernetes.io/*, batch.kubernetes.io/*, statefulset.kubernetes.io/*, controller-revision-hash, controller-uid, job-name, pod-template-hash"
+                    annotations:
+                      type: object
+                      description: Annotations to add.
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a name of up to 63 characters with an optional DNS prefix, such as example.com/team
+                        - rule: "!self.exists(key, key.startsWith('kvorum.io/') || key.startsWith('deployment.kubernetes.io/') || key.startsWith('kubectl.kubernetes.io/') || key.startsWith('pv.kubernetes.io/') || key.startsWith('volume.kubernetes.io/') || key.startsWith('volume.beta.kubernetes.io/'))"
+                          message: "remove the annotations that the operator or Kubernetes sets: kvorum.io/*, deployment.kubernetes.io/*, kubectl.kubernetes.io/*, pv.kubernetes.io/*, volume.kubernetes.io/*, volume.beta.kubernetes.io/*"
+                podSecurityContext:
+                  type: object
+                  description: The user and group IDs of the members and of the cluster's Jobs. A change restarts the members one at a time, and needs volumes that support fsGroup.
+                  properties:
+                    runAsUser:
+                      type: integer
+                      format: int32
+                      x-kubernetes-validations:
+                        - rule: self > 0
+                          message: must be greater than 0, because no pod runs as root
+                      description: The user ID. Defaults to 65532.
+                    runAsGroup:
+                      type: integer
+                      format: int32
+                      x-kubernetes-validations:
+                        - rule: self > 0
+                          message: must be greater than 0, because no pod runs as root
+                      description: The primary group ID. Defaults to the user ID.
+                    fsGroup:
+                      type: integer
+                      format: int32
+                      x-kubernetes-validations:
+                        - rule: self > 0
+                          message: must be greater than 0, because no pod runs as root
+                      description: The group that owns the volumes. Defaults to the user ID.
+                  x-kubernetes-validations:
+                    - rule: "!has(self.fsGroup) || self.fsGroup != 65532 || !has(self.runAsUser) || self.runAsUser == 65532"
+                      message: "fsGroup 65532 is reserved for the default user, which could not read another user's files later: choose another fsGroup, or remove it"
+                serviceAccount:
+                  type: object
+                  description: The members' ServiceAccount. By default the operator creates NAME-kvorum. The account needs no permissions, and no pod mounts its API token.
+                  properties:
+                    name:
+                      type: string
+                      description: An existing ServiceAccount for the members and the cluster's Jobs. The operator then creates none. A change restarts the members one at a time.
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                    annotations:
+                      type: object
+                      description: Annotations for the ServiceAccount that the operator creates.
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a name of up to 63 characters with an optional DNS prefix, such as example.com/team
+                        - rule: "!self.exists(key, key.startsWith('kvorum.io/') || key.startsWith('deployment.kubernetes.io/') || key.startsWith('kubectl.kubernetes.io/') || key.startsWith('pv.kubernetes.io/') || key.startsWith('volume.kubernetes.io/') || key.startsWith('volume.beta.kubernetes.io/'))"
+                          message: "remove the annotations that the operator or Kubernetes sets: kvorum.io/*, deployment.kubernetes.io/*, kubectl.kubernetes.io/*, pv.kubernetes.io/*, volume.kubernetes.io/*, volume.beta.kubernetes.io/*"
+                  x-kubernetes-validations:
+                    - rule: "!has(self.name) || !has(self.annotations)"
+                      message: "the operator does not change an existing ServiceAccount: remove either name or annotations"
+                env:
+                  type: array
+                  description: Environment variables for the members and the cluster's Jobs. A value in server.extraArgs can refer to one as $(NAME). A change restarts the members one at a time.
+                  maxItems: 32
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        type: string
+                        description: The name of the variable.
+                        maxLength: 128
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[A-Za-z_][A-Za-z0-9_]*$')
+                            message: must be a variable name of letters, digits and '_', such as TZ
+                          - rule: "!self.startsWith('ETCD_')"
+                            message: "a variable that starts with ETCD_ sets a server flag: use spec.server or its extraArgs instead"
+                          - rule: self in ['NODE_NAME', 'NODE_IP'] || !(self in ['POD_NAME', 'POD_NAMESPACE', 'POD_UID', 'PATH', 'TMPDIR', 'NOTIFY_SOCKET'] || self.matches('^(KVORUM_|NODE_|UV_|MALLOC_|LD_|OPENSSL_|AWS_|AZURE_)'))
+                            message: "remove the variables that the operator manages: POD_NAME, POD_NAMESPACE, POD_UID, PATH, TMPDIR, NOTIFY_SOCKET, KVORUM_*, NODE_*, UV_*, MALLOC_*, LD_*, OPENSSL_*, AWS_*, AZURE_* (NODE_NAME and NODE_IP are allowed)"
+                      value:
+                        type: string
+                        description: The value. $(NAME) refers to an earlier variable.
+                        maxLength: 4096
+                      valueFrom:
+                        type: object
+                        description: "The source of the value: fieldRef, resourceFieldRef, configMapKeyRef or secretKeyRef."
+                        properties:
+                          fieldRef:
+                            type: object
+                            description: A field of the pod.
+                            required:
+                              - fieldPath
+                            properties:
+                              apiVersion:
+                                type: string
+                                description: The version of the path. Defaults to v1.
+                                maxLength: 16
+                              fieldPath:
+                                type: string
+                                description: The path, such as spec.nodeName.
+                                minLength: 1
+                                maxLength: 512
+                          resourceFieldRef:
+                            type: object
+                            description: A resource request or limit of the container.
+                            required:
+                              - resource
+                            properties:
+                              containerName:
+                                type: string
+                                description: The container. Defaults to this one.
+                                maxLength: 63
+                              resource:
+                                type: string
+                                description: The resource, such as limits.memory.
+                                minLength: 1
+                                maxLength: 64
+                              divisor:
+                                x-kubernetes-int-or-string: true
+                                description: The unit, such as 1Mi.
+                                maxLength: 32
+                          configMapKeyRef:
+                            type: object
+                            required:
+                              - name
+                              - key
+                            properties:
+                              name:
+                                type: string
+                                description: The name of the object, in the same namespace.
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                    message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              key:
+                                type: string
+                                description: The key that holds the value.
+                                minLength: 1
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                                description: Whether the pod starts even if the object or the key is missing.
+                            description: A key of a ConfigMap.
+                          secretKeyRef:
+                            type: object
+                            required:
+                              - name
+                              - key
+                            properties:
+                              name:
+                                type: string
+                                description: The name of the object, in the same namespace.
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                    message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              key:
+                                type: string
+                                description: The key that holds the value.
+                                minLength: 1
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                                description: Whether the pod starts even if the object or the key is missing.
+                            description: A key of a Secret.
+                        x-kubernetes-validations:
+                          - rule: "[has(self.fieldRef), has(self.resourceFieldRef), has(self.configMapKeyRef), has(self.secretKeyRef)].exists_one(isSet, isSet)"
+                            message: set exactly one of fieldRef, resourceFieldRef, configMapKeyRef and secretKeyRef
+                    x-kubernetes-validations:
+                      - rule: "!has(self.value) || !has(self.valueFrom)"
+                        message: set either value or valueFrom, not both
                 disruption:
                   type: object
                   description: Limits on voluntary disruptions, such as node drains.

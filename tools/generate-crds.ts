@@ -6,6 +6,16 @@ import { customResourceDefinition, KINDS } from "../operator/types/custom-resour
 import { GROUP } from "../operator/types/kind.ts";
 
 const HEADER = "# Generated from operator/types by `npm run generate`.\n";
+const TEMPLATE_METADATA = `  annotations:
+    helm.sh/resource-policy: keep
+    {{- with omit (.Values.commonAnnotations | default dict) "helm.sh/resource-policy" }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- with .Values.commonLabels }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+`;
 
 /**
  * Writes the CustomResourceDefinition of every kind to `crds/` under the target, in the repository's formatting. Also
@@ -29,6 +39,6 @@ export async function generateCrds(target: string): Promise<void> {
  * deleting it would delete all clusters.
  */
 function asTemplate(yaml: string): string {
-  const annotated = yaml.replace("\nmetadata:\n", "\nmetadata:\n  annotations:\n    helm.sh/resource-policy: keep\n");
-  return `{{- if .Values.crds.install }}\n${annotated.replaceAll("{{", '{{ "{{" }}')}{{- end }}\n`;
+  const body = yaml.replaceAll("{{", '{{ "{{" }}').replace("\nmetadata:\n", () => `\nmetadata:\n${TEMPLATE_METADATA}`);
+  return `{{- if .Values.crds.install }}\n${body}{{- end }}\n`;
 }

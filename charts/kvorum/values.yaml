@@ -60,6 +60,13 @@ resources:
   limits:
     memory: 512Mi
 
+# Labels and annotations for every object of the chart, for the operator's pods, and for its Lease and its signing key.
+# The objects of an EtcdCluster get theirs from its spec.inheritedMetadata.
+commonLabels: {}
+commonAnnotations: {}
+# The runAsUser, runAsGroup and fsGroup of the operator's pods. The user defaults to 65532, and the group to the user.
+podSecurityContext: {}
+
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

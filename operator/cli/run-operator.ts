@@ -110,6 +110,7 @@ function createLeaderElector(
     clock: systemClock,
     random: Math.random,
     lease: { namespace: config.leaderElectionNamespace || namespace, name: LEASE_NAME },
+    leaseMetadata: { labels: config.ownLabels, annotations: config.ownAnnotations },
     identity: `${identity}_${randomUUID()}`,
     onAcquired: () => {
       metrics.setLeader(true);

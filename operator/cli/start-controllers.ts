@@ -17,7 +17,8 @@ import type { OperatorComponents, RunningControllers } from "./operator-componen
  */
 export async function startControllers(components: OperatorComponents): Promise<RunningControllers> {
   const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = components;
-  const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey));
+  const ownMetadata = { labels: config.ownLabels, annotations: config.ownAnnotations };
+  const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey, ownMetadata));
   const ownNamespace = await podNamespace();
   if (ownNamespace === undefined)
     logger.warn(

@@ -14,6 +14,8 @@ export interface ValueOfKind {
   readonly domain: string;
   readonly list: readonly string[];
   readonly count: number;
+  /** Labels or annotations, written as a JSON object. */
+  readonly entries: Readonly<Record<string, string>>;
   /** A duration in milliseconds. */
   readonly duration: number;
   /** An address to listen on. Undefined disables the listener. */
@@ -58,6 +60,8 @@ export function parseOption(option: Option, text: string): ParseResult {
       return parseDomain(text);
     case "list":
       return parseList(text);
+    case "entries":
+      return parseEntries(text);
     case "count":
       return parseCount(option, text);
     case "duration":
@@ -78,6 +82,17 @@ function parseList(text: string): ParseResult {
   if (text.trim() === "") return { value: [] };
   if (items.includes("")) return { problem: "must be a comma-separated list of names, such as team-a,team-b" };
   return { value: [...new Set(items)] };
+}
+
+function parseEntries(text: string): ParseResult {
+  const invalid = { problem: 'must be a JSON object of strings, such as {"team":"storage"}' };
+  try {
+    const value: unknown = JSON.parse(text);
+    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
+    return isObject && Object.values(value).every((entry) => typeof entry === "string") ? { value } : invalid;
+  } catch {
+    return invalid;
+  }
 }
 
 function parseCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Option, text: string): ParseResult {

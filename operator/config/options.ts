@@ -53,6 +53,18 @@ export const OPTIONS = [
     help: "Let admission assign the user and group IDs of pods, as OpenShift requires.",
   },
   {
+    name: "own-labels",
+    kind: "entries",
+    default: "{}",
+    help: "Labels for the Lease and for a new Secret with the permit signing key, as a JSON object.",
+  },
+  {
+    name: "own-annotations",
+    kind: "entries",
+    default: "{}",
+    help: "Annotations for the same objects, as a JSON object.",
+  },
+  {
     name: "cluster-domain",
     kind: "domain",
     default: "cluster.local",

@@ -4,6 +4,8 @@ import { KubeError, isFault } from "./kube-error.ts";
 import { leaseKind } from "./kinds.ts";
 import { microTime } from "./micro-time.ts";
 import type { ObjectKey } from "./object-key.ts";
+import { withAddedMetadata, type AddedMetadata } from "./added-metadata.ts";
+import type { KubeMeta } from "./kube-object.ts";
 
 type Lease = NonNullable<(typeof leaseKind)["objects"]>;
 
@@ -38,6 +40,7 @@ export interface ElectorOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly lease: ObjectKey;
+  readonly leaseMetadata?: AddedMetadata;
   /** A unique identity. It must differ even from that of an earlier process in the same pod. */
   readonly identity: string;
   readonly times?: ElectionTimes;
@@ -139,8 +142,8 @@ export class LeaderElector {
   }
 
   async #create(sentMs: number): Promise<void> {
-    const { client, lease } = this.#options;
-    const object = { metadata: { ...lease }, spec: this.#buildSpec(undefined) };
+    const { client, lease, leaseMetadata } = this.#options;
+    const object = { metadata: withAddedMetadata<KubeMeta>(lease, leaseMetadata), spec: this.#buildSpec(undefined) };
     this.#onLeaseWritten(await client.create(leaseKind, object, this.#limits()), sentMs);
   }
 
@@ -150,7 +153,8 @@ export class LeaderElector {
    */
   async #update(lease: Lease, sentMs: number): Promise<boolean> {
     try {
-      const object = { ...lease, spec: this.#buildSpec(lease) };
+      const metadata = withAddedMetadata(lease.metadata, this.#options.leaseMetadata);
+      const object = { ...lease, metadata, spec: this.#buildSpec(lease) };
       this.#onLeaseWritten(await this.#options.client.update(leaseKind, object, this.#limits()), sentMs);
       return true;
     } catch (error) {

@@ -3,6 +3,7 @@ import { secretBytes } from "../types/secret-bytes.ts";
 import type { KubeClient } from "./kube-client.ts";
 import { isFault } from "./kube-error.ts";
 import { secretKind } from "./kinds.ts";
+import { withAddedMetadata, type AddedMetadata } from "./added-metadata.ts";
 
 /** The Secret's data key that holds the ed25519 private key, as PEM (PKCS #8). */
 export const PERMIT_KEY_FIELD = "ed25519.pem";
@@ -15,9 +16,14 @@ export const PERMIT_KEY_FIELD = "ed25519.pem";
  * key. Members with an empty disk wait for a permit signed with this key, so the key is never replaced and the Secret
  * is immutable.
  */
-export async function permitKey(client: KubeClient, namespace: string, generate: () => string): Promise<string> {
+export async function permitKey(
+  client: KubeClient,
+  namespace: string,
+  generate: () => string,
+  added: AddedMetadata = {},
+): Promise<string> {
   const key = { namespace, name: PERMIT_KEY_SECRET };
-  const secret = (await client.find(secretKind, key)) ?? (await createSecret(client, namespace, generate()));
+  const secret = (await client.find(secretKind, key)) ?? (await createSecret(client, namespace, generate(), added));
   const pem = secretBytes(secret.data, PERMIT_KEY_FIELD)?.toString() ?? "";
   if (pem !== "") return pem;
   throw new Error(
@@ -29,13 +35,11 @@ async function createSecret(
   client: KubeClient,
   namespace: string,
   pem: string,
+  added: AddedMetadata,
 ): Promise<NonNullable<(typeof secretKind)["objects"]>> {
+  const labels = { "app.kubernetes.io/name": "kvorum", "app.kubernetes.io/managed-by": "kvorum-operator" };
   const secret = {
-    metadata: {
-      name: PERMIT_KEY_SECRET,
-      namespace,
-      labels: { "app.kubernetes.io/name": "kvorum", "app.kubernetes.io/managed-by": "kvorum-operator" },
-    },
+    metadata: withAddedMetadata({ name: PERMIT_KEY_SECRET, namespace, labels }, added),
     type: "Opaque",
     immutable: true,
     data: { [PERMIT_KEY_FIELD]: Buffer.from(pem).toString("base64") },

@@ -7,6 +7,8 @@ import { follow, reread, type Progress } from "./follow.ts";
 import { outputOption, serialize, withoutManagedFields, type OutputFormat } from "./output.ts";
 import { PluginError } from "./plugin-error.ts";
 import type { Session } from "./session.ts";
+import { inheritedFrom, withInheritedMetadata } from "../resources/inherited-metadata.ts";
+import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 
 /** The flags of every command that writes objects. */
 export interface ChangeFlags {
@@ -30,6 +32,8 @@ export interface Write {
 /** A change that a command makes: the objects to write, and a function that polls the change's progress. */
 export interface Change {
   readonly writes: readonly Write[];
+  /** The cluster whose `spec.inheritedMetadata` the new objects get. */
+  readonly cluster?: EtcdCluster | undefined;
   /** A description of the data that the change discards. The user must confirm it. */
   readonly dataLossWarning?: string;
   readonly progress: () => Promise<Progress>;
@@ -50,7 +54,11 @@ export function addChangeFlags(command: Command): Command {
  * With `--dry-run`, it only prints the objects.
  */
 export async function makeChange(session: Session, flags: ChangeFlags, change: Change): Promise<void> {
-  const { writes, dataLossWarning, progress } = change;
+  const { dataLossWarning, progress } = change;
+  const inherited = inheritedFrom(change.cluster?.spec);
+  const writes = change.writes.map((write) =>
+    write.patch ? write : { ...write, object: withInheritedMetadata(write.object, inherited) },
+  );
   if (dataLossWarning !== undefined) session.printNote(dataLossWarning);
   if (flags.dryRun) {
     const objects = writes.map(({ object }) => ({ ...object, status: undefined }) as KubeObject);

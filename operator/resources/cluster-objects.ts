@@ -7,6 +7,7 @@ import { clusterCertificates, type DesiredCertificate } from "./tls/cluster-cert
 import { connectionConfig, type ConnectionState } from "./network/connection-config.ts";
 import { headlessService } from "./network/headless-service.ts";
 import type {
+  Claim,
   ConfigMap,
   NetworkPolicy,
   PodDisruptionBudget,
@@ -51,6 +52,8 @@ export interface ClusterState {
   readonly selectsServing: boolean;
   /** How many pods must stay ready during evictions. */
   readonly minAvailable: number;
+  /** Whether a pod or the pod template uses the operator's ServiceAccount. */
+  readonly usesManagedAccount?: boolean;
   readonly names: { readonly account: string; readonly budget: string };
 }
 
@@ -76,7 +79,8 @@ export interface NamedClaim extends ClaimSize {
 export type DesiredObject =
   /** If `certificate` is undefined, the Secret should not exist. */
   | { readonly kind: "Secret"; readonly name: string; readonly certificate: DesiredCertificate | undefined }
-  | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
+  /** If `object` is undefined, the ServiceAccount should not exist. */
+  | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount | undefined }
   | { readonly kind: "Service"; readonly name: string; readonly object: Service }
   /** If `object` is undefined, the ConfigMap should not exist. */
   | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap | undefined }
@@ -89,6 +93,14 @@ export type DesiredObject =
   | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
   /** If `patch` is undefined, the pod is up to date. */
   | { readonly kind: "Pod"; readonly name: string; readonly patch: object | undefined }
+  /** The patches for the objects of one kind whose inherited entries are outdated. `name` is the kind's plural. */
+  | {
+      readonly kind: "InheritedMetadata";
+      readonly name: string;
+      readonly patches: readonly { readonly name: string; readonly patch: object }[];
+    }
+  /** A missing claim that the operator creates in place of the StatefulSet. */
+  | { readonly kind: "NewClaim"; readonly name: string; readonly object: Claim }
   /** If `growth` is undefined, the claim is not to be expanded. */
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 
@@ -129,6 +141,17 @@ function desiredCertificateSecrets(
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 
+/** Returns the operator's ServiceAccount. If the spec names another, it stays until the last pod has stopped using it. */
+function desiredServiceAccount(
+  cluster: EtcdCluster,
+  { names, usesManagedAccount }: ClusterState,
+): readonly DesiredObject[] {
+  const provided = cluster.spec.serviceAccount?.name;
+  if (provided === names.account) return [];
+  const object = provided === undefined || usesManagedAccount ? serviceAccount(cluster, names.account) : undefined;
+  return [{ kind: "ServiceAccount", name: names.account, object }];
+}
+
 function desiredPolicyConfig(cluster: EtcdCluster, state: ClusterState): readonly DesiredObject[] {
   if (!state.policyConfig) return [];
   const { text } = state.policyConfig;
@@ -142,13 +165,12 @@ export function buildClusterObjects(
   platform: Platform,
   state: ClusterState,
 ): readonly DesiredObject[] {
-  const account = serviceAccount(cluster, state.names.account);
   const services = [headlessService(cluster), clientService(cluster, state.selectsIncarnation, state.selectsServing)];
   const connection = connectionConfig(cluster, state.connection);
   const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
   const desiredStatefulSet = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
   return [
-    { kind: "ServiceAccount", name: account.metadata.name, object: account },
+    ...desiredServiceAccount(cluster, state),
     ...services.map((object) => ({ kind: "Service", name: object.metadata.name, object }) as const),
     ...desiredNetworkPolicy(cluster, platform, state),
     ...desiredCertificateSecrets(cluster, platform, state),

@@ -1,5 +1,7 @@
 import type { AccessPeer } from "../types/cluster-spec/access-schema.ts";
 import type { NodeAffinity } from "../types/cluster-spec/node-affinity-schema.ts";
+import type { UserEnvVar } from "../types/cluster-spec/env-schema.ts";
+import type { PodAffinity } from "../types/cluster-spec/pod-affinity-schema.ts";
 
 /**
  * The metadata of an object that the operator owns. The types in this file contain only the fields that the operator
@@ -89,7 +91,7 @@ export interface PodSecurity {
   readonly runAsUser?: number;
   readonly runAsGroup?: number;
   readonly fsGroup?: number;
-  readonly fsGroupChangePolicy: "OnRootMismatch";
+  readonly fsGroupChangePolicy: "OnRootMismatch" | "Always";
   readonly seccompProfile: { readonly type: "RuntimeDefault" };
 }
 
@@ -104,7 +106,7 @@ export interface Container {
   readonly image: string;
   readonly imagePullPolicy: "IfNotPresent" | "Always" | "Never";
   readonly command: readonly string[];
-  readonly env?: readonly EnvVar[];
+  readonly env?: readonly (EnvVar | UserEnvVar)[];
   readonly ports?: readonly { readonly name: string; readonly containerPort: number; readonly protocol: "TCP" }[];
   readonly livenessProbe?: Probe;
   readonly readinessProbe?: Probe;
@@ -116,7 +118,7 @@ export interface Container {
 }
 
 /**
- * An environment variable. It never comes from a Secret, because a process's environment is visible to anyone who can
+ * A variable of the operator. It never comes from a Secret, because a process's environment is visible to anyone who can
  * inspect the process, and to all of its child processes.
  */
 export type EnvVar =
@@ -181,20 +183,10 @@ export interface FileProjection {
   readonly optional?: true;
 }
 
-export interface PodAffinityTerm {
-  readonly topologyKey: string;
-  readonly labelSelector: LabelSelector;
-}
-
 export interface Affinity {
   readonly nodeAffinity?: NodeAffinity;
-  readonly podAntiAffinity?: {
-    readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly PodAffinityTerm[];
-    readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
-      readonly weight: number;
-      readonly podAffinityTerm: PodAffinityTerm;
-    }[];
-  };
+  readonly podAffinity?: PodAffinity;
+  readonly podAntiAffinity?: PodAffinity;
 }
 
 export interface TopologySpread {

@@ -94,6 +94,10 @@ export const ANNOTATIONS = {
    * of date.
    */
   templateHash: "kvorum.io/template-hash",
+  /** On any object: the keys that it has from `inheritedMetadata`, as JSON. */
+  inheritedMetadata: "kvorum.io/inherited-metadata",
+  /** On a member's pod and its template, with the value "true": the ServiceAccount is the user's own. */
+  providedAccount: "kvorum.io/provided-service-account",
   /** On a StatefulSet: identifies the spec that its template was built from. */
   templateSource: "kvorum.io/template-source",
   /** On a StatefulSet: whether the last template change came from the spec or from a change of the operator itself. */

@@ -53,6 +53,7 @@ import { sizesTwoZeroEight } from "./scenarios/sizes-two-zero-eight.ts";
 import { targetChangedMidway } from "./scenarios/target-changed-midway.ts";
 import { tenants } from "./scenarios/tenants.ts";
 import { loseTheQuorum } from "./scenarios/lose-the-quorum.ts";
+import { platformRules } from "./scenarios/platform-rules.ts";
 import { podQuota } from "./scenarios/pod-quota.ts";
 import { noPodStarts } from "./scenarios/no-pod-starts.ts";
 import { turnAuthenticationOn } from "./scenarios/turn-authentication-on.ts";
@@ -119,6 +120,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   backUpAndRestore,
   backUpToAzure,
   sharedNamespace,
+  platformRules,
   keepLast,
   killedDuringBackup,
   apiServerDown,

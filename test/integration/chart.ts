@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
 import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
@@ -43,6 +44,12 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ],
   ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
   ["another cluster domain", ["clusterDomain=corp.example"], /- --cluster-domain=corp.example\n/],
+  ["another user", ["podSecurityContext.runAsUser=1000660000"], /runAsGroup: 1000660000\n\s+runAsUser: 1000660000\n/],
+  [
+    "only an fsGroup on OpenShift",
+    ["openShift=true,podSecurityContext.fsGroup=7"],
+    /^(?![^]*runAsUser: )[^]*fsGroup: 7\n/,
+  ],
   ["two operators", ["replicas=2"], /replicas: 2\n/],
   ["no leader election", ["leaderElection=false"], /type: Recreate\n/],
   ["an image by digest", [`image.digest=sha256:${"0".repeat(64)}`], /kvorum@sha256:0{64}/],
@@ -100,6 +107,8 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["podMonitor.enable=true", "enable"],
   ["prometheusRule.enabled=true,prometheusRule.disabled={KvorumNoLeder}", "KvorumNoLeder"],
   ["image.digest=latest", "digest"],
+  ["podSecurityContext.runAsUser=0", "runAsUser"],
+  ["commonLabels.app\\.kubernetes\\.io/name=other", "app.kubernetes.io/name"],
 ];
 
 /** Returns a minimal CRD for one of the Prometheus operator's kinds that the chart uses. */
@@ -145,6 +154,7 @@ await verdicts.conclude(async () => {
     // The CRDs are the same for all values and are most of the API server's work, so these runs omit them.
     for (const [title, values, expected] of VALID_VALUES)
       checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
+    checkCommonMetadata(server);
     checkChangedCharts(server);
     for (const name of readdirSync(EXAMPLES).filter((file) => file.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
@@ -178,13 +188,30 @@ function checkAccepted(server: BareApiServer, title: string, rendered: KubectlRe
   verdicts.check(expected.test(rendered.text), `${title}: the output contains the expected text`);
 }
 
+/** Checks that every object of the chart, and the operator's pod, has the common labels and annotations. */
+function checkCommonMetadata(server: BareApiServer): void {
+  const rendered = template([
+    "commonLabels.team=a,commonAnnotations.owner=$(b),podLabels.team=a,serviceAccount.annotations.role=c",
+    "podMonitor.enabled=true,prometheusRule.enabled=true,grafanaDashboard.enabled=true",
+  ]);
+  checkAccepted(server, "common metadata", rendered, /--own-labels=.*team.*\n.*--own-annotations=.*\$\$\(b\)/);
+  const objects = parseAllDocuments(rendered.text).flatMap((document) => document.toJS() ?? []);
+  const lacking = objects
+    .flatMap(({ metadata, spec }) => [metadata, ...(spec?.template ? [spec.template.metadata] : [])])
+    .filter(({ labels, annotations }) => labels?.team !== "a" || annotations?.owner !== "$(b)");
+  verdicts.check(
+    objects.length > 10 && lacking.length === 0,
+    `every object has the common metadata: ${JSON.stringify(lacking)}`,
+  );
+}
+
 function checkChangedCharts(server: BareApiServer): void {
-  checkAccepted(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: "kvorum-0.1.0_abc123"/);
+  checkAccepted(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: kvorum-0.1.0_abc123\n/);
   checkAccepted(
     server,
     "a long version",
     withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`),
-    /chart: "[^"]*_a{49}"/,
+    /chart: \S*_a{49}\n/,
   );
   checkAccepted(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
   const listed = withFirstValues([`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`, "podMonitor.enabled=true"]);

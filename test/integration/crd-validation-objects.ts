@@ -26,6 +26,8 @@ import {
 } from "../support/operator-objects.ts";
 import { PLATFORM } from "../support/operator-platform.ts";
 import type { Verdicts } from "../support/verdicts.ts";
+import { inheritedFrom, withInheritedMetadata } from "../../operator/resources/inherited-metadata.ts";
+import { PLATFORM_SETTINGS } from "./crd-validation-platform.ts";
 
 const FULL_SPEC: EtcdClusterSpecInput = {
   service: {
@@ -58,6 +60,8 @@ const FULL_SPEC: EtcdClusterSpecInput = {
   },
   disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" },
 };
+
+const PLATFORM_CLUSTER = etcdCluster({ ...PLATFORM_SETTINGS, serviceAccount: {} }, "platform");
 
 /** A bucket that is accessed through a ServiceAccount, on a server with a private CA. */
 const SERVICE_ACCOUNT_STORE = etcdBackupStore({
@@ -154,6 +158,13 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
       "StatefulSet with TLS",
       statefulSet(etcdCluster({}, "tls"), PLATFORM, { replicas: 3, preserved: { tlsMode: "Optional" } }),
     ],
+    [
+      "StatefulSet with a platform's settings",
+      withInheritedMetadata(
+        statefulSet(PLATFORM_CLUSTER, PLATFORM, { replicas: 3 }),
+        inheritedFrom(PLATFORM_CLUSTER.spec),
+      ),
+    ],
     ["Job of a restore", restoreJob(minimal, restore, PLATFORM)],
     ["headless Service", headlessService(minimal)],
     ["client Service", clientService(minimal)],
@@ -222,6 +233,11 @@ function podTemplates(): readonly (readonly [title: string, template: PodTemplat
     ],
     ["the pod of a member with TLS", withVolume(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Required" }))],
     ["the pod of a restore Job", restoreJob(etcdCluster(), { store, key: "a.db" }, PLATFORM).spec.template],
+    ["the pod of a member with a platform's settings", withVolume(podTemplate(PLATFORM_CLUSTER, PLATFORM))],
+    [
+      "the pod of a restore with a platform's settings",
+      restoreJob(PLATFORM_CLUSTER, { store, key: "a.db" }, PLATFORM).spec.template,
+    ],
     ["the pod of a Job", job.spec.template],
   ];
 }

@@ -17,6 +17,7 @@ import { VALID } from "./crd-validation-valid.ts";
 import { cluster, restore, schedule, type Manifest } from "./crd-validation-manifests.ts";
 import { checkManual } from "./crd-validation-manual.ts";
 import { checkBuiltObjects } from "./crd-validation-objects.ts";
+import { INVALID_PLATFORM_SETTINGS, VALID_PLATFORM_SETTINGS } from "./crd-validation-platform.ts";
 
 /**
  * `npm run suite -- crd-validation` tests the CRDs in `crds/` against a real API server:
@@ -45,8 +46,9 @@ await verdicts.conclude(async () => {
   const server = await BareApiServer.start();
   try {
     await install(server);
-    for (const row of [...INVALID, ...INVALID_STORES, ...INVALID_POLICIES]) checkRejected(server, row);
-    for (const [title, manifest] of VALID) checkAccepted(server, title, manifest);
+    for (const row of [...INVALID, ...INVALID_STORES, ...INVALID_POLICIES, ...INVALID_PLATFORM_SETTINGS])
+      checkRejected(server, row);
+    for (const [title, manifest] of [...VALID, ...VALID_PLATFORM_SETTINGS]) checkAccepted(server, title, manifest);
     for (const row of INVALID_UPDATES) checkUpdateRejected(server, row);
     checkExtraArgs(server, verdicts);
     checkPolicyFlags(server, verdicts);

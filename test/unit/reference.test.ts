@@ -26,7 +26,8 @@ function documentedPaths(page) {
 test.each(KINDS)("the page of $kind has one row for each field, and every validation message", (kind) => {
   const [page, fields] = [kindPage(kind), fieldsOf(kind.schema)];
   const paths = fields.map(([path]) => path).filter((path) => path.includes("."));
-  expect(documentedPaths(page).toSorted()).toEqual(paths.toSorted());
+  const documented = documentedPaths(page);
+  expect([new Set(documented), documented.length]).toEqual([new Set(paths), paths.length]);
   const rules = [kind.schema, ...fields.flatMap(([, field]) => [field, field.items ?? {}])].flatMap(
     (schema) => schema["x-kubernetes-validations"] ?? [],
   );

@@ -26,12 +26,15 @@ export function kindPage(definition: KindDefinition): string {
 }
 
 function namesTable({ plural, shortNames, hasStatus, scale }: KindDefinition): string {
-  const list = (names: readonly string[]): string => names.map(code).join(", ") || "None";
   const subresources = [...(hasStatus ? ["status"] : []), ...(scale ? ["scale"] : [])];
   return table(
     ["API version", "Resource", "Short names", "Subresources"],
-    [[code(API_VERSION), code(plural), list(shortNames), list(subresources)]],
+    [[code(API_VERSION), code(plural), nameList(shortNames), nameList(subresources)]],
   );
+}
+
+function nameList(names: readonly string[]): string {
+  return names.map(code).join(", ") || "None";
 }
 
 /** Describes the spec or the status. A field that has several fields of its own gets a separate section. */
@@ -68,7 +71,7 @@ function section(parent: Field, fields: readonly Field[], linked: readonly Field
 function defaultText({ schema, isRequired }: Field): string {
   if (schema.default === undefined) return isRequired ? "**Required**" : "";
   const isPlain = typeof schema.default === "string" && schema.default !== "";
-  return code(isPlain ? String(schema.default) : JSON.stringify(schema.default));
+  return code(isPlain ? schema.default : JSON.stringify(schema.default));
 }
 
 /** Returns the messages of the rules for a value, and for the elements of a list or a map. */

@@ -12,6 +12,9 @@ const CONDITION = "[Condition](https://pkg.go.dev/k8s.io/apimachinery/pkg/apis/m
 export const LINKED_TYPES: Readonly<Record<string, string>> = {
   "spec.access.clients": NETWORK_POLICY_PEER,
   "spec.access.metrics": NETWORK_POLICY_PEER,
+  "spec.env[].valueFrom": podType("EnvVarSource", "environment-variables"),
+  "spec.scheduling.additionalPodAffinity": podType("PodAffinity", "PodAffinity"),
+  "spec.scheduling.additionalPodAntiAffinity": podType("PodAntiAffinity", "PodAntiAffinity"),
   "spec.scheduling.nodeAffinity": podType("NodeAffinity", "NodeAffinity"),
   "spec.scheduling.tolerations": podType("Toleration", "scheduling"),
   "spec.template": "[EtcdCluster spec](etcdcluster.md#spec)",

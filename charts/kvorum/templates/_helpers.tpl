@@ -30,6 +30,33 @@ app.kubernetes.io/version: {{ include "kvorum.labelValue" .Chart.AppVersion }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
+{{/* commonLabels as JSON. Fails if one of them would replace a label of the chart. */}}
+{{- define "kvorum.commonLabels" -}}
+{{- $labels := dict -}}
+{{- $own := include "kvorum.labels" . | fromYaml -}}
+{{- range $key, $value := .Values.commonLabels -}}
+{{- if hasKey $own $key -}}
+{{- fail (printf "the chart sets the label %s itself: remove it from commonLabels" $key) -}}
+{{- end -}}
+{{- $_ := set $labels $key $value -}}
+{{- end -}}
+{{- toJson $labels -}}
+{{- end -}}
+
+{{/*
+The labels and annotations of an object. Takes a dict with the root context, and optionally the object's own labels and
+annotations, which take precedence over the common ones.
+*/}}
+{{- define "kvorum.metadata" -}}
+{{- $common := include "kvorum.commonLabels" .root | fromJson -}}
+labels:
+  {{- mergeOverwrite $common (include "kvorum.labels" .root | fromYaml) (.labels | default dict) | toYaml | nindent 2 }}
+{{- with mergeOverwrite (dict) (.root.Values.commonAnnotations | default dict) (.annotations | default dict) }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{- define "kvorum.serviceAccount" -}}
 {{- default (include "kvorum.fullname" .) .Values.serviceAccount.name -}}
 {{- end -}}
@@ -75,7 +102,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [batch]
   resources: [jobs]
-  verbs: [get, list, watch, create, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [kvorum.io]
   resources: [etcdclusters]
   verbs: [get, create, patch]

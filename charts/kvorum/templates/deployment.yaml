@@ -4,8 +4,7 @@ kind: Deployment
 metadata:
   name: {{ include "kvorum.fullname" . }}
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   {{- if not .Values.leaderElection }}
@@ -18,23 +17,16 @@ spec:
       {{- include "kvorum.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "kvorum.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podLabels "annotations" .Values.podAnnotations) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "kvorum.serviceAccount" . }}
       terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
-        {{- if not $openShift }}
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- $ids := .Values.podSecurityContext | default dict }}
+        {{- $user := $ids.runAsUser | default 65532 }}
+        {{- range $field, $id := merge (dict) $ids (ternary (dict) (dict "runAsUser" $user "runAsGroup" $user) (eq (toString $openShift) "true")) }}
+        {{ $field }}: {{ int64 $id }}
         {{- end }}
         seccompProfile:
           type: RuntimeDefault
@@ -64,6 +56,13 @@ spec:
             {{- end }}
             {{- if not (include "kvorum.watchesAll" .) }}
             - --watch-namespaces={{ join "," .Values.watchNamespaces | required "no namespace to watch: list one in watchNamespaces, or set watchAllNamespaces" }}
+            {{- end }}
+            {{- with .Values.commonLabels }}
+            - {{ printf "--own-labels=%s" (toJson .) | quote }}
+            {{- end }}
+            {{- with .Values.commonAnnotations }}
+            {{- /* Kubernetes would expand $(NAME) in an argument, and turns $$ into $. */}}
+            - {{ printf "--own-annotations=%s" (toJson .) | replace "$" "$$" | quote }}
             {{- end }}
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}

@@ -5,13 +5,8 @@ kind: ConfigMap
 metadata:
   name: {{ include "kvorum.fullname" . }}-dashboard
   namespace: {{ $values.namespace | default .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    {{- merge (dict) ($values.labels | default dict) (dict "grafana_dashboard" "1") | toYaml | nindent 4 }}
-  {{- with $values.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- $labels := merge (dict) ($values.labels | default dict) (dict "grafana_dashboard" "1") }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" $labels "annotations" $values.annotations) | nindent 2 }}
 data:
   kvorum.json: |
     {{- .Files.Get "files/dashboard.json" | trim | nindent 4 }}

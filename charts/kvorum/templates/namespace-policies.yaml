@@ -16,8 +16,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: unwatched.{{ $name }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -36,8 +35,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: watched.{{ $name }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -58,8 +56,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ $policy }}.{{ $name }}
-  labels:
-    {{- include "kvorum.labels" $ | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 spec:
   policyName: {{ $policy }}.{{ $name }}
   validationActions: [{{ $action }}]

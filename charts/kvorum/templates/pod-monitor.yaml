@@ -4,11 +4,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "kvorum.fullname" . }}
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    {{- with .Values.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podMonitor.labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -25,11 +21,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "kvorum.fullname" . }}-members
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    {{- with .Values.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podMonitor.labels) | nindent 2 }}
 spec:
   namespaceSelector:
     {{- if not (include "kvorum.watchesAll" .) }}

@@ -26,11 +26,7 @@ kind: PrometheusRule
 metadata:
   name: {{ include "kvorum.fullname" . }}
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    {{- with $values.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" $values.labels) | nindent 2 }}
 spec:
   groups:
     - name: {{ $group.name }}

@@ -9,8 +9,7 @@ kind: Role
 metadata:
   name: {{ $name }}
   namespace: {{ . | quote }}
-  labels:
-    {{- include "kvorum.labels" $ | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 rules:
   {{- include "kvorum.allRules" $ | nindent 2 }}
 ---
@@ -19,8 +18,7 @@ kind: RoleBinding
 metadata:
   name: {{ $name }}
   namespace: {{ . | quote }}
-  labels:
-    {{- include "kvorum.labels" $ | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -36,8 +34,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 rules:
   {{- include "kvorum.allRules" . | nindent 2 }}
 ---
@@ -45,8 +42,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $name }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -63,8 +59,7 @@ kind: Role
 metadata:
   name: {{ $name }}-own
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -86,8 +81,7 @@ kind: RoleBinding
 metadata:
   name: {{ $name }}-own
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -102,9 +96,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name }}-view
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-view: "true"
+  {{- include "kvorum.metadata" (dict "root" $ "labels" (dict "rbac.authorization.k8s.io/aggregate-to-view" "true")) | nindent 2 }}
 rules:
   - apiGroups: [kvorum.io]
     resources: ["*"]
@@ -114,10 +106,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name }}-edit
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
+  {{- include "kvorum.metadata" (dict "root" $ "labels" (dict "rbac.authorization.k8s.io/aggregate-to-edit" "true" "rbac.authorization.k8s.io/aggregate-to-admin" "true")) | nindent 2 }}
 rules:
   - apiGroups: [kvorum.io]
     resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores, etcdusers]

@@ -4,10 +4,5 @@ kind: ServiceAccount
 metadata:
   name: {{ include "kvorum.serviceAccount" . }}
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "kvorum.metadata" (dict "root" $ "annotations" .Values.serviceAccount.annotations) | nindent 2 }}
 {{- end }}

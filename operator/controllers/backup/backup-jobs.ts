@@ -9,6 +9,7 @@ import { isJobOf, findBackupJob, findBackupStore } from "./backup-observation.ts
 import { certificateSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 
 /** Creates a Job that works on an EtcdBackup's snapshot. If it was created before a crash, the existing Job is used. */
 export async function createBackupJob(
@@ -26,7 +27,7 @@ export async function createBackupJob(
     lacksBackupCertificate: !certificateSecret(dependencies, cluster, "Backup"),
   };
   const desired = backupJob({ backup, store, task, ...clusterInputs }, platform);
-  if (!(await createJob(dependencies, desired, (job) => isJobOf(job, backup))))
+  if (!(await createJob(dependencies, desired, inheritedFrom(cluster?.spec, store), (job) => isJobOf(job, backup))))
     throw new Error(`a Job ${desired.metadata.name} already exists and does not belong to this backup: delete it`);
 }
 

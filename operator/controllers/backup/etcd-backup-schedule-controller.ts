@@ -23,6 +23,8 @@ import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { createObject } from "../write-object.ts";
 
 /**
  * How often the archiver is polled, while it is archiving and at other times. Changes to its state cause no watch
@@ -84,8 +86,11 @@ export class EtcdBackupScheduleController {
   async #createBackup(desired: RequestedBackup): Promise<EtcdBackup | undefined> {
     const { client, informers } = this.#dependencies;
     const { namespace, name } = desired.metadata;
+    const cluster = informers.clusters.get(keyText({ namespace, name: desired.spec.clusterRef.name }));
+    const store = informers.stores.get(keyText({ namespace, name: desired.spec.storeRef.name }));
+    const inherited = inheritedFrom(cluster?.spec, store);
     try {
-      informers.backups.remember(await client.create(backupKind, desired));
+      informers.backups.remember(await createObject({ client }, backupKind, desired, inherited));
     } catch (error) {
       // The backup was created before a crash or by another operator, so use that one.
       if (!isFault(error, "AlreadyExists")) throw error;

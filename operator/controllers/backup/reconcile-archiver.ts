@@ -15,6 +15,8 @@ import { BY_CLUSTER } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
 import { ownObject } from "../own-object.ts";
 import { isRefusal } from "../step-refusal.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { applyObject } from "../write-object.ts";
 
 const STATE_TIMEOUT_MS = 3000;
 
@@ -50,7 +52,9 @@ export async function reconcileArchiver(
       return withRestoringReason(await fetchArchiverState(dependencies, inputs), inputs);
     const desired = archiverDeployment(inputs, dependencies.platform);
     const live = await findOwnedObject(dependencies, schedule, deploymentKind, desired.metadata);
-    await dependencies.applier.apply(deploymentKind, desired, live, { remember: () => undefined });
+    await applyObject(dependencies, deploymentKind, desired, inheritedFrom(inputs.cluster.spec, inputs.store), {
+      live,
+    });
     return await fetchArchiverState(dependencies, inputs);
   } catch (error) {
     const isForeign = error instanceof ForeignObjectError || error instanceof FormerObjectError;

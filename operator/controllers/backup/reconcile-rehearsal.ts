@@ -26,6 +26,7 @@ import { isRefusal } from "../step-refusal.ts";
 import { findBackupStore } from "./backup-observation.ts";
 import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 
 /** How often a rehearsal's Job is polled. Changes to the Job do not queue its schedule. */
 const JOB_POLL_MS = 3000;
@@ -127,7 +128,9 @@ async function startRehearsal(
   const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
   const desired = rehearsalJob({ schedule, cluster, store, backup, archive }, dependencies.platform);
   try {
-    if (await createJob(dependencies, desired, (job) => ownObject(schedule, job) !== undefined)) return undefined;
+    const inherited = inheritedFrom(cluster.spec, store);
+    if (await createJob(dependencies, desired, inherited, (job) => ownObject(schedule, job) !== undefined))
+      return undefined;
     return {
       reason: "ForeignObject",
       message: `a Job ${desired.metadata.name} exists that does not belong to this schedule: delete it`,

@@ -24,6 +24,8 @@ import type { ObjectsWithSecrets } from "../tls/observe-member-secrets.ts";
 import { usesTls } from "../tls/observe-tls.ts";
 import { ownObject } from "../own-object.ts";
 import { canSelectByServingLabel, desiredServingLabels } from "./serving-labels.ts";
+import { managedAccountName } from "../../resources/workload/service-account.ts";
+import { desiredInheritedUpdates } from "./inherited-updates.ts";
 
 /** The observed state, other than the spec, that the desired objects depend on. */
 export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
@@ -63,6 +65,7 @@ export function desiredObjects(
     minAvailable:
       minAvailable ?? Number(disruptionBudget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
     names,
+    usesManagedAccount: usesManagedAccount(objects),
     selectsIncarnation: pods.every(
       ({ pod }) =>
         pod.metadata.labels?.[LABELS.life] !== undefined || !belongsToIncarnation(pod, incarnationOf(cluster)),
@@ -87,6 +90,8 @@ export function desiredObjects(
       : undefined,
   });
   return [
+    // These come first, because an admission policy may reject any other update of an object that lacks its labels.
+    ...desiredInheritedUpdates(dependencies, cluster, objects),
     ...desiredServingLabels(cluster, objects, dependencies.clock.unixMs()),
     ...baseObjects,
     ...desiredClaimRecords(dependencies, cluster, objects, { tlsMode, isRestricted }),
@@ -108,6 +113,11 @@ function areMetricsOpen({ informers }: ControllerDependencies, cluster: EtcdClus
   // uses `in`.
   const rules = policy?.spec?.ingress ?? [];
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
+}
+
+function usesManagedAccount({ statefulSet, pods }: ObjectsWithSecrets): boolean {
+  const users = [statefulSet?.spec?.template, ...pods.map(({ pod }) => pod)];
+  return users.some((pod) => managedAccountName(pod) !== undefined);
 }
 
 function statefulSetState(set: StoredStatefulSet, { cause, lastCause, preserved }: TemplateChange): StatefulSetState {

@@ -6,6 +6,7 @@ import { memberObjectName } from "../../types/names.ts";
 import type { StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ownObject } from "../own-object.ts";
+import { managedAccountName } from "../../resources/workload/service-account.ts";
 
 /** The names of a cluster's ServiceAccount and PodDisruptionBudget. */
 export interface ObjectNames {
@@ -26,7 +27,7 @@ export function objectNames(
   const chooseName = (informer: Pick<Informer<KubeObject>, "get">): string =>
     hasObject(cluster, informer, name) ? name : memberObjectName(name);
   return {
-    account: set?.spec?.template.spec?.serviceAccountName ?? chooseName(informers.serviceAccounts),
+    account: managedAccountName(set?.spec?.template) ?? chooseName(informers.serviceAccounts),
     budget: chooseName(informers.disruptionBudgets),
   };
 }

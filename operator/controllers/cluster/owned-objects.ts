@@ -27,6 +27,10 @@ import { applyCertificate, certificateState, removeCertificate } from "../tls/ow
 import { ownSecret } from "../tls/certificate-secret.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { ownObject } from "../own-object.ts";
+import { inheritedFrom, withInheritedMetadata } from "../../resources/inherited-metadata.ts";
+import { applyObject } from "../write-object.ts";
+import { createClaim } from "./create-claim.ts";
+import { applyInheritedUpdate } from "./inherited-updates.ts";
 
 /** Compares one of a cluster's objects, as the cache holds it, with its desired state. */
 export function observeOwnedObject(
@@ -62,6 +66,8 @@ function objectState(
   cluster: EtcdCluster,
   desiredObject: DesiredObject,
 ): ClusterObject["state"] {
+  if (desiredObject.kind === "NewClaim") return "Different";
+  if (desiredObject.kind === "InheritedMetadata") return desiredObject.patches.length > 0 ? "Different" : "AsWanted";
   if (desiredObject.kind === "PersistentVolumeClaim") return desiredObject.growth ? "Different" : "AsWanted";
   if (desiredObject.kind === "ClaimRecord" || desiredObject.kind === "Pod")
     return desiredObject.patch ? "Unconfirmed" : "AsWanted";
@@ -75,10 +81,11 @@ function objectState(
   // Do not report a StatefulSet that has vanished during the observation as missing. It would be re-created with its
   // old claim template.
   if (!live) return desiredObject.kind === "StatefulSet" ? "AsWanted" : "Missing";
+  const desired = withInheritedMetadata(desiredObject.object, inheritedFrom(cluster.spec), live);
   // A terminating object needs no step: it must disappear before it can be re-created.
-  if (live.metadata.deletionTimestamp !== undefined || dependencies.applier.isApplied(kind, desiredObject.object, live))
+  if (live.metadata.deletionTimestamp !== undefined || dependencies.applier.isApplied(kind, desired, live))
     return "AsWanted";
-  return covers(live, desiredObject.object) ? "Unconfirmed" : "Different";
+  return covers(live, desired) ? "Unconfirmed" : "Different";
 }
 
 /**
@@ -96,7 +103,9 @@ export async function applyOwnedObject(
   desiredObject: DesiredObject,
 ): Promise<void> {
   const key = objectKey(cluster, desiredObject);
-  const { client, informers, applier } = dependencies;
+  const { client, informers } = dependencies;
+  if (desiredObject.kind === "NewClaim") return createClaim(dependencies, cluster, desiredObject.object);
+  if (desiredObject.kind === "InheritedMetadata") return applyInheritedUpdate(dependencies, cluster, desiredObject);
   if (desiredObject.kind === "Pod") {
     if (desiredObject.patch)
       informers.pods.remember(await client.mergePatch(podKind, key, desiredObject.patch, SHORT_CALL_LIMITS));
@@ -122,7 +131,8 @@ export async function applyOwnedObject(
   }
   // The caches hold only objects with the operator's label, so ask the API server whether the name is taken.
   const live = cached ?? (await findOwnedObject(dependencies, cluster, kind, key));
-  await applier.apply(kind, desiredObject.object, live, informer, "unchanged");
+  const target = { live, cache: informer, guard: "unchanged" } as const;
+  await applyObject(dependencies, kind, desiredObject.object, inheritedFrom(cluster.spec), target);
 }
 
 function objectKey({ metadata: { namespace } }: EtcdCluster, { name }: DesiredObject): ObjectKey {
@@ -136,7 +146,7 @@ interface KindCache {
 
 function cacheFor(
   { informers }: ControllerDependencies,
-  { kind }: Exclude<DesiredObject, { readonly kind: "Secret" | "Pod" }>,
+  { kind }: Exclude<DesiredObject, { readonly kind: "Secret" | "Pod" | "NewClaim" | "InheritedMetadata" }>,
 ): KindCache {
   switch (kind) {
     case "ServiceAccount":

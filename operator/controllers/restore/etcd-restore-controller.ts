@@ -21,6 +21,8 @@ import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { createObject } from "../write-object.ts";
 
 /** The polling interval of a waiting restore. Most changes cause a watch event, but a deadline that passes does not. */
 const POLL_MS = 15_000;
@@ -113,7 +115,7 @@ export class EtcdRestoreController {
     const { client, informers } = this.#dependencies;
     const desired = restoredCluster(restore, snapshot);
     try {
-      informers.clusters.remember(await client.create(clusterKind, desired));
+      informers.clusters.remember(await createObject({ client }, clusterKind, desired, inheritedFrom(desired.spec)));
     } catch (error) {
       if (isRefusal(error)) return this.#handleClusterRefusal(restore, error, error.fault.kind === "Invalid");
       // Either this restore created the cluster before a crash, or the cluster is unrelated. The next reconcile

@@ -12,6 +12,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 
 /**
  * Creates the Job that finds the latest backup in a store. It is one of two Jobs that inspect an EtcdRestore's source.
@@ -69,11 +70,9 @@ async function createSourceJob(
   const store = informers.stores.get(keyText({ namespace, name: storeName }));
   if (!store) throw new Error(`EtcdBackupStore ${storeName} no longer exists`);
   const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
-  await createJob(
-    dependencies,
-    sourceJob(restore, { task, store, cluster: live?.spec ?? template }, platform),
-    () => true,
-  );
+  const cluster = live?.spec ?? template;
+  const desired = sourceJob(restore, { task, store, cluster }, platform);
+  await createJob(dependencies, desired, inheritedFrom(cluster, store), () => true);
 }
 
 /** Deletes the Job that finds the latest backup. */

@@ -1,13 +1,21 @@
 import { SHORT_CALL_LIMITS } from "../../kube/api-call.ts";
 import { certificateKind, secretKind } from "../../kube/kinds.ts";
 import { isFault } from "../../kube/kube-error.ts";
-import { isIssuedFor, type CACertificateRequest } from "../../resources/tls/ca-certificate-request.ts";
+import {
+  caCertificateRequest,
+  isIssuedFor,
+  type CACertificateRequest,
+} from "../../resources/tls/ca-certificate-request.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { applyObject } from "../write-object.ts";
+import { keyText } from "../../kube/object-key.ts";
+import { ownObject } from "../own-object.ts";
 
 /**
  * Requests the cluster's CA certificate from cert-manager. Throws until cert-manager has stored the certificate in its
@@ -40,6 +48,13 @@ export async function requestCa(
   );
 }
 
+/** Updates the cluster's Certificate, if cert-manager has already issued its Secret. cert-manager updates that Secret. */
+export async function updateCaRequest(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+  const request = caCertificateRequest(cluster);
+  const secret = request && dependencies.informers.providedCAs.get(keyText(request.metadata));
+  if (request && ownObject(cluster, secret)) await applyRequest(dependencies, cluster, request);
+}
+
 async function applyRequest(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -54,7 +69,7 @@ async function applyRequest(
       { namespace, name },
       cluster.spec.bootstrap?.adopt === undefined ? undefined : cluster.metadata.name,
     );
-    await dependencies.client.apply(certificateKind, request, { force: live !== undefined, ...SHORT_CALL_LIMITS });
+    await applyObject(dependencies, certificateKind, request, inheritedFrom(cluster.spec), { live });
   } catch (error) {
     if (!isFault(error, "NotFound", "Forbidden")) throw error;
     const requirement = "spec.tls.issuerRef requires cert-manager and the chart value certManager.enabled";

@@ -19,6 +19,8 @@ import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
 import { ownObject } from "../own-object.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
+import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { createObject } from "../write-object.ts";
 
 /** The owner and the existing state of a certificate Secret. */
 export interface CertificateTarget {
@@ -70,7 +72,8 @@ export async function writeCertificate(
     return;
   }
   const object: CertificateSecret = { apiVersion: "v1", kind: "Secret", metadata, type: "kubernetes.io/tls", data };
-  informers.secrets.remember(await client.create(secretKind, object, SHORT_CALL_LIMITS));
+  const inherited = inheritedFrom(cluster.spec);
+  informers.secrets.remember(await createObject(dependencies, secretKind, object, inherited, SHORT_CALL_LIMITS));
 }
 
 async function caSecretData(

@@ -10,6 +10,10 @@ export type ObjectKind =
   /** The label by which the client Service selects a pod. */
   | "Pod"
   | "PersistentVolumeClaim"
+  /** The entries of `spec.inheritedMetadata` on the existing objects of one kind. */
+  | "InheritedMetadata"
+  /** A claim that the StatefulSet would create without those entries. */
+  | "NewClaim"
   /**
    * The annotations of a claim. They are applied separately from its size, so that a refused expansion does not block
    * them.

@@ -23,7 +23,7 @@ export function addBackup(program: Command, open: OpenSession): void {
     .option("--name <name>", "the name of the EtcdBackup (default: the cluster's name and the time)");
   addChangeFlags(command).action(async (cluster: string, flags: Flags) => {
     const session = await open();
-    await session.cluster(cluster);
+    const stored = await session.cluster(cluster);
     const metadata = session.key(flags.name ?? timestampedName(cluster, BACKUP_NAME_MAX));
     const spec = {
       clusterRef: { name: cluster },
@@ -31,6 +31,7 @@ export function addBackup(program: Command, open: OpenSession): void {
     };
     const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
     await makeChange(session, flags, {
+      cluster: stored,
       writes: [{ kind: backupKind, object }],
       progress: async () => backupProgress(await session.client.get(backupKind, metadata)),
     });

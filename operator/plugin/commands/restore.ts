@@ -68,15 +68,17 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   if (inPlaceCluster) requireActive(inPlaceCluster);
   const backup = await chooseBackup(session, name, flags);
   const { source, writes } = await buildRestoreSource(session, name, flags, backup);
+  const original = inPlaceCluster ?? (await findOriginalCluster(session, name, flags));
   const target = inPlaceCluster
     ? { clusterName: name, inPlace: true }
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
-        template: restoreTemplate(await findOriginalCluster(session, name, flags), backup, flags.size),
+        template: restoreTemplate(original, backup, flags.size),
       };
   const metadata = session.key(timestampedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
   await makeChange(session, flags, {
+    cluster: original,
     writes: [...writes, { kind: restoreKind, object }],
     ...(inPlaceCluster && { dataLossWarning: describeDataLoss(inPlaceCluster, flags.to ?? backup) }),
     progress: async () => withFlagAdvice(restoreProgress(await session.client.get(restoreKind, metadata))),

@@ -85,7 +85,7 @@ function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platfor
   ];
   const access = hasTls ? withCertificate(baseAccess, metadata.name, "Backup") : baseAccess;
   const pod = storeJobPod(
-    { name: "archiver", command, access, cluster: cluster.spec, resources: jobResources(store) },
+    { name: "archiver", command, store, access, cluster: cluster.spec, resources: jobResources(store) },
     platform,
   );
   const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT_AND_PROBE }));

@@ -32,8 +32,8 @@ export interface BackupJobInputs {
 /**
  * Builds the Job that runs one task of a backup in its own pod, so that the task survives a restart of the operator.
  * The Job runs the operator's image regardless of the members' image, because its command belongs to the operator. The
- * pod connects only to the member and the store. It does not use the cluster's ServiceAccount, which may already be
- * deleted.
+ * pod connects only to the member and the store. It does not use the ServiceAccount that the operator creates for the
+ * cluster, which may already be deleted.
  */
 export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
   const { backup, task } = inputs;
@@ -59,20 +59,35 @@ export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
       ...jobLimits(task.purpose),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(inputs.store) } }, inputs.cluster),
-        spec: storeJobPod({ ...podInputs(inputs), resources: jobResources(inputs.store) }, platform),
+        spec: storeJobPod(
+          { ...podInputs(inputs), store: inputs.store, resources: jobResources(inputs.store) },
+          platform,
+        ),
       },
     },
   };
 }
 
-function podInputs({ backup, store, task, cluster, lacksBackupCertificate }: BackupJobInputs): StorePodInputs {
+function podInputs({
+  backup,
+  store,
+  task,
+  cluster,
+  lacksBackupCertificate,
+}: BackupJobInputs): Omit<StorePodInputs, "store"> {
   const access =
     task.purpose === "delete"
       ? storeAccess(store, "Write")
       : snapshotAccess(store, task.purpose === "verify" ? "Read" : "Write");
   if (task.purpose === "upload" && task.claim !== undefined) {
     const command = backupCommand(task, access);
-    return { name: task.purpose, command, access: withClaim(access, task.claim), ...(cluster && { cluster }) };
+    return {
+      name: task.purpose,
+      command,
+      access: withClaim(access, task.claim),
+      mountsMemberVolume: true,
+      ...(cluster && { cluster }),
+    };
   }
   if (task.purpose === "upload" && backup.spec.external) {
     const external = withExternal(access, backup.spec.external);

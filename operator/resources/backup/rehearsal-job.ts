@@ -85,7 +85,10 @@ function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   const { cluster, store, backup, archive } = inputs;
   const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
   const status = { valueFiles: usesValueFiles(cluster) };
-  const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec, status }, { store, key, sha256 }, platform);
+  // A rehearsal mounts no member's volume, so the store's IDs apply.
+  const podSecurityContext = store.spec.jobs?.podSecurityContext;
+  const spec = { ...cluster.spec, ...(podSecurityContext && { podSecurityContext }) };
+  const pod = restorePod({ metadata: cluster.metadata, spec, status }, { store, key, sha256 }, platform);
   const command = [
     OPERATOR_BINARY,
     "rehearse",

@@ -7,14 +7,23 @@ import type { Platform } from "../platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "../pod/pod-security.ts";
 import type { StoreAccess } from "./store-access.ts";
 
+/** The fields of a cluster's spec that apply to the pods of its Jobs. */
+export type JobSettings = Pick<
+  EtcdClusterTemplate,
+  "image" | "scheduling" | "podMetadata" | "podSecurityContext" | "serviceAccount" | "env"
+>;
+
 /** The inputs of a pod that accesses a store. */
 export interface StorePodInputs {
   /** The name of the pod's container. */
   readonly name: string;
   readonly command: readonly string[];
+  readonly store: EtcdBackupStore;
   readonly access: StoreAccess;
+  /** Whether the pod reads or writes a member's files, for which it needs the members' user and group IDs. */
+  readonly mountsMemberVolume?: boolean;
   /** The cluster's spec, if there is a cluster. The pod runs on the nodes that the members may run on. */
-  readonly cluster?: Pick<EtcdClusterTemplate, "image" | "scheduling">;
+  readonly cluster?: JobSettings;
   readonly resources?: Resources | undefined;
 }
 
@@ -37,14 +46,18 @@ export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
 export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec {
   const { name, command, access, cluster, resources = DEFAULT_RESOURCES } = inputs;
   const pullSecrets = cluster?.image.pullSecrets ?? [];
+  const { jobs } = inputs.store.spec;
+  const serviceAccountName = access.serviceAccountName ?? jobs?.serviceAccountName ?? cluster?.serviceAccount?.name;
+  const storeIds = inputs.mountsMemberVolume ? undefined : jobs?.podSecurityContext;
+  const env = [...(access.serviceAccountName === undefined ? [] : DISABLE_NODE_ROLE_ENV), ...(cluster?.env ?? [])];
   return {
-    ...(access.serviceAccountName !== undefined && { serviceAccountName: access.serviceAccountName }),
+    ...(serviceAccountName !== undefined && { serviceAccountName }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     // Each attempt runs in its own pod, so that its termination message can be read.
     restartPolicy: "Never",
     terminationGracePeriodSeconds: 10,
-    securityContext: podSecurity(platform),
+    securityContext: podSecurity(platform, storeIds ?? cluster?.podSecurityContext),
     ...(cluster && nodeConstraints(cluster.scheduling)),
     ...(pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [
@@ -53,7 +66,7 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
         image: platform.image,
         imagePullPolicy: cluster?.image.pullPolicy ?? "IfNotPresent",
         command,
-        ...(access.serviceAccountName !== undefined && { env: DISABLE_NODE_ROLE_ENV }),
+        ...(env.length > 0 && { env }),
         resources,
         securityContext: CONTAINER_SECURITY,
         terminationMessagePolicy: "FallbackToLogsOnError",

@@ -38,7 +38,7 @@ const INCARNATION_FLAG = "--cluster-uid=";
 export interface PreservedSettings {
   /** The source of the backend quota. By default, the quota is half of `spec.storage.size`, up to 8 GiB. */
   readonly quota?: Quota;
-  /** The name of the ServiceAccount. Defaults to the name that new clusters use. */
+  /** The name of the operator's ServiceAccount. Defaults to the name that new clusters use. */
   readonly serviceAccountName?: string;
   /** The members' TLS mode, which may be an intermediate step toward the mode in the spec. Defaults to Disabled. */
   readonly tlsMode?: TlsMode;
@@ -62,7 +62,10 @@ export function podTemplate(cluster: EtcdCluster, platform: Platform, preserved:
   const operatorMetadata = {
     labels: { ...clusterLabels(cluster.metadata.name), ...incarnationLabels(cluster) },
     // Without podMetadata, only the pod spec is hashed, so that the hash matches that of existing StatefulSets.
-    annotations: { [ANNOTATIONS.templateHash]: templateHash(userEntries ? [spec, userEntries] : spec) },
+    annotations: {
+      [ANNOTATIONS.templateHash]: templateHash(userEntries ? [spec, userEntries] : spec),
+      ...(cluster.spec.serviceAccount?.name !== undefined && { [ANNOTATIONS.providedAccount]: "true" }),
+    },
   };
   return { metadata: withPodMetadata(operatorMetadata, cluster.spec), spec };
 }
@@ -74,12 +77,12 @@ function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedS
   const certificates =
     layout === "PerMember" ? memberCertificatesVolume(metadata.name) : certificateVolume(metadata.name, "Members");
   return {
-    serviceAccountName: serviceAccountName ?? memberObjectName(metadata.name),
+    serviceAccountName: spec.serviceAccount?.name ?? serviceAccountName ?? memberObjectName(metadata.name),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     // Allows a leader to transfer leadership, and the last batch to be written to disk.
     terminationGracePeriodSeconds: 30,
-    securityContext: podSecurity(platform),
+    securityContext: podSecurity(platform, spec.podSecurityContext),
     ...memberPlacement(metadata.name, spec.scheduling),
     ...(pullSecrets && pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [memberContainer(cluster, platform, preserved)],
@@ -106,6 +109,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       ...POD_ENV,
       ...valueFilesEnvironment(preserved.valueFiles ?? false),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
+      ...(spec.env ?? []),
     ],
     ports: [
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },

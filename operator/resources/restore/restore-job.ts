@@ -27,6 +27,7 @@ import { usesValueFiles, valueFilesEnvironment } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
+import { seedVolumeAffinity } from "../pod/placement.ts";
 
 /** A snapshot to restore, and the store that holds it. */
 export interface RestoreSource extends StoredSnapshot {
@@ -61,7 +62,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
       }),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(source.store) } }, cluster.spec),
-        spec: pod,
+        spec: { ...pod, ...seedVolumeAffinity(cluster.spec.scheduling) },
       },
     },
   };
@@ -85,7 +86,10 @@ export function restorePod(
   const memberRequirements = memberResources(spec);
   const resources = jobResources(source.store) ?? memberRequirements;
   const command = fetchCommand(source, access);
-  const pod = storeJobPod({ name: FETCH_CONTAINER, command, access, cluster: spec, resources }, platform);
+  const pod = storeJobPod(
+    { name: FETCH_CONTAINER, command, store: source.store, access, cluster: spec, resources, mountsMemberVolume: true },
+    platform,
+  );
   const fetchedMount = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
   const dataMount = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
   const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };

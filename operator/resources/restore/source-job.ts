@@ -1,5 +1,4 @@
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
-import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { FIELD_MANAGER, LABELS, sourceJobName } from "../../types/names.ts";
 import { backupCommand, findCommand, type StoredSnapshot } from "../jobs/backup-commands.ts";
@@ -9,7 +8,7 @@ import { DATA_VOLUME } from "../storage/member-claim.ts";
 import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from "../jobs/store-access.ts";
-import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
+import { jobResources, storeJobPod, type JobSettings } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
 /**
@@ -33,7 +32,7 @@ export interface SourceJobInputs {
   readonly task: SourceTask;
   readonly store: EtcdBackupStore;
   /** The spec of the target cluster. The Job runs on the nodes that its members may run on. */
-  readonly cluster: Pick<EtcdClusterTemplate, "image" | "scheduling" | "podMetadata">;
+  readonly cluster: JobSettings;
 }
 
 /**
@@ -54,7 +53,7 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
   };
   const access = (purpose === "find" ? storeAccess : snapshotAccess)(store, "Read");
   const command = task.purpose === "find" ? findLatestCommand(restore, access) : verifyCommand(task, access);
-  const pod = storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform);
+  const pod = storeJobPod({ name: purpose, command, store, access, cluster, resources: jobResources(store) }, platform);
   const claimName = task.purpose === "check" ? task.claimName : undefined;
   // The scheduler honors the topology of every volume in a pod. The kubelet skips a volume that no container mounts.
   const targetVolumes = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];

@@ -84,8 +84,12 @@ export function claimTemplate(
  * Builds a member's claim as the StatefulSet would create it, for a volume that is populated before its pod exists. The
  * StatefulSet uses an existing claim of that name.
  */
-export function memberClaim(cluster: EtcdCluster, ordinal: number): Claim {
-  const { metadata, ...template } = claimTemplate(cluster, desiredClaimSettings(cluster));
+export function memberClaim(
+  cluster: EtcdCluster,
+  ordinal: number,
+  settings: ClaimSettings = desiredClaimSettings(cluster),
+): Claim {
+  const { metadata, ...template } = claimTemplate(cluster, settings);
   const { name, namespace } = cluster.metadata;
   return { ...template, metadata: { ...metadata, name: claimName(name, ordinal), namespace } };
 }

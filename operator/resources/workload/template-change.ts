@@ -12,6 +12,7 @@ import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "../storage/volume-size.ts";
 import { usesValueFiles } from "../pod/value-files.ts";
+import { managedAccountName } from "./service-account.ts";
 
 /** The fields of an existing StatefulSet that concern its pod template. */
 export interface ExistingStatefulSet {
@@ -54,7 +55,8 @@ export interface TemplateState {
 }
 
 /**
- * Compares the existing template with the one that the current spec produces. The ServiceAccount is always preserved.
+ * Compares the existing template with the one that the current spec produces. The name of the operator's
+ * ServiceAccount is always preserved.
  *
  * A different default quota alone does not change the template. The quota adjusts to the volume size (`diskBytes`) when
  * the pods restart for another reason. With `autoGrow`, and for smaller volumes, it adjusts immediately.
@@ -71,7 +73,8 @@ export function templateChange(
   const source = annotations[ANNOTATIONS.templateSource];
   const isSameSpec = source === undefined || matchesTemplateSource(cluster, source, tlsMode);
   const lastCause: RolloutCause = annotations[ANNOTATIONS.rolloutCause] === "Operator" ? "Operator" : "Spec";
-  const { serviceAccountName, containers = [] } = statefulSet.spec?.template.spec ?? {};
+  const { containers = [] } = statefulSet.spec?.template.spec ?? {};
+  const serviceAccountName = managedAccountName(statefulSet.spec?.template);
   const currentBytes = quotaFromCommand(containers[0]?.command ?? []);
   const grownBytes = grownQuotaBytes(cluster, diskBytes, currentBytes);
   const ceilingBytes = quotaCeilingBytes(cluster, diskBytes);

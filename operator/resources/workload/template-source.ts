@@ -20,6 +20,8 @@ type UnhashedField =
   // `templateChange` separately compares whether the pods mount a policy. Its entries must restart nothing.
   | "limits"
   | "audit"
+  // The operator patches these entries into the running pods.
+  | "inheritedMetadata"
   // These do not affect the template.
   | "replicas"
   | "maintenance"
@@ -77,6 +79,7 @@ export function matchesTemplateSource(cluster: EtcdCluster, source: string, tlsM
  * existing StatefulSets unchanged.
  */
 function hashedFields(spec: EtcdClusterSpec): Record<Exclude<keyof EtcdClusterSpec, UnhashedField>, unknown> {
-  const { image, version, server, resources, scheduling, podMetadata } = spec;
-  return { image, version, server, resources, scheduling, podMetadata };
+  const { image, version, server, resources, scheduling, podMetadata, podSecurityContext, env } = spec;
+  const serviceAccount = spec.serviceAccount?.name;
+  return { image, version, server, resources, scheduling, podMetadata, podSecurityContext, env, serviceAccount };
 }

@@ -1,6 +1,6 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
 
-const LABEL_KEY = { type: "string", minLength: 1, maxLength: 317 } as const;
+export const LABEL_KEY = { type: "string", minLength: 1, maxLength: 317 } as const;
 const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
 /**
  * The maximum number of peers in a list. It limits the API server's cost for the validation rule that runs on each
@@ -12,7 +12,7 @@ const MAX_PEERS = 32;
  * The complete Kubernetes label selector. The API server drops any field that this schema omits, so a partial schema
  * could select more than the user intended.
  */
-const LABEL_SELECTOR = {
+export const LABEL_SELECTOR = {
   type: "object",
   "x-kubernetes-map-type": "atomic",
   properties: {

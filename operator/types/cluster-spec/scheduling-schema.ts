@@ -1,6 +1,7 @@
 import { NODE_AFFINITY } from "./node-affinity-schema.ts";
 import { QUANTITY, QUANTITY_PATTERN } from "../schema/quantity.ts";
 import type { Schema } from "../schema/schema.ts";
+import { POD_AFFINITY } from "./pod-affinity-schema.ts";
 
 const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
 
@@ -66,6 +67,15 @@ export const SCHEDULING = {
         "Anti-affinity between members. Preferred avoids placing two members on one node. Required leaves a pod pending instead. None sets no anti-affinity.",
       enum: ["Preferred", "Required", "None"],
       default: "Preferred",
+    },
+    additionalPodAffinity: {
+      ...POD_AFFINITY,
+      description: "Pods that the members run near, as in a pod's spec.affinity.podAffinity.",
+    },
+    additionalPodAntiAffinity: {
+      ...POD_AFFINITY,
+      description:
+        "Pods that the members avoid, as in a pod's spec.affinity.podAntiAffinity. The terms are added to the one that podAntiAffinity sets.",
     },
     topologySpread: {
       type: "array",

@@ -12,6 +12,9 @@ import { EXPOSURE_TLS_RULE, SERVICE } from "../cluster-spec/service-schema.ts";
 import { STORAGE } from "../cluster-spec/storage-schema.ts";
 import { TLS } from "../cluster-spec/tls-schema.ts";
 import { TAKE_OVER } from "../cluster-spec/takeover-schema.ts";
+import { ENV } from "../cluster-spec/env-schema.ts";
+import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
+import { MEMBER_SERVICE_ACCOUNT, POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
 
 /**
  * The maximum number of members in a cluster. Every write waits for a majority, so more members would only slow down
@@ -175,6 +178,10 @@ export const ETCD_CLUSTER_TEMPLATE = {
     resources: RESOURCES,
     scheduling: SCHEDULING,
     podMetadata: POD_METADATA,
+    inheritedMetadata: INHERITED_METADATA,
+    podSecurityContext: POD_SECURITY_CONTEXT,
+    serviceAccount: MEMBER_SERVICE_ACCOUNT,
+    env: ENV,
     disruption: DISRUPTION,
     service: SERVICE,
     access: ACCESS,

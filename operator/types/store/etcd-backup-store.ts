@@ -13,6 +13,8 @@ import {
   RELATIVE_PATH_RULE,
   SERVICE_ACCOUNT,
 } from "./store-schema.ts";
+import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
+import { POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
 
 const S3 = {
   type: "object",
@@ -154,6 +156,21 @@ const JOBS = {
       ...RESOURCES,
       description:
         "Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.",
+    },
+    inheritedMetadata: {
+      ...INHERITED_METADATA,
+      description:
+        "Labels and annotations for new Jobs, archivers and scheduled backups that inherit none from an EtcdCluster, such as those of an external etcd or a deleted cluster.",
+    },
+    podSecurityContext: {
+      ...POD_SECURITY_CONTEXT,
+      description:
+        "The user and group IDs of the Jobs, in place of the cluster's. A Job that mounts a member's volume keeps the cluster's IDs.",
+    },
+    serviceAccountName: {
+      ...SERVICE_ACCOUNT,
+      description:
+        "An existing ServiceAccount for the Jobs, in place of the cluster's. A serviceAccountName in s3 or azure takes precedence.",
     },
   },
 } as const satisfies Schema;

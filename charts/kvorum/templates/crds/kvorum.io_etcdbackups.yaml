@@ -5,6 +5,13 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+    {{- with omit (.Values.commonAnnotations | default dict) "helm.sh/resource-policy" }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- with .Values.commonLabels }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   name: etcdbackups.kvorum.io
 spec:
   group: kvorum.io

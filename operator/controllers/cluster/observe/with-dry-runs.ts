@@ -8,6 +8,7 @@ import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { claimName, policyConfigName } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
+import { inheritedFrom, withInheritedMetadata } from "../../../resources/inherited-metadata.ts";
 
 /**
  * Checks with dry runs whether the API server would accept replacements for the pods and claims that the planner may
@@ -48,7 +49,7 @@ export async function withDryRuns(
     const refusal = await replacementRefusal(
       client,
       claimKind,
-      memberClaim(cluster, observed.ordinal),
+      withInheritedMetadata(memberClaim(cluster, observed.ordinal), inheritedFrom(cluster.spec)),
       claimUsage(oldClaim),
     );
     return withRefusal(observed, `the new PVC ${oldClaim.metadata.name}`, refusal);

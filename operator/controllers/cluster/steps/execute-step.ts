@@ -16,6 +16,8 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
 import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
+import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { createObject } from "../../write-object.ts";
 
 /**
  * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
@@ -82,11 +84,11 @@ export async function executeStep(
       return outcome;
     }
     case "FinalBackup":
-      await requestBackup(dependencies, finalBackup(cluster, step.ordinal, step.purpose));
+      await requestBackup(dependencies, cluster, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");
       return DONE;
     case "BackUpSurvivor":
-      await requestBackup(dependencies, survivorBackup(cluster, step.ordinal, step.fromVolume));
+      await requestBackup(dependencies, cluster, survivorBackup(cluster, step.ordinal, step.fromVolume));
       await failpoint("after-back-up-survivor");
       return DONE;
   }
@@ -143,11 +145,12 @@ function seedStartedStatus({ status }: EtcdCluster): Pick<EtcdClusterStatus, "se
 
 async function requestBackup(
   { client, informers }: ControllerDependencies,
+  cluster: EtcdCluster,
   desired: RequestedBackup | undefined,
 ): Promise<void> {
   if (!desired) throw new StepError("cannot take the backup: the spec has no storeRef");
   try {
-    informers.backups.remember(await client.create(backupKind, desired));
+    informers.backups.remember(await createObject({ client }, backupKind, desired, inheritedFrom(cluster.spec)));
   } catch (error) {
     // The backup may already exist, from an attempt before a crash.
     if (!isFault(error, "AlreadyExists")) throw error;

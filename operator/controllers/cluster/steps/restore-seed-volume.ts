@@ -1,7 +1,6 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
-import { claimKind, jobKind } from "../../../kube/kinds.ts";
-import { isFault } from "../../../kube/kube-error.ts";
+import { jobKind } from "../../../kube/kinds.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import type {
   Step,
@@ -14,7 +13,7 @@ import { memberClaim } from "../../../resources/storage/member-claim.ts";
 import { restoreJob } from "../../../resources/restore/restore-job.ts";
 import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../../types/names.ts";
+import { ANNOTATIONS } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
@@ -26,6 +25,8 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { findRestoreJob } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
+import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { createClaim } from "../create-claim.ts";
 
 /** A step of restoring a backup into the volume of the seed, which is a cluster's first member. */
 export type SeedRestoreStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
@@ -51,7 +52,7 @@ export async function restoreSeedVolume(
 ): Promise<StepOutcome> {
   switch (step.kind) {
     case "CreateSeedClaim":
-      await createClaim(dependencies, cluster);
+      await createClaim(dependencies, cluster, memberClaim(cluster, 0));
       await failpoint("after-create-seed-claim");
       return DONE;
     case "CreateRestoreJob":
@@ -72,20 +73,6 @@ export async function restoreSeedVolume(
   }
 }
 
-async function createClaim({ client, informers }: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
-  const desired = memberClaim(cluster, 0);
-  try {
-    informers.claims.remember(await client.create(claimKind, desired));
-  } catch (error) {
-    // Either the operator created the claim before a crash, or the claim belongs to something else. The next reconcile
-    // determines which.
-    if (!isFault(error, "AlreadyExists")) throw error;
-    const existing = await client.find(claimKind, desired.metadata);
-    if (existing?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(existing);
-    else throw new ForeignObjectError(claimKind.kind, desired.metadata.name);
-  }
-}
-
 async function createRestoreJob(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
   const { informers, platform } = dependencies;
   const snapshot = seedSnapshot(cluster);
@@ -96,7 +83,7 @@ async function createRestoreJob(dependencies: ControllerDependencies, cluster: E
   const desired = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
   const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
-  if (!(await createJob(dependencies, desired, isOwned)))
+  if (!(await createJob(dependencies, desired, inheritedFrom(cluster.spec, store), isOwned)))
     throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
 }
 

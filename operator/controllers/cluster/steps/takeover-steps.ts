@@ -12,6 +12,8 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import { recordStatus } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
+import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { createObject } from "../../write-object.ts";
 
 const ANCHOR_NOTE =
   "Keeps the members running during a takeover, even if the EtcdCluster is deleted. The operator deletes it afterwards.";
@@ -37,7 +39,8 @@ export async function beginTakeOver(
     data: { purpose: ANCHOR_NOTE },
   };
   const anchor =
-    (await dependencies.client.find(configMapKind, key)) ?? (await dependencies.client.create(configMapKind, desired));
+    (await dependencies.client.find(configMapKind, key)) ??
+    (await createObject(dependencies, configMapKind, desired, inheritedFrom(cluster.spec)));
   if (!isOwnerless(name, anchor))
     throw new StepError(`a ConfigMap ${key.name} exists that does not belong to this cluster: delete it`);
   await recordStatus(dependencies, cluster, {

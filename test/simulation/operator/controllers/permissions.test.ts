@@ -25,6 +25,7 @@ const EXTRA_PERMISSIONS: Readonly<Record<string, string>> = {
   "delete core/serviceaccounts": "an adoption sets their owner, as for Services",
   "delete core/configmaps": "an adoption sets their owner, as for Services",
   "get batch/jobs": "a backup checks who owns an existing Job of the same name",
+  "patch batch/jobs": "a Job follows spec.inheritedMetadata (inherited-metadata.test.ts)",
   "patch core/secrets": "a certificate is renewed",
   "delete core/secrets": "a member has left, or no longer shares a certificate",
   "get core/persistentvolumeclaims": "a restore checks who owns an existing claim of the same name",

@@ -70,7 +70,7 @@ export class SimulatedJobs {
     const pod = this.#findPod(job);
     if (!pod) {
       const owner = { apiVersion: "batch/v1", kind: "Job", name, uid, controller: true };
-      const metadata = { name: `${name}-abcde`, labels: template.metadata.labels, ownerReferences: [owner] };
+      const metadata = { ...template.metadata, name: `${name}-abcde`, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
       return `a pod of ${name} is created`;
     }

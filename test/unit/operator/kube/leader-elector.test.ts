@@ -25,6 +25,7 @@ class Candidate {
       clock: this.clock,
       random: () => 0,
       lease,
+      leaseMetadata: { labels: { team: "a" } },
       identity,
       onAcquired: () => this.events.push("acquired"),
       onLost: (reason) => this.events.push(`lost: ${reason}`),
@@ -71,6 +72,17 @@ const holderInLease = () =>
   (harness.kube.store.find(leaseTarget)?.["spec"] as { holderIdentity: string } | undefined)?.holderIdentity;
 
 describe("an election", () => {
+  test("the Lease has the configured labels from its creation, and regains them with a renewal", async () => {
+    const labels: unknown[] = [];
+    harness.kube.store.onChange(({ object }) => labels.push(object.metadata.labels));
+    startCandidate("a");
+    await advanceTime(500);
+    const patch = { metadata: { labels: { team: null, tool: "b" } } };
+    harness.kube.store.mergePatch(leaseTarget, patch, { manager: "somebody", isStatus: false });
+    await advanceTime(5000);
+    expect([labels[0], labels.at(-1)]).toEqual([{ team: "a" }, { team: "a", tool: "b" }]);
+  });
+
   test("a single candidate is elected at once, and renews the Lease with one call every two seconds", async () => {
     const a = startCandidate("a");
     await advanceTime(0);

@@ -24,6 +24,12 @@ test("the key is generated once and then reused", async () => {
   expect(harness.kube.writes.length).toBe(1);
 });
 
+test("a new Secret has the operator's own labels and annotations", async () => {
+  const added = { labels: { team: "a" }, annotations: { owner: "b" } };
+  await harness.advanceUntilSettled(permitKey(harness.client(), "operator", generate, added));
+  expect(harness.kube.store.get(secretTarget).metadata).toMatchObject(added);
+});
+
 test("operators that start concurrently get the same key", async () => {
   const keys = await Promise.all([fetchKey(), fetchKey(), fetchKey()]);
   expect(new Set(keys).size).toBe(1);

@@ -216,6 +216,19 @@ describe("backup", () => {
 
 const restoreSpec = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
 
+test("a backup and a restore get the cluster's inherited labels, and a restored cluster gets its settings", async () => {
+  const spec = {
+    inheritedMetadata: { labels: { team: "a" } },
+    podSecurityContext: { runAsUser: 7 },
+    serviceAccount: { name: "b" },
+    env: [{ name: "TZ" }],
+  };
+  objects.patch("clusters", "x", { spec });
+  for (const command of ["backup x", "restore x"])
+    expect(parse((await run(`${command} --dry-run`)).stdout).metadata.labels).toEqual({ team: "a" });
+  expect((await restoreSpec("x")).template).toMatchObject(spec);
+});
+
 describe("restore", () => {
   test("copies the original cluster's limits and audit rules", async () => {
     const policy = { limits: [{ prefix: "/a/", keys: 1 }], audit: { rules: [{ operations: ["Admin"] }] } };
