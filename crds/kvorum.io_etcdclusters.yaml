@@ -1967,7 +1967,7 @@ spec:
                       maxLength: 63
                     takeOver:
                       type: object
-                      description: Joins a running etcd in this namespace, which must use plaintext for peers and clients, and replaces its members. Ignored if adopt is set.
+                      description: Joins a running etcd in this namespace, and replaces its members. If its peers use TLS, spec.tls.authoritySecretRef must name their CA. Ignored if adopt is set.
                       required:
                         - endpoints
                       properties:
@@ -2001,6 +2001,35 @@ spec:
                           default: password
                           maxLength: 253
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                        tlsSecretRef:
+                          type: object
+                          required:
+                            - name
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            name:
+                              type: string
+                              description: The name of the object, in the same namespace.
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                          description: A Secret with a client certificate for the etcd in tls.crt and tls.key, and the CAs of its client port in ca.crt, which defaults to the CA of spec.tls.authoritySecretRef. The cluster then accepts every client certificate from the CA that signed tls.crt, or from the CAs in the optional key client-ca.crt. The Secret needs the label kvorum.io/external-etcd=true.
+                        tlsServerName:
+                          type: string
+                          description: The DNS name or IP address that the etcd's certificate must have. Defaults to each endpoint's host.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9:][-A-Za-z0-9.:]*$
+                        peerCommonNames:
+                          type: array
+                          description: Common names of the etcd's peers, in addition to those of the certificates that its peer ports serve. If the etcd refuses the members' own name, they use the first one until the takeover ends.
+                          minItems: 1
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            maxLength: 253
+                            pattern: ^[A-Za-z0-9_*]([-A-Za-z0-9_ .:*@/]{0,251}[A-Za-z0-9_])?$
                         goal:
                           type: string
                           description: What follows the join. Hold keeps both sets of members. Finish removes each of the etcd's members once you have stopped it. GiveBack removes this cluster's members.
@@ -2233,6 +2262,7 @@ spec:
                         - Joining
                         - Holding
                         - Finishing
+                        - ReissuingCertificates
                         - Finished
                         - GivingBack
                         - GivenBack
@@ -2240,6 +2270,34 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The UID of the ConfigMap that also owns the cluster's objects during the takeover, so that they outlast a foreground deletion.
+                    tls:
+                      type: object
+                      description: What the operator has learned about the etcd's TLS. Absent if the etcd needs no certificates.
+                      properties:
+                        clientCAs:
+                          type: string
+                          description: The CAs of the etcd's clients, in PEM. The cluster trusts them until its CA is rotated.
+                          maxLength: 32768
+                        peerURLs:
+                          type: array
+                          description: The peer URLs of the etcd's members, if they use TLS.
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            maxLength: 4096
+                        peerNames:
+                          type: array
+                          description: The common names of the etcd's members, which the peer ports admit during the takeover.
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            maxLength: 4096
+                        commonName:
+                          type: string
+                          maxLength: 4096
+                          description: The common name of this cluster's members during the takeover, if the etcd refuses their own.
                     members:
                       type: array
                       description: The members that the etcd had at the start.
@@ -2573,8 +2631,8 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter: the names of its pods and Services are derived from it, such as NAME-0 and NAME-client"
-            - rule: "!(has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver) && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')"
-              message: "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver, keep tls.mode at Optional or Disabled, and do not set recovery"
+            - rule: "!(has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver) && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && (has(self.status.takeOver.tls) && has(self.status.takeOver.tls.peerURLs) ? self.spec.tls.mode != 'Disabled' && has(self.spec.tls.authoritySecretRef) : self.spec.tls.mode != 'Required'))"
+              message: "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver and tls.mode, and do not set recovery. If the etcd's peers use TLS, keep tls.authoritySecretRef and do not disable TLS. Otherwise do not require TLS"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
               message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
             - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))

@@ -1,10 +1,12 @@
 import { activeSigner, type ClusterCAs, type SigningCA } from "../plan/tls/ca-rotation.ts";
+import { CLIENT_CAS_KEY, inheritanceUpdate } from "./inherited-cas.ts";
 import { toCACertificate } from "./parse-leaf-certificate.ts";
 import {
   secretCertificate,
   CHAIN_KEY,
   ACTIVE_SINCE_KEY,
   caActiveSinceMs,
+  parsePemCertificates,
   validatePrivateKey,
   secretData,
   secretText,
@@ -22,7 +24,7 @@ const PREDECESSOR_KEYS = ["tls.crt", "tls.key", CHAIN_KEY, ACTIVE_SINCE_KEY, ANN
 
 /**
  * Builds the Secret data of a new CA that is not trusted yet. The data also includes the CA that currently signs, as
- * the previous CA.
+ * the previous CA. The CAs that a takeover left behind are retired with it.
  */
 export function successorCAData(
   next: Readonly<Record<string, string>>,
@@ -31,7 +33,8 @@ export function successorCAData(
 ): Readonly<Record<string, string>> {
   const signing = signingCAData(former, nowMs);
   const predecessorData = Object.fromEntries(PREDECESSOR_KEYS.map((key) => [`former-${key}`, signing?.[key] ?? ""]));
-  return { ...next, ...predecessorData, ...secretData({ [ANNOUNCING_KEY]: "true" }) };
+  const cleared = inheritanceUpdate(former, {}, false);
+  return { ...next, ...predecessorData, ...cleared, ...secretData({ [ANNOUNCING_KEY]: "true" }) };
 }
 
 /** Returns the entries to update in the CA Secret once all other Secrets trust the CA. */
@@ -57,7 +60,8 @@ export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | 
   const former = readPredecessor(caSecret);
   const certificate = secretCertificate(former);
   const canSign = certificate?.ca === true && validatePrivateKey(former, certificate) === undefined;
-  const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined };
+  const inherited = parsePemCertificates(secretText(caSecret, CLIENT_CAS_KEY) ?? "").map(toCACertificate);
+  const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined, inherited };
   clusterCAsCache.set(caSecret, cas);
   return cas;
 }

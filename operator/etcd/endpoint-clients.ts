@@ -36,9 +36,9 @@ export class EndpointClients implements MemberClients {
     return { clientFor: (...endpoints) => this.#getOrCreate(endpoints, tls) };
   }
 
-  /** Returns a view of the cache for members that require a password. */
-  withLogin(user: UserLogin): MemberClients {
-    return { clientFor: (...endpoints) => this.#getOrCreate(endpoints, undefined, user) };
+  /** Returns a view of the cache for members that may require a certificate, a password or both. */
+  withCredentials(tls: MemberTls | undefined, user: UserLogin | undefined): MemberClients {
+    return { clientFor: (...endpoints) => this.#getOrCreate(endpoints, tls, user) };
   }
 
   close(): void {

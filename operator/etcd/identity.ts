@@ -1,5 +1,5 @@
 import type { HexId } from "../types/hex-id.ts";
-import type { MemberSpace, PolicyReport } from "../types/cluster/running-member.ts";
+import type { MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
@@ -40,6 +40,7 @@ export interface Identity {
   readonly dataFormat?: number;
   readonly space?: MemberSpace;
   readonly policy?: PolicyReport;
+  readonly peerChecks?: readonly PeerCheck[];
 }
 
 /** The result of an identity request. `Unreachable` also covers a response that is not from a Kvorum member. */
@@ -114,6 +115,7 @@ function parseIdentity(text: string): Identity | undefined {
     dataFormat,
     space,
     policy,
+    peerChecks,
   } = parseJsonObject(text);
   const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!hasRequiredFields || !isOneOf(PHASES, phase) || !isOneOf(VOLUME_STATES, volume)) return undefined;
@@ -132,6 +134,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(Number.isSafeInteger(dataFormat) && { dataFormat: Number(dataFormat) }),
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
+    ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
   };
 }
 
@@ -142,6 +145,11 @@ function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, u
     ...(typeof error === "string" && { error }),
     ...(typeof committedBytes === "number" && { committedBytes }),
   };
+}
+
+function isPeerCheck(value: unknown): value is PeerCheck {
+  const { url, error = "" } = (value ?? {}) as Partial<PeerCheck>;
+  return typeof url === "string" && typeof error === "string";
 }
 
 function isMemberSpace(value: unknown): value is MemberSpace {

@@ -103,6 +103,16 @@ export async function removeMember(client: Client, memberId: HexId): Promise<Etc
   return result.ok || result.failure.kind === "NotFound" ? succeeded(undefined) : result;
 }
 
+/** Sets a member's peer URL. A member that is already removed counts as a success. */
+export async function updatePeerUrl(client: Client, memberId: HexId, peerUrl: string): Promise<EtcdResult<void>> {
+  const description = `changing the peer URL of member ${memberId}`;
+  const ID = parseHexId(memberId);
+  if (ID === undefined) return invalidIdFailure(description);
+  const call = client.cluster.memberUpdate({ ID, peerURLs: [peerUrl] }, { timeoutMs: CHANGE_TIMEOUT_MS });
+  const result = await toEtcdResult(description, call);
+  return result.ok || result.failure.kind === "NotFound" ? succeeded(undefined) : result;
+}
+
 /**
  * Transfers leadership to a voter. `leader` must connect only to the current leader, because no other member can
  * transfer leadership.

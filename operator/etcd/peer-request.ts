@@ -1,6 +1,6 @@
 import { Agent, request as requestHttp, type ClientRequest } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps, type RequestOptions } from "node:https";
-import { createSecureContext, type SecureContext } from "node:tls";
+import { createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 
 /**
@@ -21,6 +21,8 @@ export interface PeerRequestOptions {
   readonly timeoutMs: number;
   /** The client certificate and the trusted CAs for an https URL. */
   readonly tls?: ClientTls | undefined;
+  /** Receives the server's certificates in DER, leaf first. With this option, the request does not verify them. */
+  readonly inspectServer?: (chain: readonly Uint8Array[]) => void;
 }
 
 /** An HTTP response with any status code. */
@@ -46,11 +48,15 @@ export function withPeerTls(sendRequest: PeerRequest, tls: PeerRequestOptions["t
 }
 
 /** The network implementation of `PeerRequest`. It does not follow redirects. */
-export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls }) => {
+export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls, inspectServer }) => {
   return new Promise((resolve, reject) => {
     const headers = body === undefined ? {} : { "content-type": "application/json" };
     const method = body === undefined ? "GET" : "POST";
-    const request = createRequest(url, { method, headers }, tls);
+    const request = createRequest(url, { method, headers, ...(inspectServer && { rejectUnauthorized: false }) }, tls);
+    if (inspectServer)
+      request.once("socket", (socket) => {
+        socket.once("secureConnect", () => inspectServer(presentedChain(socket as TLSSocket)));
+      });
     request.once("response", (response) => {
       let text = "";
       response.setEncoding("utf8");
@@ -67,6 +73,12 @@ export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls }) => {
     request.end(body);
   });
 };
+
+function presentedChain(socket: TLSSocket): readonly Uint8Array[] {
+  const chain: Uint8Array[] = [];
+  for (let next = socket.getPeerX509Certificate(); next; next = next.issuerCertificate) chain.push(next.raw);
+  return chain;
+}
 
 function createRequest(url: string, options: RequestOptions, tls: PeerRequestOptions["tls"]): ClientRequest {
   if (!url.startsWith("https:")) return requestHttp(url, { ...options, agent });

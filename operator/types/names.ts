@@ -283,8 +283,8 @@ export function hostUrl(host: string, port: number, hasTls = false): string {
 }
 
 /** Returns the URL at which the other members reach a member. */
-export function peerUrl(cluster: ClusterAddress, ordinal: number): string {
-  return hostUrl(`${podName(cluster.name, ordinal)}.${peerHostSuffix(cluster)}`, PORTS.peer);
+export function peerUrl(cluster: ClusterAddress, ordinal: number, hasTls = false): string {
+  return hostUrl(`${podName(cluster.name, ordinal)}.${peerHostSuffix(cluster)}`, PORTS.peer, hasTls);
 }
 
 /** Returns the URL at which clients reach one specific member. */

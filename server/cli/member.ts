@@ -29,6 +29,7 @@ import { createMemberLogger } from "./io/member-logger.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
+import { peerChecker } from "../main/pod/peer-checks.ts";
 import { identityResponse } from "../main/pod/phase.ts";
 import { policyReporter } from "../main/pod/policy-report.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
@@ -64,6 +65,8 @@ interface SupervisedMember {
   readonly key: PermitKey;
   readonly peerSecurity: PeerSecurity;
   readonly healthUrl: ServerUrl | undefined;
+  /** The peer URLs that the pod tests while it waits for a permit. */
+  readonly checkedPeerUrls: readonly string[] | undefined;
 }
 
 /**
@@ -103,6 +106,7 @@ receives a permit that the operator has signed for this pod. On the peer port, G
 member's state, and POST /kvorum/v1/permit accepts a permit.
 
 The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on". KVORUM_POLICY_FILE sets --policy-file.
+While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and reports the results in its identity.
 
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
@@ -119,7 +123,8 @@ The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on". KVORU
       const logger = createMemberLogger(config);
       for (const { message, fields } of warnings) logger.warn(message, fields);
       const peerSecurity = PEER_SECURITY[pod.tls];
-      await superviseMember({ recipient, config, key, peerSecurity, healthUrl }, logger, onStep);
+      const checkedPeerUrls = process.env["KVORUM_CHECK_PEERS"]?.split(",");
+      await superviseMember({ recipient, config, key, peerSecurity, healthUrl, checkedPeerUrls }, logger, onStep);
     });
 }
 
@@ -128,7 +133,7 @@ The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on". KVORU
  * its client URLs, or is waiting for the operator.
  */
 async function superviseMember(
-  { recipient, config, key, peerSecurity, healthUrl }: SupervisedMember,
+  { recipient, config, key, peerSecurity, healthUrl, checkedPeerUrls }: SupervisedMember,
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
@@ -169,6 +174,7 @@ async function superviseMember(
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     const policyReport = policyReporter(policy);
+    const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);
     peerServer.serve(
       memberEndpointHandler({
         etcdVersion: config.compatibility.version,
@@ -178,6 +184,7 @@ async function superviseMember(
           progress: run.progress,
           dataFormat: run.dataFormat,
           policy: policyReport(),
+          peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),

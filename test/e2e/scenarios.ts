@@ -39,6 +39,7 @@ import { pause } from "./scenarios/pause.ts";
 import { pointInTime } from "./scenarios/point-in-time.ts";
 import { importEtcd, importOverAutoTls, importOverTls } from "./scenarios/import-etcd.ts";
 import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
+import { tlsTakeovers } from "./scenarios/take-over-tls-etcd.ts";
 import { takeovers } from "./scenarios/take-over-etcd.ts";
 import { recoverWithCrashedMembers } from "./scenarios/recover-with-crashed-members.ts";
 import { refusedRestart, unexpandedVolume } from "./scenarios/refuse-early.ts";
@@ -132,6 +133,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   importOverTls,
   importOverAutoTls,
   ...takeovers,
+  ...tlsTakeovers,
   otherTools,
   shrinkBehindService,
 ];

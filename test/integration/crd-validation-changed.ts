@@ -155,6 +155,21 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     "a takeover is in progress",
     { takeOver: { phase: "Holding" } },
   ),
+  ...[{ mode: "Disabled" }, { authoritySecretRef: null }].map((tls, index) =>
+    row(
+      `a takeover of peers with TLS that gets ${JSON.stringify(tls)}`,
+      cluster(
+        {
+          tls: { mode: "Required", authoritySecretRef: { name: "ca" } },
+          bootstrap: { takeOver: { endpoints: ["https://a:1"] } },
+        },
+        `taking-tls-${index}`,
+      ),
+      { spec: { tls } },
+      "keep tls.authoritySecretRef and do not disable TLS",
+      { takeOver: { phase: "Holding", tls: { peerURLs: ["https://a:2"] } } },
+    ),
+  ),
   row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP_ERROR),
   row(
     "another bucket",

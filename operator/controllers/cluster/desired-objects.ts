@@ -21,6 +21,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { memberData } from "../tls/leaf-data.ts";
 import { objectNames } from "./object-names.ts";
 import type { ObjectsWithSecrets } from "../tls/observe-member-secrets.ts";
+import { awaitsTakeOverChecks, secretsOfWrongCA } from "../tls/takeover-cas.ts";
 import { usesTls } from "../tls/observe-tls.ts";
 import { ownObject } from "../own-object.ts";
 import { canSelectByServingLabel, desiredServingLabels } from "./serving-labels.ts";
@@ -58,6 +59,8 @@ export function desiredObjects(
   const trustSource = hasCertificateFor(cluster, "Connection")
     ? certificateData(dependencies, cluster, "Connection")
     : memberData(dependencies, cluster)[0];
+  const isAwaitingChecks = awaitsTakeOverChecks(cluster, objects);
+  const hasCertificates = usesTls(cluster, objects) && !isAwaitingChecks;
   const baseObjects = buildClusterObjects(cluster, dependencies.platform, {
     statefulSet: statefulSet && templateChange && statefulSetState(statefulSet, templateChange),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
@@ -74,12 +77,12 @@ export function desiredObjects(
     isRestricted,
     areMetricsOpen: areMetricsOpen(dependencies, cluster),
     policyConfig,
-    unusedSecrets: secrets.unused,
+    unusedSecrets: isAwaitingChecks ? secretsOfWrongCA(dependencies, cluster) : secrets.unused,
     connection: {
       hasTls: tlsMode === "Required",
       ca: tlsMode === "Disabled" ? undefined : secretText(trustSource, "ca.crt"),
     },
-    tls: usesTls(cluster, objects)
+    tls: hasCertificates
       ? {
           isAcceptedByAllMembers: pods.every(({ pod }) => podTlsMode(pod) !== "Disabled"),
           hasCA: certificateData(dependencies, cluster, "Authority") !== undefined,

@@ -13,6 +13,7 @@ import { caExpiresSoon } from "../../certificates/provided-ca.ts";
 import { hasProvidedCa, isProvidedCaCurrent } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
+import { mustReplaceInheritedCA, takeOverCAUpdate } from "./takeover-cas.ts";
 import { writeCertificate } from "./write-certificate.ts";
 
 /** Compares one of a cluster's certificate Secrets with its desired state. */
@@ -25,7 +26,11 @@ export function certificateState(
   if (!secret) return "Missing";
   if (desired.providedSecret !== undefined)
     return isProvidedCertificateCurrent(dependencies, cluster, desired, secret.data) ? "AsWanted" : "Different";
-  if (desired.purpose === "Authority" && observeCa(dependencies, cluster).isAnnouncementComplete) return "Different";
+  const isCAChangeDue = (): boolean =>
+    observeCa(dependencies, cluster).isAnnouncementComplete ||
+    takeOverCAUpdate(cluster, secret.data) !== undefined ||
+    mustReplaceInheritedCA(cluster, secret.data);
+  if (desired.purpose === "Authority" && isCAChangeDue()) return "Different";
   if (hasProvidedCa(cluster, desired)) {
     const isCopied = isProvidedCaCurrent(dependencies, cluster, secret.data);
     return isCopied && !caExpiresSoon(secret.data, dependencies.clock.unixMs()) ? "AsWanted" : "Different";

@@ -2,7 +2,7 @@ import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "../../ce
 import type { SecretData } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { caCertificateRequest, isIssuedFor } from "../../resources/tls/ca-certificate-request.ts";
-import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
+import { caCertificate, type DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { issuedCAName, LABELS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
@@ -36,27 +36,28 @@ export function isProvidedCaCurrent(
 export async function importProvidedCA(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  desired: DesiredCertificate,
 ): Promise<Readonly<Record<string, string>>> {
   const request = caCertificateRequest(cluster);
   if (request) await requestCa(dependencies, cluster, request);
+  const problem = providedCAProblem(dependencies, cluster);
+  if (problem !== undefined) throw new UnfitSecretError(problem);
+  return copyProvidedCA(providedCAData(dependencies, cluster) ?? {}, dependencies.clock.unixMs());
+}
+
+/** Returns the reason why the provided CA is missing or unusable, or undefined if it is valid. */
+export function providedCAProblem(dependencies: Caches, cluster: EtcdCluster): string | undefined {
   const provided = providedCAData(dependencies, cluster);
   const secret = `Secret ${providedCASecretName(cluster)}`;
-  if (!provided) {
-    const label = `${LABELS.authorityOf}=${cluster.metadata.name}`;
-    throw new UnfitSecretError(`${secret} does not exist or lacks the label ${label}`);
-  }
-  const nowMs = dependencies.clock.unixMs();
-  const problem = validateProvidedCA(provided, desired, nowMs);
-  if (problem !== undefined) throw new UnfitSecretError(`${secret} cannot be used as the cluster's CA: ${problem}`);
-  return copyProvidedCA(provided, nowMs);
+  if (!provided) return `${secret} does not exist or lacks the label ${LABELS.authorityOf}=${cluster.metadata.name}`;
+  const problem = validateProvidedCA(provided, caCertificate(cluster), dependencies.clock.unixMs());
+  return problem && `${secret} cannot be used as the cluster's CA: ${problem}`;
 }
 
 /**
  * Returns the provided CA only if its Secret's label names the cluster. Permission to write an EtcdCluster must not
  * imply permission to sign with every key in the namespace.
  */
-function providedCAData({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
+export function providedCAData({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
   const { name, namespace } = cluster.metadata;
   const secret = informers.providedCAs.get(keyText({ namespace, name: providedCASecretName(cluster) }));
   if (secret?.metadata.labels?.[LABELS.authorityOf] !== name) return undefined;

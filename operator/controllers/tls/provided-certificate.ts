@@ -58,10 +58,10 @@ function findProblem({ clock }: Caches, cluster: EtcdCluster, desired: DesiredCe
  * Returns the provided certificate only if its Secret's label names the cluster. Permission to write an EtcdCluster
  * must not imply permission to copy every key in the namespace.
  */
-function findProvidedData(
+export function findProvidedData(
   { informers }: Caches,
   { metadata: { name, namespace } }: EtcdCluster,
-  { providedSecret = "" }: DesiredCertificate,
+  { providedSecret = "" }: Pick<DesiredCertificate, "providedSecret">,
 ): SecretData | undefined {
   const secret = informers.providedCertificates.get(keyText({ namespace, name: providedSecret }));
   return secret?.metadata.labels?.[LABELS.certificateOf] === name ? secret.data : undefined;

@@ -15,6 +15,7 @@ import { certificateData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { hasProvidedCa, importProvidedCA } from "./provided-ca.ts";
+import { mustReplaceInheritedCA, takeOverCAUpdate } from "./takeover-cas.ts";
 import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
 import { ownObject } from "../own-object.ts";
@@ -84,9 +85,12 @@ async function caSecretData(
 ): Promise<Readonly<Record<string, string>>> {
   if (observeCa(dependencies, cluster).isAnnouncementComplete)
     return announcementCompleteData(dependencies.clock.unixMs());
+  const update = takeOverCAUpdate(cluster, reusableData);
+  if (update) return update;
+  const currentCA = mustReplaceInheritedCA(cluster, reusableData) ? undefined : reusableData;
   const newData = hasProvidedCa(cluster, desired)
-    ? await importProvidedCA(dependencies, cluster, desired)
-    : await issuedData(dependencies, cluster, desired, reusableData);
+    ? await importProvidedCA(dependencies, cluster)
+    : await issuedData(dependencies, cluster, desired, currentCA);
   const isFirstCA =
     !reusableData && [...leafData(dependencies, cluster), ...inheritedData(dependencies, cluster)].length === 0;
   return isFirstCA ? newData : successorCAData(newData, reusableData, dependencies.clock.unixMs());

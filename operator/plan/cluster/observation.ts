@@ -1,7 +1,7 @@
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
-import type { RunningMember } from "../../types/cluster/running-member.ts";
+import type { PeerCheck, RunningMember } from "../../types/cluster/running-member.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
@@ -334,6 +334,8 @@ export interface Waiting {
   readonly memberId?: HexId;
   /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster ID. */
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
+  /** During the takeover of an etcd with peer TLS, the results of the pod's calls to that etcd. */
+  readonly peerChecks?: readonly PeerCheck[];
   readonly message?: string;
 }
 
@@ -401,11 +403,13 @@ export interface Member {
   /** Empty until the member has published its name. */
   readonly name: string;
   readonly isLearner: boolean;
+  /** Whether one of this cluster's members still has the https peer URL with which it joined an etcd. */
+  readonly hasTlsPeerUrl?: boolean;
   /** Only for a member that is not a pod of this StatefulSet. */
   readonly peerUrls?: readonly string[];
   readonly clientUrls?: readonly string[];
   /**
-   * Whether all of the member's peer URLs are plaintext URLs in this namespace. Set only during a takeover, for a
+   * Whether all of the member's peer URLs are URLs in this namespace. Set only during a takeover, for a
    * member that is not a pod of this StatefulSet.
    */
   readonly hasNamespacePeerUrls?: boolean;

@@ -1,3 +1,4 @@
+import type { TakeOverTls } from "../../types/cluster-spec/takeover-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
 
@@ -34,6 +35,7 @@ export type Step =
   | RecordSeedStarted
   | RecordClusterId
   | BeginTakeOver
+  | ResetPeerUrl
   | EndTakeOver
   | AddLearner
   | GrantJoin
@@ -200,6 +202,14 @@ export interface BeginTakeOver {
   readonly kind: "BeginTakeOver";
   readonly clusterId: HexId;
   readonly members: readonly { readonly id: HexId; readonly name: string; readonly clientURL: string }[];
+  readonly tls?: TakeOverTls;
+}
+
+/** Call MemberUpdate to give a member the ordinal's usual peer URL. */
+export interface ResetPeerUrl {
+  readonly kind: "ResetPeerUrl";
+  readonly memberId: HexId;
+  readonly ordinal: number;
 }
 
 /** Record in the status that the takeover has ended. */

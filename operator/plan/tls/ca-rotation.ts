@@ -27,6 +27,8 @@ export interface SigningCA extends CACertificate {
 export interface ClusterCAs {
   readonly current: SigningCA;
   readonly predecessor: SigningCA | undefined;
+  /** The CAs of the clients of an etcd that the cluster has taken over. They are trusted until the next rotation. */
+  readonly inherited?: readonly CACertificate[];
 }
 
 /** A Secret with the certificate of a member or a client. */
@@ -46,9 +48,11 @@ export type CaRotation = "Announcing" | "Introducing" | "Retiring";
  *    signs.
  * 3. Retiring: the new CA signs. The previous CA stays trusted until every certificate that it signed has expired.
  */
-export function caRotation({ current }: ClusterCAs, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
+export function caRotation(cas: ClusterCAs, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
+  const { current, inherited = [] } = cas;
   if (current.trustedSinceMs === Infinity) return "Announcing";
-  if (leaves.every(({ trusted }) => trusted.every(({ id }) => id === current.id))) return undefined;
+  const lasting = new Set([current, ...inherited].map(({ id }) => id));
+  if (leaves.every(({ trusted }) => trusted.every(({ id }) => lasting.has(id)))) return undefined;
   return nowMs < current.trustedSinceMs + CA_INTRODUCTION_MS ? "Introducing" : "Retiring";
 }
 
@@ -60,9 +64,10 @@ export function caRenewalMs(ca: Validity): number {
   return Math.max(twoThirdsMs(ca), ca.endMs - CERTIFICATE_LIFETIME_MS);
 }
 
-/** Checks whether a Secret trusts both the CA that signs now and the one that will sign next. */
+/** Checks whether a Secret trusts the CA that signs now, the one that will sign next, and the inherited ones. */
 export function trustsCurrentCAs(cas: ClusterCAs, { trusted }: Leaf, nowMs: number): boolean {
-  return [cas.current, activeSigner(cas, nowMs)].every(({ id }) => trusted.some((ca) => ca.id === id));
+  const needed = [cas.current, activeSigner(cas, nowMs), ...(cas.inherited ?? [])];
+  return needed.every(({ id }) => trusted.some((ca) => ca.id === id));
 }
 
 /** Checks whether it is time to record that all Secrets trust the new CA. */
@@ -138,7 +143,7 @@ export function trustBundle(
   const inUse = knownCAs.filter(
     ({ id, endMs }) => endMs > nowMs && (mayStillBeLoaded || activeLeaves.some(({ issuers }) => issuers.includes(id))),
   );
-  const all = [cas.current, ...inUse, activeSigner(cas, nowMs)];
+  const all = [cas.current, ...inUse, activeSigner(cas, nowMs), ...(cas.inherited ?? [])];
   return all.filter(({ id }, index) => all.findIndex((ca) => ca.id === id) === index);
 }
 

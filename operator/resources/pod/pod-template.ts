@@ -1,4 +1,5 @@
 import { isIncarnationOf, incarnationLabels, incarnationOf } from "../../types/cluster/incarnation.ts";
+import { sourcePeerNames, takeOverTls } from "../../types/cluster/takeover-state.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   ANNOTATIONS,
@@ -99,6 +100,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
   const { spec } = cluster;
   const hasTls = (preserved.tlsMode ?? "Disabled") !== "Disabled";
   const resources = memberResources(spec);
+  const sourceUrls = takeOverTls(cluster)?.peerURLs;
   const fallbackProbePort = hasTls ? "metrics" : "client";
   return {
     name: MEMBER_CONTAINER,
@@ -109,6 +111,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       ...POD_ENV,
       ...valueFilesEnvironment(preserved.valueFiles ?? false),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
+      ...(sourceUrls ? [{ name: "KVORUM_CHECK_PEERS", value: sourceUrls.join(",").replaceAll("$", "$$$$") }] : []),
       ...(spec.env ?? []),
     ],
     ports: [
@@ -137,6 +140,7 @@ function memberCommand(
   { quota, tlsMode = "Disabled", layout = "Shared", release = "v3.6" }: PreservedSettings,
 ): readonly string[] {
   const { metadata, spec } = cluster;
+  const peerNames = new Set([...allowedPeerNames(metadata.name), ...sourcePeerNames(cluster)]);
   return [
     "/kvorum/dist/bin/kvorum",
     "member",
@@ -147,7 +151,7 @@ function memberCommand(
     ...(hasHealthPort(spec) ? [`--health-port=${String(PORTS.health)}`] : []),
     ...tlsArguments(tlsMode, layout),
     "--",
-    ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${allowedPeerNames(metadata.name).join(",")}`]),
+    ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${[...peerNames].join(",")}`]),
     ...releaseArguments(release),
     ...serverArguments(spec, quota),
   ];

@@ -1,4 +1,5 @@
 import { providedSecretName } from "../../types/cluster/provided-secret.ts";
+import { borrowedCommonName } from "../../types/cluster/takeover-state.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   certificateSecretName,
@@ -41,7 +42,8 @@ export function certificateSubject({ commonName, isAnonymous = false }: DesiredC
 /** The default DNS domain of a Kubernetes cluster. */
 const CLUSTER_DOMAIN = "cluster.local";
 
-function memberCommonName(cluster: string): string {
+/** Returns the common name of a cluster's members. */
+export function memberCommonName(cluster: string): string {
   return `${MEMBER_NAME_PREFIX}${cluster}`;
 }
 
@@ -51,6 +53,12 @@ function memberCommonName(cluster: string): string {
  */
 export function allowedPeerNames(cluster: string): readonly string[] {
   return [memberCommonName(cluster), ROOT_USER];
+}
+
+/** Returns the certificate of a cluster's CA. */
+export function caCertificate({ metadata: { name, namespace } }: EtcdCluster): DesiredCertificate {
+  const secret = certificateSecretName(name, "Authority");
+  return { purpose: "Authority", secret, commonName: `Kvorum ${namespace}/${name}`, hosts: [], extraData: {} };
 }
 
 /**
@@ -63,7 +71,7 @@ export function clusterCertificates(
   { hasShared, ordinals }: MemberSecrets = { hasShared: true, ordinals: [] },
   domain = CLUSTER_DOMAIN,
 ): readonly DesiredCertificate[] {
-  const { name, namespace } = cluster.metadata;
+  const { name } = cluster.metadata;
   const buildCertificate = (
     purpose: CertificatePurpose,
     commonName: string,
@@ -79,12 +87,12 @@ export function clusterCertificates(
   // All members share one common name. It grants access to the peer ports, and running members accept no other name for
   // a member. The hosts identify the individual member.
   const memberCertificate = (secret: string, pod: string): DesiredCertificate =>
-    buildCertificate("Members", memberCommonName(name), {
+    buildCertificate("Members", borrowedCommonName(cluster) ?? memberCommonName(name), {
       secret,
       hosts: [...memberHosts(cluster, pod, domain), ...externalHosts],
     });
   const certificates = [
-    buildCertificate("Authority", `Kvorum ${namespace}/${name}`),
+    caCertificate(cluster),
     ...(hasShared ? [memberCertificate(certificateSecretName(name, "Members"), "*")] : []),
     ...ordinals.map((ordinal) => ({
       ...memberCertificate(memberSecretName(name, ordinal), podName(name, ordinal)),

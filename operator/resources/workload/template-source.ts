@@ -1,4 +1,5 @@
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
+import { takeOverTls } from "../../types/cluster/takeover-state.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { templateHash } from "./template-hash.ts";
@@ -42,11 +43,12 @@ export function templateSource(
   tlsMode: TlsMode = "Disabled",
 ): string {
   const { image, version, server, resources, scheduling, ...optionalFields } = hashedFields(spec);
-  // An in-place restore and each step of a TLS mode change count as spec changes too, so that their rollouts do not
-  // wait in the queue for operator upgrades.
+  // An in-place restore, each step of a TLS mode change and the end of a takeover count as spec changes too, so that
+  // their rollouts do not wait in the queue for operator upgrades.
   const transitions = [
     ...(status?.life === undefined ? [] : [status.life]),
     ...(tlsMode === "Disabled" ? [] : [tlsMode]),
+    ...(status && takeOverTls({ status })?.peerURLs ? ["TakeOver"] : []),
   ];
   const optionalValues = Object.values(optionalFields).filter((value) => value !== undefined);
   const specHash = templateHash([

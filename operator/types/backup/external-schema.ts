@@ -7,7 +7,8 @@ import type { FromSchema, Schema } from "../schema/schema.ts";
  */
 export const ENDPOINT_PATTERN = String.raw`^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}/?$`;
 
-const LABEL_RULE = "The Secret needs the label kvorum.io/external-etcd=true.";
+/** The sentence that ends the description of a Secret for an external etcd. */
+export const LABEL_RULE = "The Secret needs the label kvorum.io/external-etcd=true.";
 
 const SKIPS_VERIFICATION = "(has(self.insecureSkipTLSVerify) && self.insecureSkipTLSVerify)";
 

@@ -75,3 +75,9 @@ export interface PolicyReport {
   /** The sum of the byte quotas, including those of the tenants that currently have keys. */
   readonly committedBytes?: number;
 }
+
+/** The result of a waiting pod's call to a peer URL of the etcd that it is about to join. */
+export interface PeerCheck {
+  readonly url: string;
+  readonly error?: string;
+}

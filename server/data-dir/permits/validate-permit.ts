@@ -67,7 +67,9 @@ function validateInitialCluster(permit: Permit, { clusterUid, podName, peerUrl }
   const { mode, token, initialCluster } = permit;
   if (token !== clusterUid) return `the permit's token is ${token}: it must be the cluster's UID ${clusterUid}`;
   const ownEntries = initialCluster.filter(({ name }) => name === podName);
-  if (ownEntries.length !== 1 || ownEntries[0]?.peerUrls.join(",") !== peerUrl) {
+  // A member that joins an etcd with peer TLS has an https URL, because etcd chooses TLS by the scheme.
+  const allowedUrls = mode === "Join" ? [peerUrl, peerUrl.replace(/^http:/, "https:")] : [peerUrl];
+  if (ownEntries.length !== 1 || !allowedUrls.includes(ownEntries[0]?.peerUrls.join(",") ?? "")) {
     return `the permit's initialCluster must list ${podName} once, with the peer URL ${peerUrl}`;
   }
   if (mode === "Join") {

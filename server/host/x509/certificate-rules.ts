@@ -50,7 +50,7 @@ export function checkAllowedNames(
 }
 
 /** Returns the subject's common name. If there are several, it returns the last one, as Go does. */
-function readCommonName({ x509 }: Certificate): string {
+export function readCommonName({ x509 }: Pick<Certificate, "x509">): string {
   const { subject } = x509.toLegacyObject();
   // Despite its type, CN is an array if there are several common names, and undefined if there is none.
   return [(subject as Partial<PeerCertificate["subject"]> | undefined)?.CN ?? []].flat().at(-1) ?? "";

@@ -18,6 +18,8 @@ export function memberStartConfig(config: Config, { state, permit }: OwnerFile):
   return accepted({
     ...config,
     initialCluster: initialCluster.value,
+    initialAdvertisePeerUrls:
+      initialCluster.value.find(({ name }) => name === config.name)?.peerUrls ?? config.initialAdvertisePeerUrls,
     initialClusterToken: permit.token,
     initialClusterState: state === "granted" && permit.mode === "New" ? "new" : "existing",
   });

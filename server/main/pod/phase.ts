@@ -4,6 +4,7 @@ import type { Node } from "../../node/node.ts";
 import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
 import { ownerMember } from "../../data-dir/permits/permitted-member.ts";
 import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts";
+import type { PeerCheck } from "./peer-checks.ts";
 import type { SpaceReport } from "./space-report.ts";
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */
@@ -45,6 +46,8 @@ export interface IdentityResponse extends Pod {
   /** The format of the data directory, once the member has opened it. */
   readonly dataFormat?: number | undefined;
   readonly space?: SpaceReport | undefined;
+  /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */
+  readonly peerChecks?: readonly PeerCheck[] | undefined;
 }
 
 /**

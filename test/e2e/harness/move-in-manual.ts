@@ -6,18 +6,20 @@ import { allowsIngress } from "../../support/network-policy.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
-const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
+const MANUAL_PAGES = ["move-in", "takeover-tls"]
+  .map((page) => readFileSync(join(repositoryRoot, `docs/operator/${page}.md`), "utf8"))
+  .join("\n");
 
 /**
- * Returns the first code block in docs/operator/move-in.md that contains `text`. The example namespaces `shop` and
+ * Returns the first code block of the pages about moving in that contains `text`. The example namespaces `shop` and
  * `web` are replaced by the scenario's namespaces.
  */
 export function manualBlock(test, text) {
-  const blocks = Array.from(MANUAL_PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
+  const blocks = Array.from(MANUAL_PAGES.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
     block.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
   );
   const matchingBlock = blocks.find((block) => block.includes(text));
-  if (matchingBlock === undefined) throw new Error(`move-in.md has no code block with "${text}"`);
+  if (matchingBlock === undefined) throw new Error(`the manual has no code block with "${text}"`);
   return matchingBlock.replaceAll(/\bshop\b/g, test.namespace).replaceAll(/\bweb\b/g, `${test.namespace}-web`);
 }
 

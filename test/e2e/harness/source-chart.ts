@@ -4,6 +4,7 @@ import { generateKeyPairSync } from "node:crypto";
 export const ROOT = { name: "root", password: "a secret" };
 /** A second client port, for the scenarios with TLS. */
 export const TLS_PORT = 2389;
+const METRICS_PORT = 2381;
 
 const labels = {
   "app.kubernetes.io/name": "etcd",
@@ -64,8 +65,8 @@ function podSpec(source) {
     imagePullPolicy: "Never",
     args: etcdFlags(source),
     env: [{ name: "POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } }],
-    readinessProbe: { httpGet: { path: "/readyz", port: 2379 }, periodSeconds: 1 },
-    volumeMounts: ["data", "tls", "jwt"].map((name) => ({ name, mountPath: `/${name}` })),
+    readinessProbe: { httpGet: { path: "/readyz", port: METRICS_PORT }, periodSeconds: 1 },
+    volumeMounts: ["data", "tls", "peer", "jwt"].map((name) => ({ name, mountPath: `/${name}` })),
     securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
   };
   return {
@@ -73,36 +74,48 @@ function podSpec(source) {
     containers: [container],
     volumes: [
       { name: "tls", secret: { secretName: "server", optional: true } },
+      { name: "peer", secret: { secretName: "peer", optional: true } },
       { name: "jwt", secret: { secretName: "etcd-jwt-token" } },
     ],
   };
 }
 
+const CLIENT_TLS_FLAGS = [
+  "--cert-file=/tls/tls.crt",
+  "--key-file=/tls/tls.key",
+  "--trusted-ca-file=/tls/ca.crt",
+  "--client-cert-auth",
+];
+
 /**
- * The flags for each TLS mode. In the mode `secret`, etcd serves the certificate from the Secret `server` and requires
- * client certificates.
+ * The flags for each TLS mode. In the mode `secret`, etcd serves the certificate from the Secret `server` on a second
+ * port, and requires client certificates there. In the mode `mutual`, it requires certificates on the usual client port
+ * and on the peer port, which has the certificate from the Secret `peer`.
  */
 const TLS_FLAGS = {
   none: [],
   auto: ["--auto-tls"],
-  secret: [
-    "--cert-file=/tls/tls.crt",
-    "--key-file=/tls/tls.key",
-    "--trusted-ca-file=/tls/ca.crt",
-    "--client-cert-auth",
+  secret: CLIENT_TLS_FLAGS,
+  mutual: [
+    ...CLIENT_TLS_FLAGS,
+    ...CLIENT_TLS_FLAGS.map((flag) => flag.replace("--", "--peer-").replace("=/tls/", "=/peer/")),
   ],
 };
 
-function etcdFlags({ namespace, replicas, release, tls, tokens }) {
-  const url = (pod, port) => `http://${pod}.etcd-headless.${namespace}.svc.cluster.local:${port}`;
+function etcdFlags({ namespace, replicas, release, tls, tokens, flags }) {
+  const scheme = tls === "mutual" ? "https" : "http";
+  const secondUrl = ["none", "mutual"].includes(tls) ? "" : `,https://0.0.0.0:${TLS_PORT}`;
+  const url = (pod, port) => `${scheme}://${pod}.etcd-headless.${namespace}.svc.cluster.local:${port}`;
   const pods = Array.from({ length: replicas }, (_, ordinal) => `etcd-${ordinal}`);
   return [
     "--name=$(POD)",
     "--data-dir=/data/etcd",
-    `--listen-client-urls=http://0.0.0.0:2379${tls === "none" ? "" : `,https://0.0.0.0:${TLS_PORT}`}`,
+    `--listen-client-urls=${scheme}://0.0.0.0:2379${secondUrl}`,
+    `--listen-peer-urls=${scheme}://0.0.0.0:2380`,
+    `--listen-metrics-urls=http://0.0.0.0:${METRICS_PORT}`,
     ...TLS_FLAGS[tls],
-    "--listen-peer-urls=http://0.0.0.0:2380",
-    `--advertise-client-urls=${url("$(POD)", 2379)},http://etcd.${namespace}.svc.cluster.local:2379`,
+    ...flags,
+    `--advertise-client-urls=${url("$(POD)", 2379)},${scheme}://etcd.${namespace}.svc.cluster.local:2379`,
     `--initial-advertise-peer-urls=${url("$(POD)", 2380)}`,
     `--initial-cluster=${pods.map((pod) => `${pod}=${url(pod, 2380)}`).join(",")}`,
     "--initial-cluster-token=etcd-cluster-k8s",

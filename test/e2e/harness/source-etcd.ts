@@ -21,9 +21,10 @@ export const SOURCE_CREDENTIALS = { userSecretRef: { name: "etcd-root" }, passwo
 /**
  * Starts the source etcd, which is the existing etcd that a scenario imports or takes over. Installs upstream etcd 3.6
  * or 3.5 as the Helm release `etcd`, enables authentication, and copies the release's Secret as the manual describes.
- * Returns the addresses of the pods.
+ * Returns the addresses of the pods. With `tls: "mutual"`, `clientTls` holds the certificate of a client.
  */
-export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "none", tokens = "jwt" } = {}) {
+export async function startSourceEtcd(test, replicas, options = {}) {
+  const { release = "3.6", tls = "none", tokens = "jwt", flags = [], clientTls } = options;
   const isEtcd35 = release === "3.5";
   (isEtcd35 ? etcdWithV2 : etcdBinaries)();
   const image = await loadProgram(isEtcd35 ? "etcd-3.5" : "etcd");
@@ -37,6 +38,7 @@ export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "
     release,
     tls,
     tokens,
+    flags,
   }).entries())
     writeFileSync(join(chart.path, `templates/${index}.yaml`), stringify(object));
   await helm(test, "install", "etcd", chart.path);
@@ -47,7 +49,7 @@ export async function startSourceEtcd(test, replicas, { release = "3.6", tls = "
     "--timeout=110s",
   );
   const addresses = await podAddresses(test, "app.kubernetes.io/component=etcd,app.kubernetes.io/name=etcd");
-  const client = new Client({ endpoints: addresses.map((ip) => `http://${ip}:2379`) });
+  const client = new Client(connectionTo(addresses, clientTls));
   try {
     await waitUntil("etcd has a root user", () => client.auth.userAdd(ROOT));
     await client.auth.userGrantRole({ user: "root", role: "root" });
@@ -76,5 +78,10 @@ export async function podAddresses(test, selector) {
 
 /** Returns a client that logs in as root, without TLS. */
 export function rootClient(...addresses) {
-  return new Client({ endpoints: addresses.map((ip) => `http://${ip}:2379`), user: ROOT });
+  return new Client({ ...connectionTo(addresses), user: ROOT });
+}
+
+/** Returns the options of a client for these addresses, with TLS if `tls` is given. */
+export function connectionTo(addresses, tls?) {
+  return { endpoints: addresses.map((ip) => `${tls ? "https" : "http"}://${ip}:2379`), ...(tls && { tls }) };
 }

@@ -124,6 +124,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "Wait":
       return [];
     case "BeginTakeOver":
+    case "ResetPeerUrl":
     case "EndTakeOver":
       throw new Error("takeovers are simulated in controllers/takeover.test.ts");
     case "ApplyObject":

@@ -87,6 +87,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "None":
     case "Wait":
     case "BeginTakeOver":
+    case "ResetPeerUrl":
     case "EndTakeOver":
       return `${step.kind} ${reason}`;
     case "ScaleStatefulSet":

@@ -32,7 +32,7 @@ import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
 import { observeClaims } from "./observe-claims.ts";
 import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
-import { observeTakeOver, sourceClient } from "./observe-takeover.ts";
+import { observeTakeOver, sourceClient } from "../takeover/observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
@@ -86,7 +86,7 @@ export async function observeCluster(
   const clients = clusterClients(dependencies, cluster);
   const probes = await probePods(dependencies, cluster, objects, clients);
   const ownMemberList = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
-  const observedTakeover = await observeTakeOver(dependencies, cluster, ownMemberList);
+  const observedTakeover = await observeTakeOver(dependencies, cluster, objects, ownMemberList);
   const members = observedTakeover ? observedTakeover.members : ownMemberList;
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);

@@ -49,11 +49,17 @@ export async function probePod(
   if (result.kind !== "Identity") return result;
   if (result.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };
-  const { phase, volume, memberId, message, progress } = result.identity;
+  const { phase, volume, memberId, message, progress, peerChecks } = result.identity;
   const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   switch (phase) {
     case "Waiting":
-      return { kind: "Waiting", volume, ...reported, ...formerOwner(result.identity) };
+      return {
+        kind: "Waiting",
+        volume,
+        ...reported,
+        ...formerOwner(result.identity),
+        ...(peerChecks && { peerChecks }),
+      };
     case "Starting":
       return { kind: "Starting", ...reported, ...(progress !== undefined && { progress }) };
     case "Running": {
@@ -124,7 +130,9 @@ export function observedMembers(address: ClusterAddress, listed: readonly EtcdMe
   return listed.map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const ordinals = new Set(peerUrls.map((url) => ordinalOfPeerUrl(address, url)));
     const [ordinal] = ordinals.size === 1 ? ordinals : [];
-    return { id, name, isLearner, ordinal, ...(ordinal === undefined && { peerUrls, clientUrls }) };
+    if (ordinal === undefined) return { id, name, isLearner, ordinal, peerUrls, clientUrls };
+    const hasTlsPeerUrl = peerUrls.some((url) => url.startsWith("https:"));
+    return { id, name, isLearner, ordinal, ...(hasTlsPeerUrl && { hasTlsPeerUrl }) };
   });
 }
 

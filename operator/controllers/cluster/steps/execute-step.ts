@@ -11,7 +11,7 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { restoreSeedVolume, isSeedRestoreStep } from "./restore-seed-volume.ts";
 import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
 import { recordStatus } from "./record-status.ts";
-import { changeMembers, DONE, type StepOutcome } from "./member-steps.ts";
+import { changeMembers, DONE, type MemberStep, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
@@ -31,6 +31,11 @@ export async function executeStep(
 ): Promise<StepOutcome> {
   if (isSeedRestoreStep(step)) return restoreSeedVolume(dependencies, cluster, step, observed);
   if (isInPlaceRestoreStep(step)) return executeRestoreInPlace(dependencies, cluster, step);
+  if (isMemberStep(step)) {
+    const outcome = await changeMembers(dependencies, cluster, step, observed);
+    await failpoint(FAILPOINT_BY_STEP[step.kind]);
+    return outcome;
+  }
   switch (step.kind) {
     case "None":
     case "Wait":
@@ -69,20 +74,6 @@ export async function executeStep(
       return endTakeOver(dependencies, cluster, step, observed);
     case "GrantJoin":
       return permitJoin(dependencies, cluster, step, observed);
-    case "AddLearner":
-    case "Promote":
-    case "MoveLeader":
-    case "RemoveMember":
-    case "StartReplace":
-    case "FinishReplace":
-    case "EnableAuth":
-    case "DisableAuth":
-    case "Defragment":
-    case "DisarmNoSpace": {
-      const outcome = await changeMembers(dependencies, cluster, step, observed);
-      await failpoint(FAILPOINT_BY_STEP[step.kind]);
-      return outcome;
-    }
     case "FinalBackup":
       await requestBackup(dependencies, cluster, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");
@@ -99,13 +90,18 @@ const FAILPOINT_BY_STEP = {
   Promote: "after-promote",
   MoveLeader: "after-move-leader",
   RemoveMember: "after-remove-member",
+  ResetPeerUrl: "after-reset-peer-url",
   StartReplace: "after-start-replace",
   FinishReplace: "after-finish-replace",
   EnableAuth: "after-enable-auth",
   DisableAuth: "after-disable-auth",
   Defragment: "after-defragment",
   DisarmNoSpace: "after-disarm-no-space",
-} as const;
+} as const satisfies Record<MemberStep["kind"], string>;
+
+function isMemberStep(step: Step): step is MemberStep {
+  return step.kind in FAILPOINT_BY_STEP;
+}
 
 /**
  * Bootstraps a new cluster. It records the seed (the first member) in the status, and then sends that pod a permit, the

@@ -7,7 +7,8 @@ import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { HexId } from "../../../types/hex-id.ts";
-import { ordinalOfPod, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
+import { joiningPeerUrl } from "../../../types/cluster/takeover-state.ts";
+import { ordinalOfPod, podName } from "../../../types/names.ts";
 import { clusterPeers } from "../cluster-clients.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
@@ -26,7 +27,7 @@ export async function grantSeed(
   objects: ClusterObjects,
 ): Promise<void> {
   const ordinal = ordinalOfPod(cluster.metadata.name, pod) ?? 0;
-  const initialCluster = [initialMember(cluster.metadata, ordinal)];
+  const initialCluster = [initialMember(cluster, ordinal)];
   await send(
     dependencies,
     cluster,
@@ -49,7 +50,7 @@ export async function grantAdopt(
     memberId,
     etcdClusterId: clusterId,
     formerClusterUid: formerUid,
-    initialCluster: [initialMember(cluster.metadata, ordinal)],
+    initialCluster: [initialMember(cluster, ordinal)],
   };
   await send(dependencies, cluster, permit, objects);
 }
@@ -73,7 +74,7 @@ export async function grantJoin(
     memberId,
     etcdClusterId: clusterId,
     initialCluster: [
-      ...[...ordinals].toSorted((a, b) => a - b).map((ordinal) => initialMember(cluster.metadata, ordinal)),
+      ...[...ordinals].toSorted((a, b) => a - b).map((ordinal) => initialMember(cluster, ordinal)),
       ...members
         .filter(isProbedExternal)
         .map(({ id, name, peerUrls = [] }) => ({ name: name === "" ? id : name, peerUrls })),
@@ -92,8 +93,8 @@ function permitBase(
   return { clusterUid: incarnation, podName: pod, podUid, token: incarnation, issuedAt: timestamp(clock.unixMs()) };
 }
 
-function initialMember(cluster: ClusterAddress, ordinal: number): Permit["initialCluster"][number] {
-  return { name: podName(cluster.name, ordinal), peerUrls: [peerUrl(cluster, ordinal)] };
+function initialMember(cluster: EtcdCluster, ordinal: number): Permit["initialCluster"][number] {
+  return { name: podName(cluster.metadata.name, ordinal), peerUrls: [joiningPeerUrl(cluster, ordinal)] };
 }
 
 async function send(

@@ -8,6 +8,7 @@ import {
   promoteLearner,
   removeMember,
   replaceMember,
+  updatePeerUrl,
 } from "../../../etcd/member-operations.ts";
 import type {
   AddLearner,
@@ -19,9 +20,11 @@ import type {
   MoveLeader,
   Promote,
   RemoveMember,
+  ResetPeerUrl,
   StartReplace,
 } from "../../../plan/cluster/step.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { joiningPeerUrl } from "../../../types/cluster/takeover-state.ts";
 import { peerUrl } from "../../../types/names.ts";
 import { clusterClients } from "../cluster-clients.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
@@ -35,6 +38,7 @@ export type MemberStep =
   | Promote
   | MoveLeader
   | RemoveMember
+  | ResetPeerUrl
   | StartReplace
   | FinishReplace
   | EnableAuth
@@ -62,7 +66,7 @@ export async function changeMembers(
   const leader = (): Client => clients.clientFor(leaderEndpoint(observed));
   switch (step.kind) {
     case "AddLearner":
-      return toOutcome(await addLearner(anyVoter(), peerUrl(cluster.metadata, step.ordinal)));
+      return toOutcome(await addLearner(anyVoter(), joiningPeerUrl(cluster, step.ordinal)));
     case "Promote":
       return toOutcome(await promoteLearner(anyVoter(), step.memberId), (promotion) => promotion === "Promoted");
     case "MoveLeader":
@@ -74,6 +78,8 @@ export async function changeMembers(
       );
     case "RemoveMember":
       return toOutcome(await removeMember(anyVoter(), step.memberId));
+    case "ResetPeerUrl":
+      return toOutcome(await updatePeerUrl(anyVoter(), step.memberId, peerUrl(cluster.metadata, step.ordinal)));
     case "StartReplace":
       return toOutcome(await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal)));
     case "FinishReplace": {

@@ -28,7 +28,7 @@ const ANCHOR_NOTE =
 export async function beginTakeOver(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { clusterId, members }: BeginTakeOver,
+  { clusterId, members, tls }: BeginTakeOver,
 ): Promise<StepOutcome> {
   const { name, namespace } = cluster.metadata;
   const key = { namespace, name: takeoverAnchorName(name) };
@@ -45,7 +45,7 @@ export async function beginTakeOver(
     throw new StepError(`a ConfigMap ${key.name} exists that does not belong to this cluster: delete it`);
   await recordStatus(dependencies, cluster, {
     clusterID: clusterId,
-    takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members },
+    takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members, ...(tls && { tls }) },
   });
   await failpoint("after-latch-cluster");
   return DONE;

@@ -17,7 +17,8 @@ const MIN_ETCD_VERSION = "3.5.26";
  * small raises NOSPACE for the existing etcd too.
  */
 const MIN_QUOTA_TO_DB_SIZE_RATIO = 1.5;
-const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
+/** The remedy for an etcd that cannot be joined. */
+export const IMPORT_ADVICE = 'use "kubectl kvorum import" instead';
 
 type RunningSourceMember = Extract<SourceMember, { readonly kind: "Running" }>;
 
@@ -34,19 +35,22 @@ export function beginTakeOver(observation: Observation, takeOver: TakeOver): Dec
     members.map((member) => memberRefusal(observation, member)).find((problem) => problem !== undefined) ??
     takeOver.accessProblem ??
     versionRefusal(takeOver, running) ??
+    takeOver.tlsProblem ??
+    tlsModeRefusal(observation, takeOver) ??
     specRefusal(observation, takeOver, running);
   const [first] = running;
   if (refusal !== undefined || !first)
     return wait("TakeOverBlocked", `the takeover has not begun: ${refusal ?? "the etcd has no members"}`, RETRY_MS.pod);
   const memberRecords = running.map(({ id, name, clientUrl }) => ({ id, name, clientURL: clientUrl }));
   const message = `taking over cluster ${first.clusterId} from ${running.map(({ name }) => name).join(", ")}`;
-  return act({ kind: "BeginTakeOver", clusterId: first.clusterId, members: memberRecords }, "TakingOver", message);
+  const step = { kind: "BeginTakeOver", clusterId: first.clusterId, members: memberRecords } as const;
+  return act({ ...step, ...(takeOver.tls && { tls: takeOver.tls }) }, "TakingOver", message);
 }
 
 function memberRefusal({ cluster }: Observation, member: Member): string | undefined {
   const { name, isLearner, peerUrls = [], hasNamespacePeerUrls } = member;
   if (hasNamespacePeerUrls !== true)
-    return `${name} has the peer URL ${peerUrls.join(",")}, which is not a plain URL of a Service in this namespace: ${IMPORT_ADVICE}`;
+    return `${name} has the peer URL ${peerUrls.join(",")}, which is not the URL of a Service in this namespace: ${IMPORT_ADVICE}`;
   if (peerUrls.some((url) => ordinalOfPod(cluster.name, new URL(url).hostname.split(".")[0] ?? "") !== undefined))
     return `${name} has the name of one of this cluster's pods and volumes: give the EtcdCluster another name`;
   if (isLearner) return `${name} is a learner: promote or remove it`;
@@ -66,15 +70,24 @@ function versionRefusal({ release }: TakeOver, running: readonly RunningSourceMe
   return release === needed ? undefined : `set spec.server.compatibility to ${needed}, to match the etcd`;
 }
 
+function tlsModeRefusal({ cluster }: Observation, { hasTlsMode, hasAuth, tls }: TakeOver): string | undefined {
+  const { mode } = cluster.tls;
+  if (tls?.peerURLs)
+    return hasTlsMode && mode !== "Disabled"
+      ? undefined
+      : "set spec.tls.mode to Required, or to Optional for clients without TLS, because the etcd's peers use TLS";
+  if (!hasTlsMode || mode === "Required")
+    return "set spec.tls.mode to Optional, because the etcd's peers have no certificates";
+  return hasAuth === true && mode === "Disabled"
+    ? "set spec.tls.mode to Optional: the etcd has authentication enabled, and the operator logs in with a certificate"
+    : undefined;
+}
+
 function specRefusal(
   { cluster }: Observation,
   takeOver: TakeOver,
   running: readonly RunningSourceMember[],
 ): string | undefined {
-  if (!takeOver.hasTlsMode || cluster.tls.mode === "Required")
-    return "set spec.tls.mode to Optional, because the etcd's members have no certificates";
-  if (takeOver.hasAuth === true && cluster.tls.mode === "Disabled")
-    return "set spec.tls.mode to Optional: the etcd has authentication enabled, and the operator logs in with a certificate";
   const bytes = Math.ceil(MIN_QUOTA_TO_DB_SIZE_RATIO * Math.max(0, ...running.map(({ dbSize }) => dbSize)));
   if (takeOver.quotaBytes < bytes)
     return `the quota must be at least ${String(Math.ceil(bytes / 2 ** 20))}Mi, which is 1.5 times the etcd's database: raise spec.storage.size or spec.server.quotaBackendBytes`;

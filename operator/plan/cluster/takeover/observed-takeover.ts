@@ -1,5 +1,5 @@
 import type { HexId } from "../../../types/hex-id.ts";
-import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
+import type { TakeOverSpec, TakeOverTls } from "../../../types/cluster-spec/takeover-schema.ts";
 
 /**
  * An unfinished takeover, as requested by `spec.bootstrap.takeOver`. In a takeover, this cluster's members join a
@@ -19,6 +19,12 @@ export interface TakeOver {
   readonly quotaBytes: number;
   /** Whether `spec.tls.mode` is set explicitly. */
   readonly hasTlsMode: boolean;
+  /** The source's TLS: as checked before the takeover begins, and as recorded afterwards. */
+  readonly tls?: TakeOverTls;
+  /** Why the new members and the source would not trust each other. Set only before the takeover begins. */
+  readonly tlsProblem?: string;
+  /** The pods that still present the source's common name. Set only once the source has no members left. */
+  readonly podsWithBorrowedName?: readonly string[];
 }
 
 /** The state that a member of the source reports. */
@@ -35,7 +41,7 @@ export type SourceMember =
       readonly errors: readonly string[];
     }
   /**
-   * `Unusable`: the member refuses the login, or has no URL that the operator may call. `Silent`: the member does not
-   * respond.
+   * `Unusable`: the login or TLS fails, or the member has no URL that the operator may call. `Silent`: the member does
+   * not respond.
    */
   | { readonly kind: "Unusable" | "Silent"; readonly message: string };

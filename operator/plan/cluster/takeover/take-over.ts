@@ -5,12 +5,14 @@ import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, hasFreshVolume, currentLeader, memberName, podAt } from "../member-pod.ts";
 import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
 import { blockOnClusterIdMismatch } from "../membership/cluster-identity.ts";
+import { join } from "../membership/join.ts";
 import { holdsRemovedData } from "../membership/recycle.ts";
 import { repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
 import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
 import { steadyState } from "../steady-state.ts";
+import { awaitPeerChecks } from "./await-peer-checks.ts";
 import { beginTakeOver, sizeRefusal } from "./check-source.ts";
 import { endTakeOver, giveBack } from "./give-back.ts";
 import type { TakeOver } from "./observed-takeover.ts";
@@ -40,13 +42,28 @@ export function takeOver(observation: Observation): Decision | undefined {
     return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.recorded.operation);
   }
   const quorate = { ...observation, members };
-  if (request.goal === "Finish" && sourceMembers(observation).length === 0) return endTakeOver("Finished");
+  if (request.goal === "Finish" && sourceMembers(observation).length === 0) return finish(quorate, request);
   return (
     removeStopped(quorate, request) ??
     (shouldGiveBack
       ? { ...giveBack(quorate), takeOverPhase: "GivingBack" }
       : (joinSource(quorate) ?? afterJoin(quorate, request)))
   );
+}
+
+/**
+ * Ends a takeover once the source has no members left. The members first give up what they needed for the source's TLS.
+ * They must all present their own common name before the end, because a restarted pod then admits no other.
+ */
+function finish({ members }: QuorateObservation, { podsWithBorrowedName = [] }: TakeOver): Decision {
+  if (podsWithBorrowedName.length > 0) {
+    const message = `waiting for the kubelet to deliver a new certificate to ${podsWithBorrowedName.join(", ")}`;
+    return { ...wait("TakingOver", message, RETRY_MS.pod), takeOverPhase: "ReissuingCertificates" };
+  }
+  const member = members.find(({ hasTlsPeerUrl }) => hasTlsPeerUrl);
+  if (member?.ordinal === undefined) return endTakeOver("Finished");
+  const step = { kind: "ResetPeerUrl", memberId: member.id, ordinal: member.ordinal } as const;
+  return act(step, "TakingOver", `giving member ${member.id} its usual peer URL`);
 }
 
 /**
@@ -87,6 +104,11 @@ const JOIN_OVERRIDES: RuleOverrides = {
   grow: (observation) => tooFewReplicas(observation) ?? blockOnExternalRemoval(observation) ?? grow(observation),
   shrink,
   repair: (observation) => removeLostVoter(observation) ?? repair(observation),
+  join: (observation) => {
+    const decision = join(observation);
+    const checking = decision?.step.kind === "AddLearner" && awaitPeerChecks(observation, decision.step.ordinal);
+    return checking || decision;
+  },
 };
 
 function joinSource(observation: QuorateObservation): Decision | undefined {

@@ -1,4 +1,4 @@
-import { hash } from "node:crypto";
+import { hash, X509Certificate } from "node:crypto";
 import type { EtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
@@ -65,6 +65,12 @@ export class SimulatedMembers {
   readonly space = new SimulatedSpace();
   /** The members of an existing etcd that an EtcdCluster takes over, by host. */
   readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
+  /** The TLS of that etcd: the certificate that it serves, and the only common name that it accepts, if any. */
+  sourceTls: { certificate: X509Certificate; allowedName?: string } | undefined;
+  /** What waiting pods report about their calls to that etcd. */
+  peerChecks: readonly object[] | undefined;
+  /** Returns the certificate that a pod presents. */
+  podCertificate: (podName: string) => X509Certificate | undefined = () => undefined;
   /** The state that the archiver reports, if a test runs one. */
   archiverState: object | undefined;
   readonly #nowMs: () => number;
@@ -102,19 +108,23 @@ export class SimulatedMembers {
     const clients = {
       clientFor,
       withTls: () => ({ clientFor: secured }),
-      withLogin: () => ({ clientFor }),
+      withCredentials: (tls) => ({
+        clientFor: (...endpoints) => this.#client(endpoints, tls?.cert !== undefined),
+      }),
       close: () => {},
     };
     return clients as unknown as EndpointClients;
   }
 
   /** Handles a request to a pod's peer port. */
-  readonly requestPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerResponse> => {
+  readonly requestPeer = async (url: string, { body, tls, inspectServer }): Promise<PeerResponse> => {
     const { hostname, pathname } = new URL(url);
     if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
+    if (this.sourceTls && this.#sourceAt(hostname)) return this.#handshakeWithSource(tls, inspectServer);
     const process = this.processes.get(hostname);
     this.calls.push(pathname.split("/").at(-1) ?? "");
     if (!process) throw Object.assign(new Error(`connect ECONNREFUSED ${hostname}`), { code: "ECONNREFUSED" });
+    inspectServer?.([this.podCertificate(process.podName).raw]);
     switch (pathname) {
       case "/kvorum/v1/identity":
         return json(200, this.#identity(process));
@@ -126,6 +136,18 @@ export class SimulatedMembers {
         return json(404, {});
     }
   };
+
+  #handshakeWithSource({ cert }, inspectServer): PeerResponse {
+    const { certificate, allowedName } = this.sourceTls;
+    inspectServer([certificate.raw]);
+    if (!cert || (allowedName !== undefined && new X509Certificate(cert).subject !== `CN=${allowedName}`))
+      throw new Error("ssl/tls alert bad certificate");
+    return json(200, {});
+  }
+
+  #sourceAt(hostname: string) {
+    return [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`))?.[1];
+  }
 
   #identity(process: PodProcess): object {
     const { podName: name, podUid, clusterUid, disk } = process;
@@ -159,7 +181,7 @@ export class SimulatedMembers {
         volume: "Granted",
         ...permittedMember,
       };
-    return { ...base, phase: "Waiting", volume: "Empty" };
+    return { ...base, phase: "Waiting", volume: "Empty", peerChecks: this.peerChecks };
   }
 
   /** Returns the identity fields that describe the volume's former owner. An adopting cluster needs them. */
@@ -257,7 +279,7 @@ export class SimulatedMembers {
     const rpcMethod = <Request, Result>(name: string, handle: (member: TargetMember, request: Request) => Result) => {
       return async (request: Request): Promise<Result> => {
         this.calls.push(name);
-        const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint) ?? [])[0];
+        const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint, hasCertificate) ?? [])[0];
         if (!member) throw new RpcError(Code.UNAVAILABLE, `no connection to ${endpoints.join(", ")}`);
         // As in etcd, a read needs a leader before its credentials are checked.
         if (isRoot || !member.raft.isAuthEnabled) return handle(member, request);
@@ -292,6 +314,9 @@ export class SimulatedMembers {
         memberPromote: rpcMethod("memberPromote", ({ raft }, { ID }: { readonly ID: bigint }) =>
           requireLeader(raft, () => raft.promote(hexId(ID))),
         ),
+        memberUpdate: rpcMethod("memberUpdate", ({ raft }, { ID, peerURLs: [url] }) =>
+          requireLeader(raft, () => void Object.assign(raft.find(hexId(ID)), { peerUrl: url })),
+        ),
         memberRemove: rpcMethod("memberRemove", ({ raft }, { ID }: { readonly ID: bigint }) =>
           requireLeader(raft, () => raft.remove(hexId(ID))),
         ),
@@ -318,10 +343,10 @@ export class SimulatedMembers {
     };
   }
 
-  #memberAt(endpoint: string): TargetMember | undefined {
+  #memberAt(endpoint: string, hasCertificate: boolean): TargetMember | undefined {
     const { hostname } = new URL(endpoint);
-    const [, sourceMember] =
-      [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`)) ?? [];
+    const sourceMember = this.#sourceAt(hostname);
+    if (sourceMember && this.sourceTls && !hasCertificate) return undefined;
     if (sourceMember) return { ...sourceMember, release: "v3.6", quotaBytes: 2 ** 31 };
     const process = this.processes.get(hostname);
     const raft = process && this.rafts.get(process.clusterUid);

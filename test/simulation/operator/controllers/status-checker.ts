@@ -46,7 +46,9 @@ function findMismatch({ objects, members }: Simulation, { metadata, spec, status
   const isServing = [...members.rafts].some(
     ([incarnation, raft]) => incarnation.startsWith(metadata.uid) && raft.isQuorate,
   );
-  if (isTrue(conditions, "Available") !== isServing)
+  // Until one of its own members has joined, a cluster that takes over an etcd has no endpoint that serves.
+  const isBeforeJoin = members.source.size > 0 && ready === 0;
+  if (isTrue(conditions, "Available") !== isServing && !isBeforeJoin)
     return `Available, while the members ${isServing ? "" : "do not "}serve`;
   const isReportedDone = findCondition(conditions, "Progressing")?.reason === "AsWanted";
   const claims = objects.list("claims").filter(({ metadata: { labels, deletionTimestamp } }) => {

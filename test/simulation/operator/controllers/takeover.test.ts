@@ -148,11 +148,7 @@ describe("a takeover", () => {
   });
 
   test.each([
-    [
-      "peers with TLS",
-      { scheme: "https" },
-      'not a plain URL of a Service in this namespace: use "kubectl kvorum import"',
-    ],
+    ["peers with TLS, and no CA", { scheme: "https" }, 'Without that key, use "kubectl kvorum import" instead'],
     [
       "a source in another namespace",
       { bootstrap: { takeOver: { endpoints: ["http://etcd.other.svc:2379"] } } },
@@ -185,7 +181,9 @@ test.each([
   ["http://10.0.0.1:2379", undefined],
   ["http://[::1]:2379", undefined],
   ["http://localhost:2379", undefined],
-  ["https://etcd:2379", undefined],
+  ["https://etcd:2379", "https://etcd.ns.svc:2379"],
+  ["https://etcd.other.svc:2379", undefined],
+  ["unix://etcd:2379", undefined],
 ])("the operator resolves %s to %s", (url, normalized) => {
   expect(namespaceUrl(url, "ns")).toBe(normalized);
 });

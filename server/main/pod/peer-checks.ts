@@ -1,0 +1,44 @@
+import { nodeClock } from "../../host/node-clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { PeerClient } from "../../transport/peer-client.ts";
+import { peerClientTls, type PeerTlsSettings } from "../listeners/peer-tls.ts";
+
+/** Long enough for etcd to look up the caller's address and each name in its certificate. */
+const TIMEOUT_MS = 10_000;
+
+/** The result of one call to a peer URL. */
+export interface PeerCheck {
+  readonly url: string;
+  readonly error?: string;
+}
+
+/**
+ * Returns a function that reports whether this pod can call the given peer URLs with its certificate. Each use returns
+ * the latest results, and starts new calls unless some are running. The results are empty until the first calls end.
+ */
+export function peerChecker(urls: readonly string[], tls: PeerTlsSettings, logger: Logger): () => readonly PeerCheck[] {
+  let results: readonly PeerCheck[] = [];
+  let isRunning = false;
+  const connect = peerClientTls(tls, logger);
+  const check = async (url: string): Promise<PeerCheck> => {
+    // A new client opens a new connection, so that both sides verify the certificates again.
+    const client = new PeerClient({ tls: connect, clock: nodeClock, dialTimeoutMs: TIMEOUT_MS });
+    try {
+      await client.call({ method: "GET", url, path: "/version", headers: {}, timeoutMs: TIMEOUT_MS });
+      return { url };
+    } catch (error) {
+      return { url, error: (error as Error).message };
+    } finally {
+      client.close();
+    }
+  };
+  const refresh = async (): Promise<void> => {
+    isRunning = true;
+    results = await Promise.all(urls.map(check));
+    isRunning = false;
+  };
+  return () => {
+    if (!isRunning) void refresh();
+    return results;
+  };
+}

@@ -1,0 +1,158 @@
+import { X509Certificate } from "node:crypto";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { etcdCluster } from "../../../support/operator-objects.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/source-certificates.ts";
+import { isClusterHealthy } from "./scenarios.ts";
+import { Simulation } from "./simulation.ts";
+
+const PEER_URL = "https://etcd-0.etcd.ns.svc.cluster.local:2380";
+const [peerCA, clientCA] = [await createSourceCA("peers"), await createSourceCA("clients")];
+const peer = await issueFrom(peerCA, "CN=etcd", ["*.etcd.ns.svc.cluster.local"]);
+const root = await issueFrom(clientCA, "CN=root");
+
+let simulation;
+let raft;
+const phase = () => simulation.cluster().status?.takeOver?.phase;
+const ready = () => findCondition(simulation.cluster().status?.conditions, "Ready");
+const waitForPhase = (expected) => simulation.runUntil(`it is ${expected}`, () => phase() === expected);
+const waitUntilBlocked = () => simulation.runUntil("it is blocked", () => ready()?.reason === "TakeOverBlocked");
+const patchSpec = (spec) => simulation.objects.patch("clusters", "x", { spec });
+const secret = (name) => simulation.objects.get("secrets", name).data;
+const trustedNames = (name) => secretTrustedCAs(secret(name)).map(({ subject }) => subject.slice(3, 10).trim());
+const memberCertificate = (pod) => secretCertificate(secret(`x-kvorum-member-${pod.at(-1)}`));
+const admittedNames = () =>
+  simulation.objects
+    .list("pods")
+    .map(({ spec }) => spec.containers[0].command.find((flag) => flag.includes("allowed-cn")).split("=")[1]);
+
+function createSecret(name, labels, data) {
+  simulation.objects.create("secrets", { metadata: { name, namespace: "ns", labels }, data });
+}
+
+/** Starts an etcd whose peers and clients have different CAs, and requests its takeover with the given CA. */
+function requestTakeover(ca = peerCA, allowedName?) {
+  createSecret("ca", { "kvorum.io/authority-of": "x" }, tlsSecretData(ca));
+  createSecret("client", { "kvorum.io/external-etcd": "true" }, tlsSecretData(root, clientCA));
+  const takeOver = { endpoints: ["https://etcd:2379"], tlsSecretRef: { name: "client" } };
+  const tls = { mode: "Required", authoritySecretRef: { name: "ca" } };
+  simulation.objects.create("clusters", etcdCluster({ replicas: 2, tls, bootstrap: { takeOver } }));
+  raft = simulation.members.startSource(simulation.cluster().metadata.uid, 1, "https");
+  simulation.members.sourceTls = { certificate: new X509Certificate(peer.certificate), allowedName };
+  simulation.members.peerChecks = [{ url: PEER_URL }];
+}
+
+function stopSource() {
+  patchSpec({ bootstrap: { takeOver: { goal: "Finish" } } });
+  for (const member of simulation.members.source.values()) member.isUp = false;
+}
+
+const waitUntilFinished = () =>
+  simulation.runUntil("it has finished", () => phase() === "Finished" && isClusterHealthy(simulation));
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+});
+afterEach(() => simulation.stop());
+
+test("the members borrow the peers' common name, and admit it until each presents its own", async () => {
+  requestTakeover(peerCA, "etcd");
+  await waitForPhase("Holding");
+  const borrowed = memberCertificate("x-0");
+  expect([borrowed.subject, borrowed.issuer]).toEqual(["CN=etcd", "CN=peers"]);
+  expect(raft.members.map(({ peerUrl }) => new URL(peerUrl).protocol)).toEqual(["https:", "https:", "https:"]);
+  simulation.members.podCertificate = (pod) => (pod === "x-0" ? borrowed : memberCertificate(pod));
+  stopSource();
+  await simulation.runUntil("one pod is left", () => ready().message.endsWith("a new certificate to x-0"));
+  expect([phase(), admittedNames()]).toEqual(["ReissuingCertificates", Array(2).fill("member of x,root,etcd")]);
+  simulation.members.podCertificate = memberCertificate;
+  await waitUntilFinished();
+  await simulation.settle({});
+  expect([memberCertificate("x-0").subject, admittedNames()]).toEqual([
+    "CN=member of x",
+    Array(2).fill("member of x,root"),
+  ]);
+  expect(raft.members.map(({ peerUrl }) => new URL(peerUrl).protocol)).toEqual(["http:", "http:"]);
+});
+
+test("the clients' CA stays trusted after the takeover, until the cluster has moved to its own CA", async () => {
+  requestTakeover();
+  await waitForPhase("Holding");
+  expect(memberCertificate("x-0").subject).toBe("CN=member of x");
+  stopSource();
+  await waitUntilFinished();
+  simulation.objects.delete("secrets", "client");
+  await simulation.settle({ bootstrap: null });
+  await simulation.advanceDays(500);
+  expect([trustedNames("x-kvorum-member-1"), simulation.cluster().status.tls.authorityChange]).toEqual([
+    ["peers", "clients"],
+    undefined,
+  ]);
+  await simulation.settle({ tls: { authoritySecretRef: null } });
+  expect([trustedNames("x-connection"), memberCertificate("x-0").issuer]).toEqual([
+    ["Kvorum", "peers", "clients"],
+    "CN=peers",
+  ]);
+  for (let renewal = 0; renewal < 3; renewal++) await simulation.advanceDays(250);
+  expect([trustedNames("x-connection"), trustedNames("x-kvorum-member-1")]).toEqual([["Kvorum"], ["Kvorum"]]);
+});
+
+test("a wrong CA is refused before any certificate is issued, so correcting it starts no rotation", async () => {
+  requestTakeover(clientCA);
+  await waitUntilBlocked();
+  expect(ready().message).toMatch(/has not begun: the new members would not trust the peer certificate of etcd-0/);
+  const secrets = simulation.objects.list("secrets").map(({ metadata }) => metadata.name);
+  expect([raft.membersCreated, secrets.filter((name) => name.startsWith("x-"))]).toEqual([1, []]);
+  simulation.objects.patch("secrets", "ca", { data: tlsSecretData(peerCA) });
+  await waitForPhase("Holding");
+  expect([memberCertificate("x-0").issuer, simulation.cluster().status.tls.authorityChange]).toEqual([
+    "CN=peers",
+    undefined,
+  ]);
+});
+
+test.each([
+  [
+    "cannot call the etcd",
+    [{ url: PEER_URL, error: "socket hang up" }],
+    "cannot call the etcd as a peer (socket hang up)",
+  ],
+  ["runs an older release", undefined, "x-0 runs a release that cannot join an etcd with TLS"],
+])("no learner is added while its pod %s", async (_problem, peerChecks, message) => {
+  requestTakeover();
+  simulation.members.peerChecks = peerChecks;
+  await waitUntilBlocked();
+  expect([ready().message, raft.membersCreated]).toEqual([expect.stringContaining(message), 1]);
+  simulation.members.peerChecks = [{ url: PEER_URL }];
+  await waitForPhase("Holding");
+});
+
+test("a member of the etcd that still runs is not removed when the client certificate is deleted", async () => {
+  requestTakeover();
+  await waitForPhase("Holding");
+  simulation.objects.delete("secrets", "client");
+  patchSpec({ bootstrap: { takeOver: { goal: "Finish" } } });
+  await simulation.advanceDays(0.01);
+  expect(raft.members).toHaveLength(3);
+  stopSource();
+  await waitUntilFinished();
+  expect(raft.members).toHaveLength(2);
+});
+
+test("a second attempt with another CA discards the certificates of the first", async () => {
+  requestTakeover();
+  await waitForPhase("Holding");
+  patchSpec({ bootstrap: { takeOver: { goal: "GiveBack" } } });
+  await waitForPhase("GivenBack");
+  const nextCA = await createSourceCA("next");
+  const { certificate } = await issueFrom(nextCA, "CN=etcd", ["*.etcd.ns.svc.cluster.local"]);
+  simulation.members.sourceTls = { certificate: new X509Certificate(certificate) };
+  simulation.objects.patch("secrets", "ca", { data: tlsSecretData(nextCA) });
+  patchSpec({ bootstrap: { takeOver: { goal: "Hold" } } });
+  await waitForPhase("Holding");
+  expect([memberCertificate("x-0").issuer, trustedNames("x-kvorum-operator")]).toEqual([
+    "CN=next",
+    ["next", "clients"],
+  ]);
+});
