@@ -23,24 +23,30 @@ export interface Step {
 }
 
 /**
- * Runs the steps in order, and continues after a failure. Reports each outcome as soon as it is known. Prints the total
- * counts on a separate last line, and sets a nonzero exit code if anything failed.
+ * Runs the steps in order, and continues after a failure. Reports each outcome as soon as it is known, unless a
+ * set-up step has failed, because later steps may then test an old build. Prints the total counts on a separate last
+ * line, and sets a nonzero exit code if anything failed.
  */
 export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outcome) => void): Promise<void> {
   const sum = { passed: 0, failed: 0 };
   const rows: string[] = [];
+  let isPrepared = true;
+  const report = (outcome: Outcome): void => {
+    if (isPrepared) onOutcome(outcome);
+  };
   for (const [index, step] of steps.entries()) {
     console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${step.command.join(" ")}`);
     const startMs = performance.now();
     const { code, output } = await runStep(step, (part) => {
-      if (step.parts) onOutcome({ ...part, name: `${step.name}/${part.name}` });
+      if (step.parts) report({ ...part, name: `${step.name}/${part.name}` });
     });
     const failed = code !== 0 && output.failed === 0 ? 1 : output.failed;
     const passed = output.passed + failed === 0 && step.isSetUp !== true ? 1 : output.passed;
     sum.passed += passed;
     sum.failed += failed;
     const seconds = Math.round((performance.now() - startMs) / 1000);
-    if (!step.parts) onOutcome({ name: step.name, passed, failed, seconds, missed: output.missed });
+    if (!step.parts) report({ name: step.name, passed, failed, seconds, missed: output.missed });
+    if (step.isSetUp && failed > 0) isPrepared = false;
     const verdict = failed === 0 ? "ok  " : "FAIL";
     rows.push(`${verdict} ${step.name}: ${String(passed)} passed, ${String(failed)} failed (${String(seconds)} s)`);
     console.log(rows.at(-1));
