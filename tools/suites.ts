@@ -35,6 +35,7 @@ export const SUITES = {
   "shared-control-planes": "test/integration/shared-control-planes.ts",
   sim: "tools/sim.ts",
   standstills: "test/integration/process-pauses.ts",
+  workflows: "tools/lint-workflows.ts",
 } as const;
 
 /**

@@ -36,6 +36,7 @@ const compat: readonly Step[] = [
   { name: "crd-validation", command: suite("crd-validation") },
   { name: "chart", command: suite("every-kubernetes") },
   { name: "alert-rules", command: suite("alerts", "--rules-only") },
+  { name: "workflows", command: suite("workflows") },
   { name: "etcd-common", command: suite("conformance") },
 ];
 

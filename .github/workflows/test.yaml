@@ -1,4 +1,4 @@
-# Runs the checks and the first test tier for each pull request. .ci/run runs the longer tiers.
+# Runs the checks, the first test tier and the long simulations for each pull request. .ci/run runs the longer tiers.
 name: test
 
 on:
@@ -28,3 +28,16 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npm test
+
+  simulations:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: npm ci
+      - run: npm run test:integration -- long-simulations

@@ -1,0 +1,62 @@
+# Weekly dependency updates. CONTRIBUTING.md says which of them need more than a review.
+version: 2
+
+updates:
+  - package-ecosystem: npm
+    directory: /
+    schedule:
+      interval: weekly
+    # The libraries are bundled into the product, so a compromised release should have time to be withdrawn.
+    cooldown:
+      default-days: 7
+    # A package joins the first group that matches. A major update outside these families gets its own pull request.
+    groups:
+      # The code generator and its runtime must match.
+      protobuf:
+        patterns: ["@bufbuild/*"]
+      # The exporter depends on exact versions of the SDK.
+      opentelemetry:
+        patterns: ["@opentelemetry/*"]
+      object-stores:
+        patterns: ["@aws-sdk/*", "@azure/*"]
+      linters:
+        patterns: ["oxlint*", "eslint-plugin-*", "prettier"]
+      minor-and-patch:
+        patterns: ["*"]
+        update-types: [minor, patch]
+    ignore:
+      # TypeScript 7 has no JavaScript API, which dependency-cruiser needs.
+      - dependency-name: typescript
+        versions: [">=7"]
+      # The pinned Node changes together with its checksums and the base image.
+      - dependency-name: kvorum-node
+      - dependency-name: node-bin-darwin-*
+      - dependency-name: node-darwin-*
+      - dependency-name: node-linux-*
+      - dependency-name: "@types/node"
+        update-types: ["version-update:semver-major"]
+      # A minor version sends a newer API version, which the Azurite in tools/azurite.ts must support first.
+      - dependency-name: "@azure/storage-blob"
+        update-types: ["version-update:semver-major", "version-update:semver-minor"]
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
+    cooldown:
+      default-days: 7
+    groups:
+      actions:
+        patterns: ["*"]
+
+  # A new digest needs only a review. A new version fails the tests until the pinned Node follows it.
+  - package-ecosystem: docker
+    directories: [/, /tools/demo]
+    schedule:
+      interval: weekly
+    groups:
+      base-image:
+        patterns: ["*"]
+    ignore:
+      - dependency-name: library/node
+        update-types: ["version-update:semver-major"]
