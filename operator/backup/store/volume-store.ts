@@ -171,12 +171,15 @@ export class VolumeStore implements ObjectStore {
   }
 }
 
+const ACCESS_ADVICE =
+  "give the pod's group write access to the volume, or set the store's spec.jobs.podSecurityContext.runAsUser to the user that wrote the backups";
+
 const DIAGNOSIS_BY_CODE: Readonly<Record<string, readonly [StoreFault, string]>> = {
   ENOENT: ["NotFound", "correct the key, or use another backup"],
   ENOTDIR: ["Invalid", "a file exists where a directory is expected"],
   EISDIR: ["Invalid", "a directory exists where a file is expected"],
-  EACCES: ["AccessDenied", "give the pod's group write access to the volume"],
-  EPERM: ["AccessDenied", "give the pod's group write access to the volume"],
+  EACCES: ["AccessDenied", ACCESS_ADVICE],
+  EPERM: ["AccessDenied", ACCESS_ADVICE],
   EROFS: ["AccessDenied", "mount the volume read-write"],
   ENOSPC: ["NoSpace", "free up space on the volume"],
   EDQUOT: ["NoSpace", "free up space on the volume"],

@@ -1,6 +1,6 @@
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
-import type { PodSpec, Resources } from "../kubernetes-objects.ts";
+import type { PodSpec, Resources, Volume } from "../kubernetes-objects.ts";
 import { memberResources } from "../pod/member-resources.ts";
 import { nodeConstraints } from "../pod/placement.ts";
 import type { Platform } from "../platform.ts";
@@ -49,6 +49,9 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
   const { jobs } = inputs.store.spec;
   const serviceAccountName = access.serviceAccountName ?? jobs?.serviceAccountName ?? cluster?.serviceAccount?.name;
   const storeIds = inputs.mountsMemberVolume ? undefined : jobs?.podSecurityContext;
+  const securityContext = podSecurity(platform, storeIds ?? cluster?.podSecurityContext);
+  const volumes =
+    securityContext.fsGroupChangePolicy === "Always" ? access.volumes.map(withWritableClaim) : access.volumes;
   const env = [...(access.serviceAccountName === undefined ? [] : DISABLE_NODE_ROLE_ENV), ...(cluster?.env ?? [])];
   return {
     ...(serviceAccountName !== undefined && { serviceAccountName }),
@@ -57,7 +60,7 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
     // Each attempt runs in its own pod, so that its termination message can be read.
     restartPolicy: "Never",
     terminationGracePeriodSeconds: 10,
-    securityContext: podSecurity(platform, storeIds ?? cluster?.podSecurityContext),
+    securityContext,
     ...(cluster && nodeConstraints(cluster.scheduling)),
     ...(pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [
@@ -73,6 +76,15 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
         volumeMounts: [{ name: "tmp", mountPath: "/tmp" }, ...access.volumeMounts],
       },
     ],
-    volumes: [{ name: "tmp", emptyDir: {} }, ...access.volumes],
+    volumes: [{ name: "tmp", emptyDir: {} }, ...volumes],
   };
+}
+
+/**
+ * Lets the kubelet give the pod's group access to a claim's files, which another user may have written. It skips a
+ * read-only claim. The container's mount stays read-only.
+ */
+function withWritableClaim(volume: Volume): Volume {
+  if (!("persistentVolumeClaim" in volume)) return volume;
+  return { ...volume, persistentVolumeClaim: { claimName: volume.persistentVolumeClaim.claimName } };
 }

@@ -139,7 +139,7 @@ test("reports an unmounted volume and writes nothing at its mount path", async (
 test.each([
   ["ENOSPC", "NoSpace", "free up space on the volume"],
   ["EDQUOT", "NoSpace", "free up space on the volume"],
-  ["EACCES", "AccessDenied", "give the pod's group write access to the volume"],
+  ["EACCES", "AccessDenied", "give the pod's group write access to the volume, or set .*podSecurityContext.*"],
   ["EROFS", "AccessDenied", "mount the volume read-write"],
   ["EIO", "Unavailable", "the operation will be retried"],
 ])("the system error %s maps to %s", async (code, fault, advice) => {

@@ -14,6 +14,7 @@ import {
   etcdBackupSchedule,
   etcdBackupStore,
   etcdCluster,
+  VOLUME,
 } from "../../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../../support/operator-platform.ts";
 
@@ -70,6 +71,12 @@ test("a store's IDs apply to the Jobs that mount no member's volume, and its ide
   expect(withClusterIds).toEqual(["member", "restore", "fromVolume"]);
   expect([pods.member.serviceAccountName, pods.upload.serviceAccountName]).toEqual(["mine", "jobs"]);
   expect(everyPod(SETTINGS, { ...IDENTITY_STORE, jobs }).upload.serviceAccountName).toBe("role");
+});
+
+test("with custom IDs, the kubelet may fix the group of a store's volume, but a restore still cannot write to it", () => {
+  const { volumes, initContainers } = everyPod(SETTINGS, VOLUME).restore;
+  expect(volumes).toContainEqual({ name: "backups", persistentVolumeClaim: { claimName: "backups" } });
+  expect(initContainers[0].volumeMounts).toContainEqual(expect.objectContaining({ name: "backups", readOnly: true }));
 });
 
 test("if admission assigns the IDs, a pod has only those that the spec sets", () => {
