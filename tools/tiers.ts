@@ -133,6 +133,7 @@ const verify: readonly Step[] = [
   { name: "operator-idle", command: suite("operator-idle") },
   { name: "scenarios", command: suite("e2e"), parts: { flag: "--scenario" } },
   { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
+  { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "demo", command: testFiles("test/package/demo") },
   { name: "memory-limit", command: suite("memory-limit") },
   { name: "full-disk", command: suite("full-disk") },
