@@ -36,6 +36,8 @@ const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
 /** Splits an image's name into the two values that the chart takes. */
 export function splitImage(image: string): { readonly repository: string; readonly tag: string } {
   const colon = image.lastIndexOf(":");
+  // A colon before the last slash belongs to the registry's port.
+  if (colon <= image.lastIndexOf("/")) return { repository: image, tag: "latest" };
   return { repository: image.slice(0, colon), tag: image.slice(colon + 1) };
 }
 
