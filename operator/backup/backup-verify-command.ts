@@ -1,3 +1,6 @@
+import { chmod } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { fetchedSnapshotPath } from "../types/backup/backup-layout.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
@@ -17,6 +20,7 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
     const { key, sha256, encryptionKeyFile: keyFile, workFolder, keepFolder } = flags;
     const store = await open();
     const verified = await verifyBackup({ store, key, sha256, keyFile, workFolder, keepFolder, dependencies });
+    if (keepFolder !== undefined) await shareWithGroup(keepFolder, fetchedSnapshotPath(key));
     const { summary, manifest } = verified;
     return {
       ok: true,
@@ -32,4 +36,10 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
       verifiedAt: verified.verifiedAt.toISOString(),
     };
   });
+}
+
+/** Lets the group read a file below `root`, because the container that restores it may run as another user. */
+async function shareWithGroup(root: string, file: string): Promise<void> {
+  await chmod(join(root, file), 0o640);
+  for (let folder = dirname(file); folder !== "."; folder = dirname(folder)) await chmod(join(root, folder), 0o750);
 }

@@ -97,6 +97,19 @@ export function inheritedPatch(live: Entries, inherited: Inherited, overrides: E
   return isCurrent || (!recorded && !inherited) ? undefined : patch;
 }
 
+/**
+ * Returns a merge patch of `changes` and of the inherited entries that an object lacks. An admission policy may reject
+ * an update that leaves the object without them.
+ */
+export function withInheritedPatch(changes: Entries, live: Entries, inherited: Inherited): Entries | EntriesPatch {
+  const patch = inheritedPatch(live, inherited);
+  if (!patch) return changes;
+  return {
+    labels: { ...patch.labels, ...changes.labels },
+    annotations: { ...patch.annotations, ...changes.annotations },
+  };
+}
+
 /** Checks whether an object or a template was given exactly these entries. */
 export function hasSameRecord(live: Entries | undefined, inherited: Inherited): boolean {
   const key = ANNOTATIONS.inheritedMetadata;

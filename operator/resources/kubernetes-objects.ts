@@ -91,11 +91,14 @@ export interface PodSecurity {
   readonly runAsUser?: number;
   readonly runAsGroup?: number;
   readonly fsGroup?: number;
+  readonly supplementalGroups?: readonly number[];
   readonly fsGroupChangePolicy: "OnRootMismatch" | "Always";
   readonly seccompProfile: { readonly type: "RuntimeDefault" };
 }
 
 export interface ContainerSecurity {
+  readonly runAsUser?: number;
+  readonly runAsGroup?: number;
   readonly allowPrivilegeEscalation: false;
   readonly readOnlyRootFilesystem: true;
   readonly capabilities: { readonly drop: readonly ["ALL"] };

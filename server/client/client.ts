@@ -56,6 +56,8 @@ export interface ClientOptions {
    * enabled, the mark counts only for users with the root role.
    */
   readonly isMaintenance?: boolean;
+  /** Connects directly, even if the variable `grpc_proxy`, `https_proxy` or `http_proxy` names a proxy. */
+  readonly ignoresProxy?: boolean;
 }
 
 /** How long `connect` waits for one endpoint before it tries the next one. */

@@ -24,6 +24,7 @@ export interface EndpointsOptions {
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | ClientTlsFiles | undefined;
   readonly keepalive?: Keepalive | undefined;
+  readonly ignoresProxy?: boolean | undefined;
 }
 
 /** Message sizes are unlimited, because a range response can have any size and the server limits requests itself. */
@@ -49,7 +50,7 @@ export class Endpoints {
   readonly #channels: readonly Channel[];
   #current = 0;
 
-  constructor({ endpoints, tls, keepalive = DEFAULT_KEEPALIVE }: EndpointsOptions) {
+  constructor({ endpoints, tls, keepalive = DEFAULT_KEEPALIVE, ignoresProxy = false }: EndpointsOptions) {
     if (endpoints.length === 0) throw new TypeError("a client needs at least one endpoint");
     const commonOptions = {
       ...CHANNEL_OPTIONS,
@@ -60,9 +61,10 @@ export class Endpoints {
       const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
       const target = grpcTarget(endpoint);
       // grpc-js would send even loopback connections through $https_proxy. Go clients never do.
-      const channelOptions = LOOPBACK.test(parseHost(target))
-        ? { ...commonOptions, "grpc.enable_http_proxy": 0 }
-        : commonOptions;
+      const channelOptions =
+        ignoresProxy || LOOPBACK.test(parseHost(target))
+          ? { ...commonOptions, "grpc.enable_http_proxy": 0 }
+          : commonOptions;
       if (!isSecure) return new Channel(target, credentials.createInsecure(), channelOptions);
       const name = tls?.serverName ?? parseHost(target);
       const sniName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;

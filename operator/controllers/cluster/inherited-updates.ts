@@ -1,13 +1,13 @@
 import { SHORT_CALL_LIMITS } from "../../kube/api-call.ts";
 import type { Informer } from "../../kube/informer.ts";
 import { claimKind, configMapKind, jobKind, podKind, secretKind } from "../../kube/kinds.ts";
-import { isFault } from "../../kube/kube-error.ts";
+import { isFault, KubeError } from "../../kube/kube-error.ts";
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { keyOf } from "../../kube/object-key.ts";
 import type { ResourceKind } from "../../kube/resource-kind.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
-import { hasSameRecord, inheritedFrom, inheritedPatch } from "../../resources/inherited-metadata.ts";
+import { hasSameRecord, inheritedFrom, inheritedPatch, type Entries } from "../../resources/inherited-metadata.ts";
 import { userMetadata } from "../../resources/pod/pod-metadata.ts";
 import { claimSettings, memberClaim } from "../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -33,7 +33,7 @@ interface PatchedKind {
 }
 
 /**
- * Computes the writes that bring `spec.inheritedMetadata` to the objects that the operator does not apply: a batch of
+ * Computes the writes that bring `spec.inheritedMetadata` to the objects that the operator does not apply: the
  * patches for each kind, and the claims that the StatefulSet would create with other entries.
  */
 export function desiredInheritedUpdates(
@@ -43,18 +43,18 @@ export function desiredInheritedUpdates(
 ): readonly DesiredObject[] {
   const inherited = inheritedFrom(cluster.spec);
   const updates = patchedKinds(dependencies, cluster).map(({ kind, informer, inherits }): InheritedUpdate => {
-    const overrides = kind === podKind ? userMetadata(cluster.spec) : undefined;
+    const overrides = overridesFor(cluster, kind);
     const patches = informer.byIndex(BY_CLUSTER, keyOf(cluster)).flatMap((object) => {
       const patch = inheritedPatch(object.metadata, inherited, overrides);
       const { name, uid } = object.metadata;
       return patch && inherits(object) ? [{ name, patch: { metadata: { uid, ...patch } } }] : [];
     });
-    return { kind: "InheritedMetadata", name: kind.plural, patches: patches.slice(0, MAX_PATCHES_PER_STEP) };
+    return { kind: "InheritedMetadata", name: kind.plural, patches };
   });
   return [...updates, ...missingClaims(cluster, objects)];
 }
 
-/** Sends one batch of patches. An object that has been deleted since the observation needs none. */
+/** Sends one batch of patches. If the API server rejects some, it sends the others and then throws the first error. */
 export async function applyInheritedUpdate(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
@@ -64,14 +64,47 @@ export async function applyInheritedUpdate(
   if (!target) throw new Error(`invariant violated: ${plural} inherit their metadata by patches`);
   // The operator does not watch Certificates, so it updates that object when it updates the Secrets.
   if (target.kind === secretKind) await updateCaRequest(dependencies, cluster);
-  for (const { name, patch } of patches) {
+  let refusal: KubeError | undefined;
+  for (const patch of nextBatch(patches, dependencies.clock.unixMs())) {
     try {
-      const key = { namespace: cluster.metadata.namespace, name };
-      target.informer.remember(await dependencies.client.mergePatch(target.kind, key, patch, SHORT_CALL_LIMITS));
+      await patchObject(dependencies, cluster, target, patch);
     } catch (error) {
-      if (!isFault(error, "NotFound")) throw error;
+      // An object that has been deleted since the observation needs no patch.
+      if (!isFault(error, "NotFound", "Forbidden", "Invalid")) throw error;
+      if (error.fault.kind !== "NotFound") refusal ??= error;
     }
   }
+  if (refusal) throw refusal;
+}
+
+/** Returns the patches for one step. The start varies, so that rejected patches cannot fill every batch. */
+function nextBatch(patches: InheritedUpdate["patches"], nowMs: number): InheritedUpdate["patches"] {
+  if (patches.length <= MAX_PATCHES_PER_STEP) return patches;
+  const start = Math.floor(nowMs) % patches.length;
+  return [...patches.slice(start), ...patches.slice(0, start)].slice(0, MAX_PATCHES_PER_STEP);
+}
+
+/**
+ * Patches one object. A patch that a webhook undoes counts as rejected. Otherwise it would succeed in every reconcile,
+ * and starve all later steps.
+ */
+async function patchObject(
+  { client }: ControllerDependencies,
+  cluster: EtcdCluster,
+  { kind, informer }: PatchedKind,
+  { name, patch }: InheritedUpdate["patches"][number],
+): Promise<void> {
+  const key = { namespace: cluster.metadata.namespace, name };
+  const patched = await client.mergePatch(kind, key, patch, SHORT_CALL_LIMITS);
+  informer.remember(patched);
+  if (!inheritedPatch(patched.metadata, inheritedFrom(cluster.spec), overridesFor(cluster, kind))) return;
+  const cause = "an admission webhook removes an inherited label or annotation";
+  const remedy = "remove the entry from spec.inheritedMetadata, or change the webhook";
+  throw new KubeError({ kind: "Forbidden" }, `patch ${kind.kind} ${name}: ${cause}; ${remedy}`);
+}
+
+function overridesFor({ spec }: EtcdCluster, kind: ResourceKind): Entries | undefined {
+  return kind === podKind ? userMetadata(spec) : undefined;
 }
 
 function patchedKinds({ informers }: Caches, { metadata: { name, uid }, spec }: EtcdCluster): readonly PatchedKind[] {

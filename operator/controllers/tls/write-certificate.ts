@@ -20,7 +20,7 @@ import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
 import { ownObject } from "../own-object.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
-import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { inheritedFrom, withInheritedPatch } from "../../resources/inherited-metadata.ts";
 import { createObject } from "../write-object.ts";
 
 /** The owner and the existing state of a certificate Secret. */
@@ -50,12 +50,14 @@ export async function writeCertificate(
     (await findOwnedObject(dependencies, owner, secretKind, key, isUserSecret ? cluster.metadata.name : undefined));
   const metadata = { ...ownedMetadata(cluster, desired.secret), ownerReferences: [ownerReference(owner)] };
   const { labels } = metadata;
+  const inherited = inheritedFrom(cluster.spec);
   if (existing && !cached) {
     // The cache is stale, or the label that it selects by was removed. Only repair the metadata: the existing data may
     // be valid, and a CA must never be generated twice.
     const owners = ownObject(owner, existing) ? {} : { ownerReferences: metadata.ownerReferences };
+    const entries = withInheritedPatch({ labels }, existing.metadata, inherited);
     informers.secrets.remember(
-      await client.mergePatch(secretKind, key, { metadata: { labels, ...owners } }, SHORT_CALL_LIMITS),
+      await client.mergePatch(secretKind, key, { metadata: { ...entries, ...owners } }, SHORT_CALL_LIMITS),
     );
     return;
   }
@@ -73,7 +75,6 @@ export async function writeCertificate(
     return;
   }
   const object: CertificateSecret = { apiVersion: "v1", kind: "Secret", metadata, type: "kubernetes.io/tls", data };
-  const inherited = inheritedFrom(cluster.spec);
   informers.secrets.remember(await createObject(dependencies, secretKind, object, inherited, SHORT_CALL_LIMITS));
 }
 

@@ -12,6 +12,7 @@ import { WAITING_FOR_OPERATOR, requireActive, type Progress } from "../follow.ts
 import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts";
+import { portableSettings } from "../portable-settings.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 
@@ -73,7 +74,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
     ? { clusterName: name, inPlace: true }
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
-        template: restoreTemplate(original, backup, flags.size),
+        template: restoreTemplate(original && forThisNamespace(session, original), backup, flags.size),
       };
   const metadata = session.key(timestampedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
@@ -93,6 +94,20 @@ async function findOriginalCluster(session: Session, name: string, flags: Flags)
     session.printNote(`warning: you may not read ${namespace}/${name}, so the new cluster gets the default settings`);
   });
   return cluster && (sourceUid ?? cluster.metadata.uid) === cluster.metadata.uid ? cluster : undefined;
+}
+
+/** Omits the settings that belong to the original cluster's namespace, if that is another one, and tells the user. */
+function forThisNamespace(session: Session, original: EtcdCluster): EtcdCluster {
+  const { namespace } = original.metadata;
+  if (namespace === session.namespace) return original;
+  const { cluster, omitted } = portableSettings(original);
+  if (omitted.length > 0) {
+    const advice = "To set them, edit the output of --dry-run and apply it";
+    session.printNote(
+      `warning: the new cluster does not get these settings, which belong to the namespace ${namespace}: ${omitted.join(", ")}. ${advice}`,
+    );
+  }
+  return cluster;
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
-import type { PodSpec, Resources, Volume } from "../kubernetes-objects.ts";
+import type { PodSecurity, PodSpec, Resources, Volume } from "../kubernetes-objects.ts";
 import { memberResources } from "../pod/member-resources.ts";
 import { nodeConstraints } from "../pod/placement.ts";
 import type { Platform } from "../platform.ts";
@@ -48,8 +48,7 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
   const pullSecrets = cluster?.image.pullSecrets ?? [];
   const { jobs } = inputs.store.spec;
   const serviceAccountName = access.serviceAccountName ?? jobs?.serviceAccountName ?? cluster?.serviceAccount?.name;
-  const storeIds = inputs.mountsMemberVolume ? undefined : jobs?.podSecurityContext;
-  const securityContext = podSecurity(platform, storeIds ?? cluster?.podSecurityContext);
+  const securityContext = jobSecurity(inputs, platform);
   const volumes =
     securityContext.fsGroupChangePolicy === "Always" ? access.volumes.map(withWritableClaim) : access.volumes;
   const env = [...(access.serviceAccountName === undefined ? [] : DISABLE_NODE_ROLE_ENV), ...(cluster?.env ?? [])];
@@ -77,6 +76,27 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
       },
     ],
     volumes: [{ name: "tmp", emptyDir: {} }, ...volumes],
+  };
+}
+
+/** Returns the security context of a volume store's own Jobs, or undefined if the store is no volume or sets no IDs. */
+export function volumeStoreSecurity({ spec }: EtcdBackupStore, platform: Platform): PodSecurity | undefined {
+  const ids = spec.jobs?.podSecurityContext;
+  return spec.persistentVolumeClaim && ids && podSecurity(platform, ids);
+}
+
+/**
+ * Returns the security context of a Job's pod. A pod that mounts a member's volume keeps the cluster's IDs, but also
+ * gets the group access that the store's other Jobs have.
+ */
+function jobSecurity({ store, cluster, mountsMemberVolume }: StorePodInputs, platform: Platform): PodSecurity {
+  if (!mountsMemberVolume)
+    return podSecurity(platform, store.spec.jobs?.podSecurityContext ?? cluster?.podSecurityContext);
+  const { fsGroup, fsGroupChangePolicy } = volumeStoreSecurity(store, platform) ?? {};
+  return {
+    ...podSecurity(platform, cluster?.podSecurityContext),
+    ...(fsGroup !== undefined && { supplementalGroups: [fsGroup] }),
+    ...(fsGroupChangePolicy === "Always" && { fsGroupChangePolicy }),
   };
 }
 

@@ -25,7 +25,7 @@ import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { usesValueFiles, valueFilesEnvironment } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
-import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
+import { jobResources, storeJobPod, volumeStoreSecurity } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 import { seedVolumeAffinity } from "../pod/placement.ts";
 
@@ -73,7 +73,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
  * has the member's node constraints and resource requests.
  *
  * The members' image writes the data, because it must read the data afterwards. Any user who may restore into a cluster
- * can choose that image, so it never gets access to the store: the operator's own image fetches the snapshot. A
+ * can choose that image, so it never mounts the store's credentials: the operator's own image fetches the snapshot. A
  * ServiceAccount applies to the whole pod, so if the store needs one, the operator's image runs both steps.
  */
 export function restorePod(
@@ -97,9 +97,17 @@ export function restorePod(
   // The members' image may be unable to read value files that another image has written.
   const hasValueFiles = image === memberImage(spec, platform) && usesValueFiles(cluster);
   const env = [...(status?.restoring ? [highestRevisionEnv] : []), ...valueFilesEnvironment(hasValueFiles)];
+  // The fetch runs as the user that wrote the backups, which works even if the store's volume ignores fsGroup. The
+  // members' user reads the fetched copy through the pod's group.
+  const { runAsUser, runAsGroup } = volumeStoreSecurity(source.store, platform) ?? {};
+  const fetchIds = { ...(runAsUser !== undefined && { runAsUser }), ...(runAsGroup !== undefined && { runAsGroup }) };
   return {
     ...pod,
-    initContainers: pod.containers.map((fetch) => ({ ...fetch, volumeMounts: [...fetch.volumeMounts, fetchedMount] })),
+    initContainers: pod.containers.map((fetch) => ({
+      ...fetch,
+      securityContext: { ...fetch.securityContext, ...fetchIds },
+      volumeMounts: [...fetch.volumeMounts, fetchedMount],
+    })),
     containers: pod.containers.map((fetch) => ({
       ...fetch,
       name: RESTORE_COMPONENT,

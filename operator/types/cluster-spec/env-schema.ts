@@ -36,7 +36,6 @@ const VALUE_FROM = {
       description: "A resource request or limit of the container.",
       required: ["resource"],
       properties: {
-        containerName: { type: "string", description: "The container. Defaults to this one.", maxLength: 63 },
         resource: { type: "string", description: "The resource, such as limits.memory.", minLength: 1, maxLength: 64 },
         divisor: { "x-kubernetes-int-or-string": true, description: "The unit, such as 1Mi.", maxLength: 32 },
       },

@@ -165,7 +165,7 @@ const JOBS = {
     podSecurityContext: {
       ...POD_SECURITY_CONTEXT,
       description:
-        "The user and group IDs of the Jobs, in place of the cluster's. A Job that mounts a member's volume keeps the cluster's IDs.",
+        "The user and group IDs of the Jobs, in place of the cluster's. A container that mounts a member's volume keeps the cluster's IDs.",
     },
     serviceAccountName: {
       ...SERVICE_ACCOUNT,

@@ -23,18 +23,20 @@ export function waitForCompletedRestore(test: TestCase, name: string): Promise<E
   });
 }
 
-function waitForPhase<Status extends EtcdBackupStatus | EtcdRestoreStatus>(
+/** Waits until an object has a phase. Throws at once if it fails instead. */
+async function waitForPhase<Status extends EtcdBackupStatus | EtcdRestoreStatus>(
   test: TestCase,
   plural: string,
   { name, phase, limitMs }: { readonly name: string; readonly phase: Status["phase"]; readonly limitMs: number },
 ): Promise<Status> {
-  return waitUntil(
+  const reached = await waitUntil(
     `${plural}/${name} is ${String(phase)}`,
     async () => {
       const status = (await test.objects.custom<{ readonly status?: Status }>(plural, name))?.status;
-      if (status?.phase === "Failed") throw new Error(`${plural}/${name} failed: ${status.message ?? ""}`);
-      return status?.phase === phase ? status : undefined;
+      return status?.phase === phase || status?.phase === "Failed" ? status : undefined;
     },
     { timeoutMs: limitMs, everyMs: 500 },
   );
+  if (reached.phase !== phase) throw new Error(`${plural}/${name} failed: ${reached.message ?? ""}`);
+  return reached;
 }

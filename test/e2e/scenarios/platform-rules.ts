@@ -142,7 +142,12 @@ async function changeUser(test: TestCase, cluster: ClusterUnderTest): Promise<vo
   await backUp(test, "second");
 }
 
+/** One user has written the backup, the store's user fetches it, and a third user writes the data. */
 async function restore(test: TestCase): Promise<void> {
+  await test.applyKvorum("EtcdBackupStore", "volume", {
+    persistentVolumeClaim: { claimName: "backups" },
+    jobs: { podSecurityContext: { runAsUser: 1004 } },
+  });
   const template = { ...settings("2", 1003), replicas: 1 };
   await test.applyKvorum("EtcdRestore", "again", {
     source: { backupRef: { name: "second" } },

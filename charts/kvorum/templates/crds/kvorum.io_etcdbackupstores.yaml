@@ -417,7 +417,7 @@ spec:
                               message: "remove the annotations that the operator or Kubernetes sets: kvorum.io/*, deployment.kubernetes.io/*, kubectl.kubernetes.io/*, pv.kubernetes.io/*, volume.kubernetes.io/*, volume.beta.kubernetes.io/*"
                     podSecurityContext:
                       type: object
-                      description: The user and group IDs of the Jobs, in place of the cluster's. A Job that mounts a member's volume keeps the cluster's IDs.
+                      description: The user and group IDs of the Jobs, in place of the cluster's. A container that mounts a member's volume keeps the cluster's IDs.
                       properties:
                         runAsUser:
                           type: integer

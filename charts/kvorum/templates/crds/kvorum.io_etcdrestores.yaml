@@ -1389,10 +1389,6 @@ spec:
                                 required:
                                   - resource
                                 properties:
-                                  containerName:
-                                    type: string
-                                    description: The container. Defaults to this one.
-                                    maxLength: 63
                                   resource:
                                     type: string
                                     description: The resource, such as limits.memory.

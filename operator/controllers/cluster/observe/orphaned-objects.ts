@@ -14,8 +14,10 @@ import {
 import type { KubeObject } from "../../../kube/kube-object.ts";
 import { keyOf } from "../../../kube/object-key.ts";
 import type { ResourceKind } from "../../../kube/resource-kind.ts";
+import { inheritedFrom, inheritedPatch, type Entries } from "../../../resources/inherited-metadata.ts";
 import { belongsToCluster } from "../../../resources/pod/pod-template.ts";
 import { ownerReference } from "../../../resources/owned-metadata.ts";
+import type { MetadataMap } from "../../../types/cluster-spec/inherited-metadata-schema.ts";
 import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { clusterSecretNames, statefulSetName } from "../../../types/names.ts";
@@ -77,14 +79,31 @@ function orphanToAdopt<T extends KubeObject>(
   { client }: ControllerDependencies,
   cluster: EtcdCluster,
   { kind, informer }: { readonly kind: ResourceKind<T>; readonly informer: Informer<T> },
-  { metadata: { name, namespace = "", resourceVersion, ownerReferences = [] } }: T,
+  { metadata }: T,
 ): OrphanedObject {
-  const patch = { metadata: { resourceVersion, ownerReferences: [...ownerReferences, ownerReference(cluster)] } };
+  const { name, namespace = "", resourceVersion, ownerReferences = [] } = metadata;
+  // An admission policy may reject every update of an object that lacks the inherited entries.
+  const entries = inheritedPatch(metadata, inheritedFrom(cluster.spec), ownEntries(cluster, metadata));
+  const patch = {
+    metadata: { resourceVersion, ...entries, ownerReferences: [...ownerReferences, ownerReference(cluster)] },
+  };
   return {
     label: `${kind.kind} ${name}`,
     reclaim: async () =>
       informer.remember(await client.mergePatch(kind, { namespace, name }, patch, SHORT_CALL_LIMITS)),
   };
+}
+
+/** Returns the entries that an object has from `spec.service` or `spec.serviceAccount`, which take precedence. */
+function ownEntries({ spec }: EtcdCluster, live: Entries): Entries {
+  const sources: readonly (Entries | undefined)[] = [spec.service, spec.serviceAccount];
+  const own = (map: MetadataMap): Entries[MetadataMap] =>
+    Object.fromEntries(
+      Object.entries(live[map] ?? {}).filter(([key, value]) =>
+        sources.some((source) => source?.[map]?.[key] === value),
+      ),
+    );
+  return { labels: own("labels"), annotations: own("annotations") };
 }
 
 function orphanToDelete({ client }: ControllerDependencies, kind: ResourceKind, object: KubeObject): OrphanedObject {

@@ -94,7 +94,9 @@ export async function changeObjects(
       return DONE;
     }
     case "TakeClaim":
-      await patchClaim(dependencies, observed, step.uid, { labels: { [LABELS.clusterUid]: cluster.metadata.uid } });
+      await patchClaim(dependencies, cluster, observed, step.uid, {
+        labels: { [LABELS.clusterUid]: cluster.metadata.uid },
+      });
       await failpoint("after-take-claim");
       return DONE;
     case "DeleteClaim":

@@ -1,5 +1,6 @@
 import { claimKind } from "../../../kube/kinds.ts";
-import type { StoredClaim } from "../cluster-objects.ts";
+import { inheritedFrom, withInheritedPatch, type Entries } from "../../../resources/inherited-metadata.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 
@@ -9,14 +10,16 @@ import type { Observed } from "../observe/observe-cluster.ts";
  */
 export async function patchClaim(
   { client, informers }: ControllerDependencies,
+  cluster: EtcdCluster,
   { objects }: Observed,
   uid: string,
-  metadata: Pick<StoredClaim["metadata"], "labels" | "annotations">,
+  changes: Entries,
 ): Promise<boolean> {
   const claim = objects.claims.find((entry) => entry.claim.metadata.uid === uid)?.claim;
   if (!claim) return false;
   const { name, namespace = "", resourceVersion } = claim.metadata;
-  const patch = { metadata: { resourceVersion, ...metadata } };
+  const entries = withInheritedPatch(changes, claim.metadata, inheritedFrom(cluster.spec));
+  const patch = { metadata: { resourceVersion, ...entries } };
   informers.claims.remember(await client.mergePatch(claimKind, { namespace, name }, patch));
   return true;
 }

@@ -101,6 +101,6 @@ async function markRestored(
     [ANNOTATIONS.restoredFor]: incarnationOf(cluster),
     ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
   };
-  const isPatched = await patchClaim(dependencies, observed, claimUid, { annotations });
+  const isPatched = await patchClaim(dependencies, cluster, observed, claimUid, { annotations });
   if (!isPatched) throw new StepError("the restored PVC no longer exists");
 }

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
+import { FIELD_MANAGER } from "../../../../operator/types/names.ts";
 import { CHART_ROLE } from "../../../support/chart-role.ts";
 import {
   BUCKET,
@@ -13,6 +14,7 @@ import {
   etcdUser,
   PLAIN,
 } from "../../../support/operator-objects.ts";
+import { deleteWithCascade } from "./other-tools.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { RESOURCES } from "./stored-objects.ts";
@@ -197,6 +199,59 @@ test("a rejected update of the entries is reported, and does not keep the cluste
   await simulation.settle({ inheritedMetadata, replicas: 3 });
   expect(simulation.cluster().status.voters).toBe(3);
   expect(JSON.stringify(simulation.cluster().status.conditions)).toContain("denied by the policy");
+});
+
+test.each([1, 30])("%i rejected objects do not keep the others from being updated", async (count) => {
+  await createHealthyCluster(simulation, SPEC);
+  const { labels } = simulation.objects.get("pods", "x-0").metadata;
+  const names = [...Array.from({ length: count }, (_, index) => `denied-${index}`), "other"];
+  for (const name of names) {
+    const job = { kind: "Job", metadata: { name, labels }, spec: { template: { spec: { containers: [] } } } };
+    simulation.objects.create("jobs", job);
+    simulation.objects.setStatus("jobs", name, { conditions: [{ type: "Complete", status: "True" }] });
+  }
+  simulation.kube.refuse = ({ name }) =>
+    name.startsWith("denied-") ? new KubeError({ kind: "Forbidden" }, "denied", { status: 403 }) : undefined;
+  simulation.objects.patch("clusters", "x", { spec: { inheritedMetadata } });
+  await simulation.runUntil("it is updated", () => isMarked(simulation.objects.get("jobs", "other").metadata));
+  expect(isMarked(simulation.objects.get("jobs", "denied-0").metadata)).toBe(false);
+});
+
+/** Runs a mutating or validating webhook on the body of each of the operator's merge patches. */
+function admitPatches(admit) {
+  const { store } = simulation.kube;
+  const mergePatch = store.mergePatch.bind(store);
+  store.mergePatch = (target, body, writer) => {
+    if (writer.manager === FIELD_MANAGER && body.metadata) admit(store.get(target), body.metadata);
+    return mergePatch(target, body, writer);
+  };
+}
+
+test("a webhook that removes an entry is reported, and does not keep the cluster from growing", async () => {
+  await createHealthyCluster(simulation, SPEC);
+  admitPatches((_, patch) => delete patch.labels?.["cost-center"]);
+  await simulation.settle({ inheritedMetadata, replicas: 3 });
+  expect(simulation.cluster().status.voters).toBe(3);
+  expect(JSON.stringify(simulation.cluster().status.conditions)).toContain("an admission webhook removes");
+});
+
+test("adoption adds the entries in the same update as the owner, and keeps a Service's own entry", async () => {
+  const spec = { ...SPEC, tls: { mode: "Required" }, service: { annotations: { "example.com/owner": "own" } } };
+  await createHealthyCluster(simulation, spec);
+  const adopt = simulation.cluster().metadata.uid;
+  deleteWithCascade(simulation, "clusters", "x", "orphan");
+  await simulation.runUntil("it is deleted", () => !simulation.objects.find("clusters", "x"));
+  const updates = [];
+  admitPatches((live, { labels, annotations }) => {
+    if (!isOperators(live) || live.kind === "Pod") return;
+    const owner = { ...live.metadata.annotations, ...annotations }["example.com/owner"];
+    updates.push([nameOf(live), { ...live.metadata.labels, ...labels }["cost-center"], owner]);
+  });
+  createAsUser("clusters", etcdCluster({ ...spec, inheritedMetadata, bootstrap: { adopt } }));
+  await simulation.runUntil("it is adopted", () => isClusterHealthy(simulation));
+  expect(updates.filter(([, costCenter]) => costCenter !== "42")).toEqual([]);
+  expect(updates).toContainEqual(["Service x-client", "42", "own"]);
+  expect(updates).toContainEqual(["PersistentVolumeClaim data-x-0", "42", "shop"]);
 });
 
 test.each(["mine", "x"])("a cluster switches to the user's ServiceAccount %s and back", async (name) => {

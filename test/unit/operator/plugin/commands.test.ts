@@ -7,7 +7,7 @@ import { parse, stringify } from "yaml";
 import { RESTARTS_DELAYED_TEXT } from "../../../../operator/types/cluster/condition-reason.ts";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
-import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
+import { RESOURCES, StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { allowsIngress } from "../../../support/network-policy.ts";
 import {
@@ -272,6 +272,35 @@ describe("restore", () => {
     });
     const { items } = parse((await run(`restore ${flags} --source-cluster-id c2 --to 7 --dry-run`)).stdout);
     expect(items[0].spec.fromArchive).toEqual({ revision: 7, clusterID: "c2", ...source });
+  });
+
+  test("omits the settings that belong to another namespace, and names them", async () => {
+    const [zone, flag] = [
+      { name: "TZ", value: "UTC" },
+      { name: "log-level", value: "warn" },
+    ];
+    objects.patch("clusters", "x", {
+      spec: {
+        podSecurityContext: { runAsUser: 7 },
+        serviceAccount: { name: "b" },
+        env: [
+          zone,
+          { name: "A", valueFrom: { secretKeyRef: { name: "s", key: "k" } } },
+          { name: "B", valueFrom: { configMapKeyRef: { name: "c", key: "k" } } },
+          { name: "C", value: "$(B)0" },
+        ],
+        server: { extraArgs: [flag, { name: "max-txn-ops", value: "$(C)" }] },
+      },
+    });
+    const store = { ...etcdBackupStore(BUCKET), metadata: { name: "s", namespace: "staging" } };
+    const target = { resource: RESOURCES.stores, apiVersion: store.apiVersion, ...store.metadata };
+    kube.store.create(target, store, { manager: "somebody", isStatus: false });
+    const { stdout, stderr } = await run("restore x -n staging --source-namespace ns --store s --dry-run");
+    const { podSecurityContext, serviceAccount, env, server } = parse(stdout).spec.template;
+    expect([podSecurityContext, serviceAccount, env, server.extraArgs]).toEqual([undefined, undefined, [zone], [flag]]);
+    expect(stderr).toContain(
+      "podSecurityContext, serviceAccount.name, env A, env B, env C, server.extraArgs max-txn-ops",
+    );
   });
 
   test("adds the matching flag to a failure message that suggests setting a field", async () => {

@@ -79,6 +79,25 @@ test("with custom IDs, the kubelet may fix the group of a store's volume, but a 
   expect(initContainers[0].volumeMounts).toContainEqual(expect.objectContaining({ name: "backups", readOnly: true }));
 });
 
+test("a restore reads a volume store as the store's user, and writes the data as the cluster's user", () => {
+  const jobs = { podSecurityContext: { runAsUser: 10_001, fsGroup: 3000 } };
+  const { securityContext, initContainers, containers, volumes } = everyPod({}, { ...VOLUME, jobs }).restore;
+  expect(initContainers[0].securityContext).toMatchObject({ runAsUser: 10_001, runAsGroup: 10_001 });
+  expect(containers[0].securityContext.runAsUser).toBeUndefined();
+  expect(securityContext).toMatchObject({
+    runAsUser: 65_532,
+    fsGroup: 65_532,
+    supplementalGroups: [3000],
+    fsGroupChangePolicy: "Always",
+  });
+  expect(volumes).toContainEqual({ name: "backups", persistentVolumeClaim: { claimName: "backups" } });
+});
+
+test("a variable cannot name a container, because the containers of the members and the Jobs differ", () => {
+  const { resourceFieldRef } = ENV.items.properties.valueFrom.properties;
+  expect(Object.keys(resourceFieldRef.properties)).toEqual(["resource", "divisor"]);
+});
+
 test("if admission assigns the IDs, a pod has only those that the spec sets", () => {
   const { runAsUser, runAsGroup, fsGroup } = podSecurity({ ...PLATFORM, assignsUserIds: true }, { fsGroup: 2000 });
   expect([runAsUser, runAsGroup, fsGroup]).toEqual([undefined, undefined, 2000]);
