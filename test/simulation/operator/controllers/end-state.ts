@@ -66,9 +66,12 @@ function maskRecoveryDigest(text: string): string {
 }
 
 function normalize(line: string, placeholders: ReadonlyMap<string, string>): string {
-  let text = maskRecoveryDigest(line);
+  // Match only whole IDs, because a random UID may contain the digits of a member's ID.
+  const ids = [...placeholders.keys()].toSorted((a, b) => b.length - a.length).map((id) => RegExp.escape(id));
+  const pattern = new RegExp(`(?<![0-9a-f])(?:${ids.join("|")})(?![0-9a-f])`, "g");
+  const replace = (input) => input.replaceAll(pattern, (id) => maskRecoveryDigest(placeholders.get(id)));
   // Replace twice, because a placeholder may itself contain the UID of another object.
-  for (const [id, name] of [...placeholders, ...placeholders]) text = text.replaceAll(id, maskRecoveryDigest(name));
+  const text = replace(replace(maskRecoveryDigest(line)));
   return (
     text
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")
