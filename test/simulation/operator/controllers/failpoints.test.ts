@@ -2,11 +2,12 @@ import { expect, test } from "vitest";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
+import { FINISH_TLS_TAKEOVER } from "./tls-source.ts";
 
 /** The failpoints that at least one scenario has reached. */
 const reached = new Set<string>();
 
-for (const scenario of SCENARIOS) {
+for (const scenario of [...SCENARIOS, FINISH_TLS_TAKEOVER]) {
   test(`${scenario.name}: reaches the same final state wherever the operator is killed`, async () => {
     const baseline = await runScenario(scenario);
     for (const killPoint of baseline.killPoints) reached.add(killPoint.split(" ")[0] ?? "");

@@ -2,15 +2,10 @@ import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster } from "../../../support/operator-objects.ts";
 import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/source-certificates.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
-
-const PEER_URL = "https://etcd-0.etcd.ns.svc.cluster.local:2380";
-const [peerCA, clientCA] = [await createSourceCA("peers"), await createSourceCA("clients")];
-const peer = await issueFrom(peerCA, "CN=etcd", ["*.etcd.ns.svc.cluster.local"]);
-const root = await issueFrom(clientCA, "CN=root");
+import { clientCA, finishAndStopSource, PEER_URL, peerCA, requestTlsTakeover } from "./tls-source.ts";
 
 let simulation;
 let raft;
@@ -27,26 +22,11 @@ const admittedNames = () =>
     .list("pods")
     .map(({ spec }) => spec.containers[0].command.find((flag) => flag.includes("allowed-cn")).split("=")[1]);
 
-function createSecret(name, labels, data) {
-  simulation.objects.create("secrets", { metadata: { name, namespace: "ns", labels }, data });
+function requestTakeover(ca?, allowedName?) {
+  raft = requestTlsTakeover(simulation, ca, allowedName);
 }
 
-/** Starts an etcd whose peers and clients have different CAs, and requests its takeover with the given CA. */
-function requestTakeover(ca = peerCA, allowedName?) {
-  createSecret("ca", { "kvorum.io/authority-of": "x" }, tlsSecretData(ca));
-  createSecret("client", { "kvorum.io/external-etcd": "true" }, tlsSecretData(root, clientCA));
-  const takeOver = { endpoints: ["https://etcd:2379"], tlsSecretRef: { name: "client" } };
-  const tls = { mode: "Required", authoritySecretRef: { name: "ca" } };
-  simulation.objects.create("clusters", etcdCluster({ replicas: 2, tls, bootstrap: { takeOver } }));
-  raft = simulation.members.startSource(simulation.cluster().metadata.uid, 1, "https");
-  simulation.members.sourceTls = { certificate: new X509Certificate(peer.certificate), allowedName };
-  simulation.members.peerChecks = [{ url: PEER_URL }];
-}
-
-function stopSource() {
-  patchSpec({ bootstrap: { takeOver: { goal: "Finish" } } });
-  for (const member of simulation.members.source.values()) member.isUp = false;
-}
+const stopSource = () => finishAndStopSource(simulation);
 
 const waitUntilFinished = () =>
   simulation.runUntil("it has finished", () => phase() === "Finished" && isClusterHealthy(simulation));
