@@ -1,5 +1,4 @@
-import { chmod } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { shareWithGroup } from "../../server/host/disk/share-with-group.ts";
 import { fetchedSnapshotPath } from "../types/backup/backup-layout.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
@@ -20,6 +19,7 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
     const { key, sha256, encryptionKeyFile: keyFile, workFolder, keepFolder } = flags;
     const store = await open();
     const verified = await verifyBackup({ store, key, sha256, keyFile, workFolder, keepFolder, dependencies });
+    // The container that restores the snapshot may run as another user.
     if (keepFolder !== undefined) await shareWithGroup(keepFolder, fetchedSnapshotPath(key));
     const { summary, manifest } = verified;
     return {
@@ -36,10 +36,4 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
       verifiedAt: verified.verifiedAt.toISOString(),
     };
   });
-}
-
-/** Lets the group read a file below `root`, because the container that restores it may run as another user. */
-async function shareWithGroup(root: string, file: string): Promise<void> {
-  await chmod(join(root, file), 0o640);
-  for (let folder = dirname(file); folder !== "."; folder = dirname(folder)) await chmod(join(root, folder), 0o750);
 }
