@@ -27,7 +27,9 @@ export function peerChecker(urls: readonly string[], tls: PeerTlsSettings, logge
       await client.call({ method: "GET", url, path: "/version", headers: {}, timeoutMs: TIMEOUT_MS });
       return { url };
     } catch (error) {
-      return { url, error: (error as Error).message };
+      // OpenSSL's message has a thread ID and a source file around its reason.
+      const { message, cause } = error as Error & { readonly cause?: { readonly reason?: string } };
+      return { url, error: cause?.reason === undefined ? message : `${url}: ${cause.reason}` };
     } finally {
       client.close();
     }

@@ -95,13 +95,14 @@ test("an intermediate CA is enough, and peers need no common name", async () => 
   expect(await check(etcd, signer)).toEqual({ tls: { peerURLs: [PEER_URL], peerNames: [""] } });
 });
 
-test("a pod's check fails if the etcd finds that the certificate is for another address", async () => {
-  const etcd = await startSource();
-  const checkAs = async (address) => {
-    const files = writeFiles(await issueFrom(ca, "CN=member of x", [address]), ca);
+test("a pod's check fails if the etcd refuses its name, or finds that the certificate is for another address", async () => {
+  const etcd = await startSource({ flags: ["--peer-cert-allowed-cn=etcd"] });
+  const checkAs = async (address, subject = "CN=etcd") => {
+    const files = writeFiles(await issueFrom(ca, subject, [address]), ca);
     const report = peerChecker([etcd.peerUrl], { files, isVerified: true, security: "always" }, silentLogger);
     return waitUntil("the check has a result", () => report()[0]);
   };
   expect(await checkAs("127.0.0.1")).toEqual({ url: etcd.peerUrl });
   expect(await checkAs("127.0.0.2")).toEqual({ url: etcd.peerUrl, error: expect.stringContaining("/version") });
+  expect((await checkAs("127.0.0.1", "CN=other")).error).not.toMatch(/openssl|\n/);
 });
