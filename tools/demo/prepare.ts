@@ -26,8 +26,8 @@ function shellSettings({ kubectl, helm, image }: Target): string {
   return [
     `export KUBECONFIG=${shellQuote(KUBECONFIG)}`,
     ...(folders.length === 0 ? [] : [`export PATH=${shellQuote(folders.join(delimiter))}${delimiter}"$PATH"`]),
-    `IMAGE=${shellQuote(repository)}`,
-    `TAG=${shellQuote(tag)}`,
+    `export IMAGE=${shellQuote(repository)}`,
+    `export TAG=${shellQuote(tag)}`,
     "",
   ].join("\n");
 }
