@@ -1,5 +1,14 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
 
+/** The weight of a preferred term, in a node affinity or a pod affinity. */
+export const TERM_WEIGHT = {
+  type: "integer",
+  format: "int32",
+  description: "The weight of the term.",
+  minimum: 1,
+  maximum: 100,
+} as const satisfies Schema;
+
 const REQUIREMENTS = {
   type: "array",
   maxItems: 16,
@@ -69,13 +78,7 @@ export const NODE_AFFINITY = {
         type: "object",
         required: ["weight", "preference"],
         properties: {
-          weight: {
-            type: "integer",
-            format: "int32",
-            description: "The weight of the term.",
-            minimum: 1,
-            maximum: 100,
-          },
+          weight: TERM_WEIGHT,
           preference: TERM,
         },
       },

@@ -1,5 +1,6 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { LABEL_KEY, LABEL_SELECTOR } from "./access-schema.ts";
+import { TERM_WEIGHT } from "./node-affinity-schema.ts";
 
 const LIST = { type: "array", maxItems: 16, "x-kubernetes-list-type": "atomic" } as const;
 
@@ -41,13 +42,7 @@ export const POD_AFFINITY = {
         type: "object",
         required: ["weight", "podAffinityTerm"],
         properties: {
-          weight: {
-            type: "integer",
-            format: "int32",
-            description: "The weight of the term.",
-            minimum: 1,
-            maximum: 100,
-          },
+          weight: TERM_WEIGHT,
           podAffinityTerm: TERM,
         },
       },
