@@ -1,4 +1,5 @@
 import type { X509Certificate } from "node:crypto";
+import { readCommonName } from "../../server/host/x509/certificate-rules.ts";
 import type { DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { hostNames } from "./host-name.ts";
 import { certificateHosts } from "./evaluate-certificate.ts";
@@ -94,7 +95,7 @@ function validateCommonName(
   { purpose, commonName }: DesiredCertificate,
   reservedNames: readonly string[],
 ): string | undefined {
-  const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().at(-1) ?? "";
+  const name = readCommonName({ x509: certificate });
   if (purpose === "Connection")
     return reservedNames.includes(name)
       ? `its common name "${name}" would give applications access to the peer ports`
