@@ -5,13 +5,10 @@ import type { PeerRequest } from "./peer-request.ts";
 const TIMEOUT_MS = 4000;
 
 /** The result of a request that tests a port's TLS. */
-export type TlsProbe =
-  | { readonly kind: "Unreachable"; readonly message: string }
-  | {
-      readonly kind: "Accepted" | "Refused";
-      /** The server's certificates in DER, leaf first. TLS 1.2 reveals none to a client that it refuses. */
-      readonly chain: readonly Uint8Array[];
-    };
+export type TlsProbe = {
+  /** The server's certificates in DER, leaf first. TLS 1.2 reveals none to a client that it refuses. */
+  readonly chain: readonly Uint8Array[];
+} & ({ readonly kind: "Accepted" | "Refused" } | { readonly kind: "Unreachable"; readonly message: string });
 
 /**
  * Finds out which certificates a member's port presents, and whether it accepts a client certificate. It sends a
@@ -31,6 +28,6 @@ export async function probeTls(sendRequest: PeerRequest, url: string, tls: Clien
     const isRefused = (chain.length > 0 && code !== "ETIMEDOUT") || message.includes(" alert ");
     return isRefused
       ? { kind: "Refused", chain }
-      : { kind: "Unreachable", message: connectionErrorMessage(url, error) };
+      : { kind: "Unreachable", chain: [], message: connectionErrorMessage(url, error) };
   }
 }

@@ -1,4 +1,4 @@
-import { presentedName, verifyPresented, type PresentedChain } from "../../../certificates/presented-chain.ts";
+import { presentedName, verifyPresented } from "../../../certificates/presented-chain.ts";
 import {
   parsePemCertificates,
   secretCertificate,
@@ -109,7 +109,7 @@ async function checkPeers(
   const open = (await probeAs(undefined)).find(({ kind }) => kind === "Accepted");
   if (open)
     return `${open.name} asks its peers for no certificate, so its trust cannot be proven: set its --peer-trusted-ca-file, or ${IMPORT_ADVICE}`;
-  const observedNames = probes.flatMap((probe) => presentedName(chainOf(probe)) ?? []);
+  const observedNames = probes.flatMap((probe) => presentedName(probe.chain) ?? []);
   const peerNames = [...new Set([...(request.peerCommonNames ?? []), ...observedNames])];
   const oddName = peerNames.find((name) => name !== "" && !new RegExp(COMMON_NAME_PATTERN).test(name));
   if (oddName !== undefined)
@@ -123,7 +123,7 @@ async function checkPeers(
     return { ...tls, commonName };
   // An etcd may instead require a host name that its own members have. Only a pod can prove that.
   const isSharedName = (serverName: string): boolean =>
-    probes.every((probe) => verifyPresented(chainOf(probe), { ...trust, serverName }) === undefined);
+    probes.every((probe) => verifyPresented(probe.chain, { ...trust, serverName }) === undefined);
   if (cluster.spec.tls?.names?.some(isSharedName)) return tls;
   return `${refusing.name} refuses a peer certificate from the CA of spec.tls.authoritySecretRef: check its --peer-trusted-ca-file, and put its --peer-cert-allowed-cn in ${NAMES_FIELD}, or its --peer-cert-allowed-hostname in spec.tls.names`;
 }
@@ -163,10 +163,6 @@ function peerProblem(
     return `the new members would not trust the peer certificate of ${name} (${reason}): name the peers' CA in spec.tls.authoritySecretRef. Without that CA's key, ${IMPORT_ADVICE}`;
   if (peerCommonNames || verifyPresented(probe.chain, trust) === undefined) return undefined;
   return `${name} calls its peers with another certificate than it serves: put the common name of its --peer-client-cert-file in ${NAMES_FIELD}`;
-}
-
-function chainOf(probe: TlsProbe): PresentedChain {
-  return probe.kind === "Unreachable" ? [] : probe.chain;
 }
 
 /** Returns a provided CA without its issuers, which the members never trust. */

@@ -110,7 +110,7 @@ async function observeBorrowedName(
     pods.map(async ({ pod }) => {
       const url = peerEndpoint(pod);
       const probe = url === undefined ? undefined : await probeTls(clusterPeers(dependencies, cluster), url, {});
-      return probe && "chain" in probe && presentedName(probe.chain) === borrowedName ? [pod.metadata.name] : [];
+      return probe && presentedName(probe.chain) === borrowedName ? [pod.metadata.name] : [];
     }),
   );
   return { podsWithBorrowedName: names.flat() };
