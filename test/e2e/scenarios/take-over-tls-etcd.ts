@@ -105,7 +105,10 @@ const finishScenario = (id, title, source): Scenario => ({
     await test.kubectl("delete", "secret", "etcd-client");
     await waitForPhase(test, "Finished");
     await followRollout(test, application, tls);
-    test.check((await countAdmitting(test, oldPeer)) === 0, "the peer ports no longer admit the etcd's members");
+    test.check(
+      (await countAdmitting(test, oldPeer)) === 0,
+      "after the takeover, the peer ports refuse the etcd's members",
+    );
     const { members } = await application.clients[0].cluster.memberList({ linearizable: true });
     const urls = members.flatMap(({ peerURLs }) => peerURLs);
     test.check(urls.length === 4 && urls.every((url) => url.startsWith("http://x-")), `the peer URLs are ${urls}`);

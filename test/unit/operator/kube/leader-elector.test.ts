@@ -78,7 +78,7 @@ describe("an election", () => {
     startCandidate("a");
     await advanceTime(500);
     const patch = { metadata: { labels: { team: null, tool: "b" } } };
-    harness.kube.store.mergePatch(leaseTarget, patch, { manager: "somebody", isStatus: false });
+    harness.kube.store.mergePatch(leaseTarget, patch, { manager: "another-tool", isStatus: false });
     await advanceTime(5000);
     expect([labels[0], labels.at(-1)]).toEqual([{ team: "a" }, { team: "a", tool: "b" }]);
   });

@@ -294,7 +294,7 @@ describe("restore", () => {
     });
     const store = { ...etcdBackupStore(BUCKET), metadata: { name: "s", namespace: "staging" } };
     const target = { resource: RESOURCES.stores, apiVersion: store.apiVersion, ...store.metadata };
-    kube.store.create(target, store, { manager: "somebody", isStatus: false });
+    kube.store.create(target, store, { manager: "another-tool", isStatus: false });
     const { stdout, stderr } = await run("restore x -n staging --source-namespace ns --store s --dry-run");
     const { podSecurityContext, serviceAccount, env, server } = parse(stdout).spec.template;
     expect([podSecurityContext, serviceAccount, env, server.extraArgs]).toEqual([undefined, undefined, [zone], [flag]]);
