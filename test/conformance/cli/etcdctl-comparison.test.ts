@@ -60,7 +60,7 @@ async function run(tool: keyof typeof TOOLS, line: string) {
   const addresses = { UP: cluster.endpointsFlag, DOWN: `127.0.0.1:${String(closedPort)}` };
   const env = { PATH: process.env["PATH"], HOME: process.env["HOME"], TOOL: TOOLS[tool], K: prefix, ...addresses };
   const { isOk, stdout, stderr } = await new Promise<{ isOk: boolean; stdout: string; stderr: string }>((resolve) => {
-    execFile("bash", ["-c", script], { env, encoding: "latin1" }, (error, out, err) =>
+    execFile("bash", ["--norc", "-c", script], { env, encoding: "latin1" }, (error, out, err) =>
       resolve({ isOk: !error, stdout: out, stderr: err }),
     );
   });

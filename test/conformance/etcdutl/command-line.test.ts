@@ -84,7 +84,7 @@ function bashCompletions(script: string, ...words: readonly string[]): readonly 
   const file = join(tempFolder(), "completion.bash");
   writeFileSync(file, script);
   const program = `source ${file}; COMP_WORDS=(etcdutl ${words.map((word) => `'${word}'`).join(" ")}); COMP_CWORD=${String(words.length)}; _etcdutl; printf '%s\\n' "\${COMPREPLY[@]}"`;
-  return execFileSync("bash", ["-c", program], { encoding: "utf8" }).trim().split("\n").toSorted();
+  return execFileSync("bash", ["--norc", "-c", program], { encoding: "utf8" }).trim().split("\n").toSorted();
 }
 
 test("bash completes commands and flags as etcd's script does", () => {

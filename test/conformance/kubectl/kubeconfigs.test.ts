@@ -190,7 +190,7 @@ test.each([
 
 test("the plugin reads a kubeconfig from a pipe", async () => {
   kubeconfig();
-  const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN_COMMAND];
+  const piped = ["bash", "--norc", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN_COMMAND];
   expect(await waitForResult(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
 });
 

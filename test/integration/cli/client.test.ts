@@ -132,7 +132,11 @@ test.each([
   String.raw`"$0" etcd grpc-proxy start --namespace $'\xff'`,
   String.raw`"$0" etcdutl snapshot restore file --data-dir $'\xff'`,
 ])("a path or prefix that is not UTF-8 is refused: %s", (line) => {
-  const { stderr } = spawnSync("bash", ["-c", line, KVORUM], { cwd: tempFolder(), encoding: "utf8", timeout: 20_000 });
+  const { stderr } = spawnSync("bash", ["--norc", "-c", line, KVORUM], {
+    cwd: tempFolder(),
+    encoding: "utf8",
+    timeout: 20_000,
+  });
   expect(stderr).toMatch(/^Error: .* is not valid UTF-8: .*\n$/);
 });
 
