@@ -269,7 +269,7 @@ async function readState(client: EtcdClient, revision: bigint) {
   const leases = [];
   for (const ID of LEASES) {
     const { grantedTTL, keys } = await client.call(Lease.method.leaseTimeToLive, { ID, keys: true });
-    leases.push([String(ID), String(grantedTTL), keys.map((key) => Buffer.from(key).toString()).toSorted()]);
+    leases.push({ ID, grantedTTL, keys: keys.map((key) => Buffer.from(key).toString()).toSorted() });
   }
   const pairs = small.kvs.map(({ key, value, modRevision, version }) =>
     [key, value].map((part) => Buffer.from(part).toString()).concat(String(modRevision), String(version)),
@@ -426,7 +426,10 @@ async function checkRestores(fixture: Fixture): Promise<void> {
   const backup = requireUploaded(await upload(fixture, "second"));
   const source = await readState(leader.client, BigInt(backup.revision));
   verdicts.check(source.hash === backup.hashKV, `the second backup has the cluster's HashKV: ${String(source.hash)}`);
-  verdicts.check(source.leases.length === LEASES.length, "the source has leases with keys");
+  verdicts.check(
+    source.leases.every(({ keys }) => keys.length > 0),
+    "the source has leases with keys",
+  );
 
   const dataDir = freshFolder("restored");
   const startMs = performance.now();
