@@ -18,6 +18,7 @@ gives the same events. Exits with 1 at the first seed that violates an invariant
   --details     print a count for each kind of event
   --help        this text
 `;
+const PROGRESS_SEEDS = 50;
 
 const { values } = parseArgs({
   options: {
@@ -48,6 +49,8 @@ async function run(): Promise<number> {
       console.error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
       return 1;
     }
+    if (all.length % PROGRESS_SEEDS === 0 && all.length < seeds)
+      console.log(`${String(all.length)} of ${String(seeds)} seeds have no violation`);
   }
   report(all, (performance.now() - startMs) / 1000);
   return 0;
