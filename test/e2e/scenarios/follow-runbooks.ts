@@ -10,6 +10,8 @@ const SPEC = {
   storage: { size: "1Gi" },
   image: { pullPolicy: "Never" },
   tls: { mode: "Disabled" },
+  // The runbooks about policies print nothing for a cluster that has no policy.
+  limits: [{ prefix: "/tenant/", bytes: "1Mi" }],
 } as const;
 
 /** Causes a series of problems in one cluster, and fixes each with the commands from its runbook. */
