@@ -56,7 +56,9 @@ async function decrypt({ keyFile, dependencies }: SegmentStore, stored: Uint8Arr
   if (keyFile === undefined) throw keyNotFoundError;
   const decrypter = decrypterFor((await readEncryptionKeys(dependencies, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
-    if (isWrongKey(error)) throw keyNotFoundError;
+    // age cannot distinguish a damaged file key from one that was encrypted for another recipient.
+    if (isWrongKey(error))
+      throw new JobError("KeyNotFound", `${keyNotFoundError.message}. If no key is missing there, the file is damaged`);
     const { message } = error as Error;
     throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
   });

@@ -180,8 +180,9 @@ async function waitForRescan(cluster, archiver) {
   return archiver.state();
 }
 
+// A flipped bit in a segment's encrypted file key gives KeyNotFound.
 const toRefusedOutcome = (error) => {
-  if (!["TargetNotCovered", "Damaged", "ObjectArchived"].includes(error.code)) throw error;
+  if (!["TargetNotCovered", "Damaged", "KeyNotFound", "ObjectArchived"].includes(error.code)) throw error;
   return "Refused";
 };
 

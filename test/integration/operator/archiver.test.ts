@@ -79,6 +79,14 @@ test("a restore to a time includes no later write, and reports a damaged segment
     code: "Damaged",
     message: expect.stringContaining(`is revision ${before}. One file cannot be read: _archive/`),
   });
+  const withDamagedFileKey = bytes
+    .toString("latin1")
+    .replace(/(?<=-> X25519 \S+\n)./, (first) => (first === "A" ? "B" : "A"));
+  writeFileSync(path, withDamagedFileKey, "latin1");
+  await expect(cluster.backUp({ revision: after })).rejects.toMatchObject({
+    code: "KeyNotFound",
+    message: expect.stringContaining("If no key is missing there, the file is damaged"),
+  });
   cluster.keyFile = undefined;
   await expect(cluster.backUp({ revision: before })).rejects.toMatchObject({ code: "KeyNotFound" });
 });
