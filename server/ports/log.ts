@@ -78,8 +78,8 @@ export interface Log {
   /** Transfers leadership to a member. A follower forwards the request to the leader. */
   transferLeader(to: NodeId): void;
   /**
-   * Signals that a proposal was abandoned. If nothing has arrived from the leader since the last proposal was sent, the
-   * connection to the leader is closed, because the proposal may still be buffered in it.
+   * Signals that a proposal was abandoned. If the leader does not respond to proposals, the connection to it is
+   * closed, because the proposal may still be buffered in it.
    */
   withdrawProposals(): void;
   clusterProgress(): Promise<ClusterProgress>;

@@ -35,8 +35,8 @@ export interface Network {
    */
   canSendNow(id: NodeId): boolean;
   /**
-   * Signals that a proposal was abandoned after it had been sent. If nothing has arrived from a peer since the last
-   * proposal was sent to it, the connection to that peer is closed, because the proposal may still be buffered in it.
+   * Signals that a proposal was abandoned after it had been sent. If a peer does not respond to proposals, the
+   * connection to that peer is closed, because the proposal may still be buffered in it.
    */
   withdrawProposals(): void;
   /**

@@ -14,6 +14,7 @@ import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PeerStatus } from "./peer-status.ts";
 import { isRemovalReport, Pipeline, describeRejection } from "./pipeline.ts";
 import { Prober } from "./prober.ts";
+import { ProposalWithdrawal } from "./proposal-withdrawal.ts";
 import { sendSnapshot } from "./snapshot-sender.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { StreamWriter, type StreamKind } from "./stream-writer.ts";
@@ -50,14 +51,13 @@ export class Peer {
   readonly #dialBackoff: DialBackoff;
   readonly #writers: Readonly<Record<StreamKind, StreamWriter>>;
   readonly #pipeline: Pipeline;
+  readonly #withdrawal: ProposalWithdrawal;
   readonly #closing = new AbortController();
   #readers: readonly StreamReader[] = [];
   #prober: Prober | undefined;
   #transfer: { readonly done: Promise<void>; readonly abort: AbortController } | undefined;
   #hasDroppedMessages = false;
   #lastPauseEndMs = Number.NEGATIVE_INFINITY;
-  /** The time at which the last proposal was sent. */
-  #lastProposalMs: number | undefined;
 
   constructor(options: PeerOptions) {
     const { identity, dataCheck, address, client, clock, logger, metrics } = options;
@@ -75,6 +75,13 @@ export class Peer {
       },
     });
     this.#writers = { msgapp: this.#makeWriter("msgapp"), message: this.#makeWriter("message") };
+    this.#withdrawal = new ProposalWithdrawal({
+      clock,
+      hasReceivedSince: (ms) => this.#hasReceivedSince(ms),
+      closeStream: () => {
+        this.#writers.message.close();
+      },
+    });
     this.#pipeline = new Pipeline({
       identity,
       dataCheck,
@@ -108,7 +115,7 @@ export class Peer {
 
   /** Whether any of the peer's streams has delivered data since this process last paused. */
   get isSeenSincePause(): boolean {
-    return this.#readers.some((reader) => reader.hasReceivedSince(this.#lastPauseEndMs));
+    return this.#hasReceivedSince(this.#lastPauseEndMs);
   }
 
   get attachedStreams(): readonly StreamKind[] {
@@ -190,7 +197,7 @@ export class Peer {
   queue(message: Message, entryCache: EncodedEntries): void {
     const { msgapp, message: messageWriter } = this.#writers;
     const isProposal = message.type === MessageType.Prop;
-    if (isProposal) this.#lastProposalMs = this.#options.clock.monotonicMs();
+    if (isProposal) this.#withdrawal.onProposalSent();
     let isAccepted: boolean;
     if (isProposal && !this.canSendNow) isAccepted = false;
     else if (message.type === MessageType.App && msgapp.isAttached) isAccepted = msgapp.push(message, entryCache);
@@ -216,15 +223,9 @@ export class Peer {
     this.#pipeline.drop();
   }
 
-  /**
-   * Closes the message stream if nothing has arrived from the peer since the last proposal was sent. That proposal may
-   * still be buffered in the connection, and has been abandoned.
-   */
+  /** Closes the message stream if the peer is unresponsive, because an abandoned proposal may be buffered in it. */
   withdrawProposals(): void {
-    const sentMs = this.#lastProposalMs;
-    this.#lastProposalMs = undefined;
-    if (sentMs === undefined || this.#readers.some((reader) => reader.hasReceivedSince(sentMs))) return;
-    this.#writers.message.close();
+    this.#withdrawal.withdraw();
   }
 
   /** Streams a snapshot. A transfer to the same peer that is still in progress is aborted first. */
@@ -262,12 +263,17 @@ export class Peer {
   /** Closes all channels, and resolves when no snapshot transfer is in progress. */
   async close(): Promise<void> {
     this.#closing.abort();
+    this.#withdrawal.cancel();
     this.#prober?.close();
     this.#dialBackoff.close();
     for (const reader of this.#readers) reader.close();
     for (const writer of Object.values(this.#writers)) writer.close();
     this.#pipeline.close();
     await this.#transfer?.done;
+  }
+
+  #hasReceivedSince(ms: number): boolean {
+    return this.#readers.some((reader) => reader.hasReceivedSince(ms));
   }
 
   #makeWriter(kind: StreamKind): StreamWriter {

@@ -63,9 +63,9 @@ export class StreamReader {
     this.#queueDial();
   }
 
-  /** Checks whether anything has arrived after the given monotonic time. */
+  /** Checks whether anything has arrived after the given monotonic time. A connection attempt does not count. */
   hasReceivedSince(ms: number): boolean {
-    return this.#attempt !== undefined && this.#attempt.lastReceivedMs > ms;
+    return this.#attempt?.hasResponse === true && this.#attempt.lastReceivedMs > ms;
   }
 
   /** Restarts the read deadline after a process pause. */

@@ -3,6 +3,7 @@ import { connect, createServer as createTcpServer, type AddressInfo, type Socket
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SnapshotBody } from "../../../server/ports/network.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
+import { MAX_RESPONSE_MS } from "../../../server/transport/proposal-withdrawal.ts";
 import { MAX_QUEUED_BYTES, type StreamKind } from "../../../server/transport/stream-writer.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import {
@@ -199,7 +200,8 @@ test("a proposal is sent together with the other messages of the same event-loop
 });
 
 test("a proposal is sent immediately or dropped, so that it cannot arrive late at a peer that does not read", async () => {
-  const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
+  const clock = new ManualClock();
+  const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   const socket = openUnreadStream(member1, N2, "message");
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
   const proposal = message({ type: MessageType.Prop, entries: [entry(0, 1024 * 1024)] });
@@ -215,9 +217,46 @@ test("a proposal is sent immediately or dropped, so that it cannot arrive late a
   // which discards them.
   const closed = new Promise((resolve) => socket.once("close", resolve));
   member1.network.withdrawProposals();
+  clock.advance(MAX_RESPONSE_MS);
   expect(member1.network.streamsTo(N2)).toEqual([]);
   socket.resume();
   await closed;
+});
+
+test("an abandoned proposal does not discard another one that is on its way to a responsive peer", async () => {
+  const clock = new ManualClock();
+  const [member1, member2] = await connectedPair({ clock });
+  member1.network.send([message({ type: MessageType.Prop, entries: [entry(0)] })]);
+  member1.network.withdrawProposals();
+  expect(member1.network.streamsTo(N2)).toEqual(["msgapp", "message"]);
+  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(1), WAIT_OPTIONS);
+  clock.advance(1);
+  member2.network.send([append(0, [entry(1)], N1)]);
+  await vi.waitFor(() => expect(member1.handlers.received).toHaveLength(1), WAIT_OPTIONS);
+  clock.advance(MAX_RESPONSE_MS);
+  expect(member1.network.streamsTo(N2)).toEqual(["msgapp", "message"]);
+});
+
+test("a new connection attempt to a paused peer does not count as its response to a proposal", async () => {
+  const clock = new ManualClock();
+  const accepted: Socket[] = [];
+  const paused = createTcpServer((socket) => accepted.push(socket.on("error", () => undefined)));
+  await new Promise<void>((resolve) => paused.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void paused.close());
+  const peerUrls = [`http://127.0.0.1:${String((paused.address() as AddressInfo).port)}`];
+  const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls }] });
+  openUnreadStream(member1, N2, "message");
+  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
+  member1.network.send([message({ type: MessageType.Prop, entries: [entry(0)] })]);
+  // The first attempt times out after five seconds, which is before the proposal does.
+  for (let step = 0; step < 70; step++) {
+    await new Promise(setImmediate);
+    clock.advance(100);
+  }
+  expect(member1.network.streamsTo(N2)).toEqual(["message"]);
+  member1.network.withdrawProposals();
+  expect(member1.network.streamsTo(N2)).toEqual([]);
+  for (const socket of accepted) socket.destroy();
 });
 
 test("no more than 4096 small messages wait for one stream", async () => {
