@@ -14,6 +14,9 @@ const withEnv = (setting: string, command: readonly string[]): readonly string[]
 const withRandomSeed = (command: readonly string[]): readonly string[] =>
   withEnv(`KVORUM_SEED=${String(randomInt(2, 1_000_000))}`, command);
 
+/** Returns a benchmark's command. It saves no results, because a pass counts only while the working tree is clean. */
+const bench = (...args: readonly string[]): readonly string[] => ["node", "test/bench/bench.ts", ...args, "--out=none"];
+
 /** The integration tier. It needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
   build,
@@ -137,9 +140,9 @@ const verify: readonly Step[] = [
   { name: "demo", command: testFiles("test/package/demo") },
   { name: "memory-limit", command: suite("memory-limit") },
   { name: "full-disk", command: suite("full-disk") },
-  { name: "bench", command: ["node", "test/bench/bench.ts"] },
-  { name: "bench-production", command: ["node", "test/bench/bench.ts", "production"] },
-  { name: "bench-growth", command: ["node", "test/bench/bench.ts", "growth"] },
+  { name: "bench", command: bench() },
+  { name: "bench-production", command: bench("production") },
+  { name: "bench-growth", command: bench("growth") },
 ];
 
 /** The steps of each tier. A tier is a named list of test steps that `tools/tier.ts` runs. */
