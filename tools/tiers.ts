@@ -1,4 +1,6 @@
 import { randomInt } from "node:crypto";
+import { join } from "node:path";
+import { cacheFolder } from "./cache-folder.ts";
 import type { Step } from "./steps.ts";
 import { suite, testFiles } from "./suites.ts";
 
@@ -14,8 +16,13 @@ const withEnv = (setting: string, command: readonly string[]): readonly string[]
 const withRandomSeed = (command: readonly string[]): readonly string[] =>
   withEnv(`KVORUM_SEED=${String(randomInt(2, 1_000_000))}`, command);
 
-/** Returns a benchmark's command. It saves no results, because a pass counts only while the working tree is clean. */
-const bench = (...args: readonly string[]): readonly string[] => ["node", "test/bench/bench.ts", ...args, "--out=none"];
+/** Returns a benchmark's command. It saves its results in the cache, because a pass counts only in a clean tree. */
+const bench = (...args: readonly string[]): readonly string[] => [
+  "node",
+  "test/bench/bench.ts",
+  ...args,
+  `--out=${join(cacheFolder(), "bench-results")}`,
+];
 
 /** The integration tier. It needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
