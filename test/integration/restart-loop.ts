@@ -7,6 +7,7 @@ import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { HoldingProxy } from "../support/holding-proxy.ts";
 import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
+import { waitUntil } from "../support/wait-until.ts";
 import { WriteLoad } from "../support/write-load.ts";
 
 const HELP = `node test/integration/restart-loop.ts [options]
@@ -142,8 +143,11 @@ async function waitUntilReady(member: ClusterMember): Promise<void> {
 }
 
 /** Compacts the history. Otherwise each restart would read a longer history than the previous one. */
-async function compact({ client }: ClusterMember): Promise<void> {
-  const { header } = await client.status();
+async function compact({ name, client }: ClusterMember): Promise<void> {
+  // The client fails calls at once until it has reconnected, which can be later than the member is ready.
+  const { header } = await waitUntil(`${name} responds`, () => client.status().catch(() => undefined), {
+    timeoutMs: READY_TIMEOUT_MS,
+  });
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n });
 }
 
