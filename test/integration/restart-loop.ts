@@ -145,7 +145,7 @@ async function waitUntilReady(member: ClusterMember): Promise<void> {
 /** Compacts the history. Otherwise each restart would read a longer history than the previous one. */
 async function compact({ name, client }: ClusterMember): Promise<void> {
   // The client fails calls at once until it has reconnected, which can be later than the member is ready.
-  const { header } = await waitUntil(`${name} responds`, () => client.status().catch(() => undefined), {
+  const { header } = await waitUntil(`${name} responds`, () => client.status(), {
     timeoutMs: READY_TIMEOUT_MS,
   });
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n });
