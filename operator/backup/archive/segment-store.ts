@@ -52,13 +52,13 @@ async function fetchSegment(segmentStore: SegmentStore, { key, size, first, last
 
 async function decrypt({ keyFile, dependencies }: SegmentStore, stored: Uint8Array): Promise<Uint8Array> {
   const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
-  const keyNotFoundError = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
-  if (keyFile === undefined) throw keyNotFoundError;
+  const missingKeyMessage = `none of the store's keys can decrypt it: ${advice}`;
+  if (keyFile === undefined) throw new JobError("KeyNotFound", missingKeyMessage);
   const decrypter = decrypterFor((await readEncryptionKeys(dependencies, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
     // age cannot distinguish a damaged file key from one that was encrypted for another recipient.
     if (isWrongKey(error))
-      throw new JobError("KeyNotFound", `${keyNotFoundError.message}. If no key is missing there, the file is damaged`);
+      throw new JobError("KeyNotFound", `${missingKeyMessage}. If no key is missing there, the file is damaged`);
     const { message } = error as Error;
     throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
   });
