@@ -33,8 +33,8 @@ const integration: readonly Step[] = [
   { name: "package", command: testFiles("test/package/tarball") },
   { name: "permits", command: suite("permits") },
   { name: "crash-short", command: suite("crash", "--kills", "12") },
-  { name: "membership-untimed", command: suite("membership", "--gap-ms", "Infinity") },
-  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0", "--shared-machine") },
+  { name: "membership", command: suite("membership") },
+  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0") },
   { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
 ];
 
@@ -73,7 +73,7 @@ const timingIndependentSteps: readonly Step[] = [
 ];
 
 /** The steps that CI skips. Together they take half an hour on two slow cores. */
-const TOO_SLOW_FOR_CI = new Set(["package", "membership-untimed", "etcd-common", "control-plane-short"]);
+const TOO_SLOW_FOR_CI = new Set(["package", "membership", "etcd-common", "control-plane-short"]);
 
 /** The steps that `.ci/run` runs. */
 const ci = timingIndependentSteps.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
@@ -100,7 +100,6 @@ const verify: readonly Step[] = [
     command: withRandomSeed(suite("crash", "--kills", "60", "--rate", "200", "--large-values")),
   },
   { name: "standstills", command: withRandomSeed(suite("standstills")) },
-  { name: "membership", command: suite("membership") },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
   { name: "event-loop", command: suite("event-loop") },

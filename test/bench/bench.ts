@@ -41,7 +41,8 @@ writes while members are killed. Results are written as JSON and markdown to --o
   --server NAME     ${SERVER_HELP}
   --out FOLDER      default test/bench/results; "none" writes nothing
 
-Fails when a figure misses its target relative to etcd (test/bench/floors.ts, test/bench/other-figures.ts).
+A figure that misses its target (test/bench/floors.ts, test/bench/other-figures.ts) is marked "slow". It fails the run only with
+KVORUM_JUDGE_TIME=1.
 `;
 
 if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
@@ -181,16 +182,16 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] 
 
 function checkTargets({ members, access, run, throughputRatio, cpuRatio, p99Ratio, floor }: CaseSummary): void {
   const name = caseName({ members, access }, run);
-  verdicts.check(
+  verdicts.checkFigure(
     throughputRatio >= floor.throughput,
     `${name} clients: ${throughputRatio.toFixed(2)} of etcd's throughput, at least ${String(floor.throughput)}`,
   );
-  verdicts.check(
+  verdicts.checkFigure(
     p99Ratio <= MAX_P99_RATIO,
     `${name} clients: ${p99Ratio.toFixed(2)} of etcd's p99, at most ${String(MAX_P99_RATIO)}`,
   );
   if (floor.cpu === undefined) return;
-  verdicts.check(
+  verdicts.checkFigure(
     cpuRatio <= floor.cpu,
     `${name} clients: ${cpuRatio.toFixed(2)} of etcd's CPU per operation, at most ${String(floor.cpu)}`,
   );
@@ -206,7 +207,7 @@ async function runOtherExperiments(): Promise<{ readonly table: string; readonly
       const [etcdResult = Number.NaN, kvorumResult = Number.NaN] = [etcdResults[index], kvorumResults[index]];
       const limitText = `${bound} ${limit(etcdResult).toFixed(digits)}`;
       const isMet = bound === "at most" ? kvorumResult <= limit(etcdResult) : kvorumResult >= limit(etcdResult);
-      verdicts.check(isMet, `${name}: ${kvorumResult.toFixed(digits)}, ${limitText}`);
+      verdicts.checkFigure(isMet, `${name}: ${kvorumResult.toFixed(digits)}, ${limitText}`);
       rows.push([
         name,
         etcdResult.toFixed(digits),

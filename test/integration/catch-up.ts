@@ -28,7 +28,6 @@ the memory that the first found free. Only the time from the second to the third
   --rounds N       further collections in the leader before the follower restarts (default 2; 0 compares with 5 s of writes)
   --server NAME    ${SERVER_HELP};
                    with etcd, whose heap is not V8's, --rounds is 0
-  --shared-machine print how late the event loop was without checking it, because other work on the machine also delays it
   --no-priority    do not raise the leader's priority (nice, needs root) to imitate a dedicated machine
   --keep           keep data and logs
 `;
@@ -39,7 +38,6 @@ const { values } = parseArgs({
     rate: { type: "string", default: "500" },
     rounds: { type: "string", default: "2" },
     server: { type: "string", default: "kvorum" },
-    "shared-machine": { type: "boolean", default: false },
     priority: { type: "boolean", default: true },
     keep: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
@@ -169,12 +167,7 @@ async function checkCatchUp(
   const memoryText = `the leader's RssAnon grew by ${mebibytes(growth)} (${mebibytes(baseline)} → ${mebibytes(peak)}), limit ${mebibytes(MEMORY_GROWTH_MAX)}`;
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
   else console.log(`     ${memoryText}`);
-  if (binary.isKvorum) {
-    verdicts.check(
-      loopDelay.isWithinLimits || values["shared-machine"],
-      `the leader's event loop was ${loopDelay.text}`,
-    );
-  }
+  if (binary.isKvorum) verdicts.checkFigure(loopDelay.isWithinLimits, `the leader's event loop was ${loopDelay.text}`);
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   verdicts.check(
     acknowledged > 0 && lost.length + wrong.length === 0,

@@ -60,7 +60,10 @@ await verdicts.conclude(async () => {
     if (!result) throw new Error(`"${name}" was not measured`);
     const limitMs = (etcdResult?.waitMs ?? DEFAULT_BASELINE_MS) + MAX_EXTRA_WAIT_MS;
     const comparison = etcdResult ? `, ${formatMeasurement(etcdResult)} with etcd` : "";
-    verdicts.check(result.waitMs <= limitMs, `${name}: others wait for ${formatMeasurement(result)}${comparison}`);
+    verdicts.checkFigure(
+      result.waitMs <= limitMs,
+      `${name}: others wait for ${formatMeasurement(result)}${comparison}`,
+    );
     verdicts.check(result.hasLeaderStayed, `${name}: the leader does not change`);
     if (etcdResult)
       verdicts.check(

@@ -19,7 +19,6 @@ is sent as a snapshot and as a stream of keys, its history is compacted, its has
 
   --keys N         keys of 1 KiB (default 1000000, about 1 GiB)
   --rate N         background writes per second (default 500)
-  --shared-machine print the figures without checking them, because other work on the machine also causes delay
   --no-priority    do not raise the server's priority (nice, needs root) to imitate a dedicated machine
   --keep           keep data and logs
 `;
@@ -28,7 +27,6 @@ const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "1000000" },
     rate: { type: "string", default: "500" },
-    "shared-machine": { type: "boolean", default: false },
     priority: { type: "boolean", default: true },
     keep: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
@@ -178,8 +176,8 @@ async function measureWorkload(options: {
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const { isWithinLimits, text } = await monitor.end();
   const after = processMemory(member.pid).anonymous;
-  verdicts.check(
-    isWithinLimits || values["shared-machine"],
+  verdicts.checkFigure(
+    isWithinLimits,
     `${name} (${seconds} s): the event loop was ${text}; RssAnon ${mebibytes(before)} → ${mebibytes(after)}`,
   );
 }

@@ -103,8 +103,11 @@ async function checkWorkload(
   const { longestGapMs, ownDelayMs, terms } = await listener.takeStats();
   const lateMs = longestGapMs - HEARTBEAT_MS;
   verdicts.check(
-    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && VALID_OUTCOMES.test(outcome),
-    `${workload.name} (${outcome}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
-      `${ownDelayMs.toFixed(0)}; ${terms === 1 ? "the same term" : "another term"}`,
+    terms === 1 && VALID_OUTCOMES.test(outcome),
+    `${workload.name} (${outcome}, ${seconds.toFixed(1)} s): ${terms === 1 ? "the same term" : "another term"}`,
+  );
+  verdicts.checkFigure(
+    lateMs <= Number(values["late-ms"]) + ownDelayMs,
+    `${workload.name}: heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ${ownDelayMs.toFixed(0)}`,
   );
 }

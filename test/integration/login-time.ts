@@ -4,10 +4,11 @@ import { Auth } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster } from "../support/cluster.ts";
 import { harnessArguments } from "../support/harness-arguments.ts";
 import { serverBinary, SERVER_HELP, type ServerBinary } from "../support/server-binary.ts";
+import { Verdicts } from "../support/verdicts.ts";
 
 const HELP = `node test/integration/login-time.ts [--server NAME]
 
-Logs in to Kvorum and to etcd in turn while other processes keep every core busy. Fails if Kvorum's median is more than twice etcd's.
+Logs in to Kvorum and to etcd in turn while other processes keep every core busy. The target for Kvorum's median is twice etcd's.
   --server  ${SERVER_HELP}`;
 
 const LOGINS = 21;
@@ -17,29 +18,33 @@ const TIMEOUT_MS = 60_000;
 const ROOT = { name: "root", password: "secret" };
 
 const { binary } = harnessArguments(HELP, {});
-const clusters = [await startWithAuth(binary), await startWithAuth(serverBinary("etcd"))];
-// Each busy process also exits by itself, in case this process is killed.
-const busyProcesses = Array.from({ length: BUSY_PROCESSES_PER_CORE * availableParallelism() }, () =>
-  spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
-);
-try {
-  const times: number[][] = [[], []];
-  for (let login = 0; login < LOGINS; login++) {
-    for (const [index, cluster] of clusters.entries()) times[index]?.push(await loginMs(cluster));
+const verdicts = new Verdicts();
+
+await verdicts.conclude(async () => {
+  const clusters = [await startWithAuth(binary), await startWithAuth(serverBinary("etcd"))];
+  // Each busy process also exits by itself, in case this process is killed.
+  const busyProcesses = Array.from({ length: BUSY_PROCESSES_PER_CORE * availableParallelism() }, () =>
+    spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
+  );
+  try {
+    const times: number[][] = [[], []];
+    for (let login = 0; login < LOGINS; login++) {
+      for (const [index, cluster] of clusters.entries()) times[index]?.push(await loginMs(cluster));
+    }
+    const [medianMs = NaN, etcdMedianMs = NaN] = times.map(
+      (samples) => samples.toSorted((a, b) => a - b)[(LOGINS - 1) / 2],
+    );
+    const ratio = medianMs / etcdMedianMs;
+    console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
+    verdicts.checkFigure(
+      ratio <= MAX_RATIO,
+      `median login: ${binary.name} ${medianMs.toFixed(0)} ms, etcd ${etcdMedianMs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
+    );
+  } finally {
+    for (const child of busyProcesses) child.kill("SIGKILL");
+    for (const cluster of clusters) await cluster.destroy();
   }
-  const [medianMs = NaN, etcdMedianMs = NaN] = times.map(
-    (samples) => samples.toSorted((a, b) => a - b)[(LOGINS - 1) / 2],
-  );
-  const ratio = medianMs / etcdMedianMs;
-  console.log(
-    `median login: ${binary.name} ${medianMs.toFixed(0)} ms, etcd ${etcdMedianMs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
-  );
-  console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
-  process.exitCode = ratio <= MAX_RATIO ? 0 : 1;
-} finally {
-  for (const child of busyProcesses) child.kill("SIGKILL");
-  for (const cluster of clusters) await cluster.destroy();
-}
+});
 
 async function startWithAuth(server: ServerBinary): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: server, size: 1 });

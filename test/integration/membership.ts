@@ -18,7 +18,7 @@ logs: joint changes are entered and left, never two at once. Then a leader is ki
 one leaves.
 
   --server NAME   ${SERVER_HELP}
-  --gap-ms N      the longest gap that is allowed (default 1000; only checked for Kvorum)
+  --gap-ms N      the target for the longest gap (default 1000; only checked for Kvorum)
   --kills N       leaders killed between enter and leave (default 3)
   --only PART     "steps", "replaces" (the steps from the second 1 → 3 on) or "kills"
   --keep          keep data and logs
@@ -196,7 +196,7 @@ class Steps {
     await sleep(AFTER_STEP_MS);
     const gapMs = this.#load.takeLongestGapMs();
     const text = `${name}: longest gap ${gapMs.toFixed(0)} ms, took ${(tookMs / 1000).toFixed(1)} s`;
-    if (binary.isKvorum) verdicts.check(gapMs <= Number(values["gap-ms"]), text);
+    if (binary.isKvorum) verdicts.checkFigure(gapMs <= Number(values["gap-ms"]), text);
     else console.log(`     ${text}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Whether tests enforce limits on real time. `npm run verify` turns this on. CI does not, because it runs on a shared
- * machine.
+ * Whether tests enforce limits on real time. `npm run verify` turns this on for its steps `timed` and `timed-unit`. CI
+ * does not, because it runs on a shared machine.
  */
 export const enforcesTimeLimits = process.env["KVORUM_JUDGE_TIME"] === "1";
 

@@ -1,7 +1,10 @@
+import { enforcesTimeLimits } from "./time-limit.ts";
+
 /** Collects the checks of a long run. It prints each result immediately, and the totals at the end. */
 export class Verdicts {
   #passed = 0;
   #failed = 0;
+  #missed = 0;
 
   /** Whether a check has failed so far. */
   get hasFailed(): boolean {
@@ -20,8 +23,20 @@ export class Verdicts {
   }
 
   /**
+   * Checks a measured figure that depends on the machine's speed. A miss is reported, and `npm run verify -- --status`
+   * lists it. It fails the run only with `KVORUM_JUDGE_TIME=1`.
+   */
+  checkFigure(isMet: boolean, description: string): void {
+    if (isMet || enforcesTimeLimits) this.check(isMet, description);
+    else {
+      this.#missed++;
+      console.log(`slow ${description}`);
+    }
+  }
+
+  /**
    * Runs a harness's main function, prints the totals and exits. An exception counts as one more failure. The exit code
-   * is 0 only if at least one check passed and none failed.
+   * is 0 only if at least one check ran and none failed.
    */
   async conclude(run: () => Promise<void>): Promise<never> {
     try {
@@ -30,7 +45,7 @@ export class Verdicts {
       this.check(false, `the run completed without an exception: ${inspect(error)}`);
     }
     console.log(`${String(this.#passed)} passed, ${String(this.#failed)} failed`);
-    process.exit(this.#failed === 0 && this.#passed > 0 ? 0 : 1);
+    process.exit(this.#failed === 0 && this.#passed + this.#missed > 0 ? 0 : 1);
   }
 }
 

@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -81,3 +82,25 @@ test("the table shows each step's latest result, and the steps that have not run
     "Steps: 1 passed, 1 failed, 1 not run.",
   ]);
 });
+
+test.each([
+  { judgeTime: "", status: 0, expected: { passed: 1, failed: 0, missed: ["the gap was 6 s"] } },
+  { judgeTime: "1", status: 1, expected: { passed: 1, failed: 1, missed: [] } },
+])(
+  "a suite that misses a figure exits with $status if KVORUM_JUDGE_TIME is $judgeTime",
+  ({ judgeTime, status, expected }) => {
+    const script = `
+    import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/verdicts.ts"))};
+    const verdicts = new Verdicts();
+    await verdicts.conclude(async () => {
+      verdicts.checkFigure(true, "the start took 1 s");
+      verdicts.checkFigure(false, "the gap was 6 s");
+    });`;
+    const env = { ...process.env, KVORUM_JUDGE_TIME: judgeTime };
+    const run = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8", env });
+    const output = new StepOutput();
+    for (const line of run.stdout.split("\n")) output.read(line);
+    expect(output).toMatchObject(expected);
+    expect(run.status).toBe(status);
+  },
+);
