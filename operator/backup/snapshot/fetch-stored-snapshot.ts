@@ -95,5 +95,7 @@ async function decryptSnapshot(
     throw corruptSnapshotError(expected.name, `it cannot be decrypted (${error.message})`, error);
   }
   const advice = "append its key to key.txt in the store's encryption Secret";
-  throw new JobError("KeyNotFound", `${message}, and none of the store's keys can decrypt it: ${advice}`);
+  // age cannot distinguish a damaged file key from one for another recipient. A matching checksum rules out damage.
+  const caveat = expected.sha256 === undefined ? ". If no key is missing there, the file is damaged" : "";
+  throw new JobError("KeyNotFound", `${message}, and none of the store's keys can decrypt it: ${advice}${caveat}`);
 }

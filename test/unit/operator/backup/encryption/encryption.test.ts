@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
@@ -104,10 +104,25 @@ test("a restore without the right key fails with a remedy and leaves the volume 
   await expect(restore(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
     code: "KeyNotFound",
     message: expect.stringMatching(
-      /none of the store's keys can decrypt it: append its key to key.txt in the store's encryption Secret/,
+      /none of the store's keys can decrypt it: append its key to key.txt in the store's encryption Secret$/,
     ) as string,
   });
   expect(readdirSync(data)).toEqual([]);
+});
+
+test("a damaged file key is reported as damage, or as possible damage if no manifest has the checksum", async () => {
+  const { file, take, restore } = fixture();
+  const keyFile = writeKeyFile(await generateX25519Identity());
+  await take(keyFile);
+  const stored = readFileSync(file);
+  const fileKeyOffset = stored.indexOf("\n", stored.indexOf("-> X25519")) + 1;
+  stored.write(stored[fileKeyOffset] === "A".charCodeAt(0) ? "B" : "A", fileKeyOffset);
+  writeFileSync(file, stored);
+  await expect(restore(keyFile)).rejects.toThrow(/its SHA-256 is \w+, expected/);
+  for (const name of readdirSync(dirname(file))) if (name.endsWith(".json")) rmSync(join(dirname(file), name));
+  await expect(restore(keyFile)).rejects.toThrow(
+    /append its key to .+\. If no key is missing there, the file is damaged$/,
+  );
 });
 
 test("shortens a long recipient in the error message so that the remedy is not truncated", async () => {
