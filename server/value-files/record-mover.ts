@@ -12,6 +12,8 @@ import { resolvedBytes, resolveRows, takeRows } from "./value-scan.ts";
 
 /** The bytes of rows that are examined at a time. */
 const SCAN_BYTES = 64 * 1024;
+/** The most reads that share one scan. Opening a scan costs several times as much as a read. */
+const MAX_READS_PER_SCAN = 64;
 /** The memory that an open scan needs for a moved row, in addition to its old value. */
 const ROW_OVERHEAD_BYTES = 256;
 
@@ -70,14 +72,13 @@ export class RecordMover {
     let waiting: readonly StoreRow[] = [];
     let [waitingBytes, movedBytes] = [0, 0];
     for (let from: Uint8Array | undefined = pass.from ?? bucketRange("key").from; from && remainingBytes() > 0;) {
-      const rows = await this.#readRows(from);
+      const rows = await this.#readRows(from, matches);
       const last = rows.at(-1);
       from = last && concatBytes([last[0], Uint8Array.of(0)]);
       const found = rows.filter(matches);
       waiting = waiting.concat(found);
       waitingBytes += totalBytes(found);
-      const minBytes = last ? Math.min(chunkBytes, remainingBytes()) : 0;
-      while (waiting.length > 0 && waitingBytes >= minBytes) {
+      while (waiting.length > 0 && (!last || waitingBytes >= Math.min(chunkBytes, remainingBytes()))) {
         const chunk = takeRows(waiting, 0, chunkBytes);
         const bytes = totalBytes(chunk);
         if (movedBytes > maxBytes) return "limit-reached";
@@ -96,13 +97,20 @@ export class RecordMover {
     this.#stopped.resolve();
   }
 
-  /** Reads the next rows with a scan of their own, because a long scan would remember every row that changes. */
-  #readRows(from: Uint8Array): Promise<readonly StoreRow[]> {
+  /**
+   * Reads the next rows, and may skip some that do not match. It uses a short scan of its own, because a long scan would
+   * remember every row that changes.
+   */
+  #readRows(from: Uint8Array, matches: MovePass["matches"]): Promise<readonly StoreRow[]> {
     return retryAbortedScan(async () => {
       this.#throwIfStopped();
       const scan = this.#components.rows.scan({ from, to: bucketRange("key").to });
       try {
-        return await scan.next(SCAN_BYTES);
+        for (let reads = 1; ; reads++) {
+          const rows = await scan.next(SCAN_BYTES);
+          if (rows.length === 0 || reads === MAX_READS_PER_SCAN || rows.some(matches)) return rows;
+          this.#throwIfStopped();
+        }
       } finally {
         await scan.close();
       }

@@ -28,6 +28,8 @@ export class StoreMachine {
   beforeIo: (operation: string, path: string) => Promise<void> | void = () => undefined;
   /** The size of the disk. Only the value files count against it. */
   capacityBytes = Infinity;
+  /** The number of scans that the row store has opened. */
+  rowScans = 0;
   readonly failures: unknown[] = [];
   readonly #stores = new SimulatedStores();
 
@@ -41,6 +43,11 @@ export class StoreMachine {
     disk.hook = (operation, path) => (operation === "size" ? undefined : this.beforeIo(operation, path));
     const freeBytes = async (): Promise<number> => this.capacityBytes - this.valueBytes();
     rows.hasFreeSpace = async (bytes) => (await freeBytes()) >= bytes;
+    const scan = rows.scan.bind(rows);
+    rows.scan = (range) => {
+      this.rowScans++;
+      return scan(range);
+    };
     return openValueFileStore(rows, {
       folder: FOLDER,
       disk,

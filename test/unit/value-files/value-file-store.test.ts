@@ -263,6 +263,21 @@ test("a defragmentation moves large records from their rows to value files, in s
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(revisionsUpTo(50)));
 });
 
+test("a defragmentation finds a few large records among many small rows with few scans", async () => {
+  const machine = new StoreMachine();
+  const inline = await machine.open({ writesValueFiles: false });
+  const large = [1, 2000, 55_000, 60_000];
+  await put(inline, revisionsUpTo(60_000), 99);
+  await put(inline, large);
+  await inline.close();
+  const store = await machine.open();
+  machine.rowScans = 0;
+  await store.compact(RECORDS);
+  expect(machine.rowScans).toBeLessThanOrEqual(6);
+  expect(machine.valueBytes()).toBe(large.length * 300);
+  expect(await store.getMany(large.map(recordKey))).toEqual(large.map((revision) => record(revision)));
+});
+
 test("a defragmentation needs free space for only one file's live records", async () => {
   const { machine, store } = await fragmentedStore();
   machine.capacityBytes = machine.valueBytes() + 700;
