@@ -78,7 +78,8 @@ export class RecordMover {
       const found = rows.filter(matches);
       waiting = waiting.concat(found);
       waitingBytes += totalBytes(found);
-      while (waiting.length > 0 && (!last || waitingBytes >= Math.min(chunkBytes, remainingBytes()))) {
+      const minBytes = last ? chunkBytes : 0;
+      while (waiting.length > 0 && waitingBytes >= Math.min(minBytes, remainingBytes())) {
         const chunk = takeRows(waiting, 0, chunkBytes);
         const bytes = totalBytes(chunk);
         if (movedBytes > maxBytes) return "limit-reached";
