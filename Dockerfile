@@ -35,8 +35,9 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
 FROM --platform=${TARGETPLATFORM} ${RUNTIME_BASE:-${BASE:-target-node}} AS runtime
 WORKDIR /kvorum
 COPY --from=production /kvorum /kvorum
-COPY tools/pinned-node.ts tools/repository-root.ts tools/runtime-root.ts tools/
-RUN node tools/runtime-root.ts /runtime
+COPY tools/repository-root.ts tools/
+COPY tools/build/pinned-node.ts tools/build/runtime-root.ts tools/build/
+RUN node tools/build/runtime-root.ts /runtime
 
 # Adds the libraries and the build tools from the same lock file. It uses `npm install`, because `npm ci` would fetch everything again.
 FROM production AS build
@@ -44,8 +45,8 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc
 COPY LICENSE tsconfig.json tsconfig.build.json ./
-COPY tools/build.ts tools/bundle.ts tools/compile-ahead.ts tools/decoded-descriptors.ts tools/launcher.ts tools/pinned-node.ts tools/repository-root.ts tools/
-COPY tools/bundle tools/bundle
+COPY tools/build.ts tools/
+COPY tools/build tools/build
 COPY server server
 COPY operator operator
 RUN node tools/build.ts --no-check --no-packages --no-shell
@@ -58,7 +59,7 @@ COPY --from=build /kvorum/LICENSE /kvorum/package.json ./
 COPY --from=production /kvorum/node_modules node_modules
 COPY --from=build /kvorum/dist/bin dist/bin
 COPY --from=build /kvorum/dist/lib dist/lib
-# Apart from PATH, these variables replace the settings of the shell launchers. See tools/launcher.ts.
+# Apart from PATH, these variables replace the settings of the shell launchers. See tools/build/launcher.ts.
 ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382

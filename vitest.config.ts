@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { LONG_SIMULATIONS } from "./tools/suites.ts";
+import { LONG_SIMULATIONS } from "./tools/verify/suites.ts";
 
 /**
  * Tests of the modules that get their clock, disk and network as arguments. They leave no global state behind, so they
@@ -17,7 +17,7 @@ const common = {
   testTimeout: 120_000,
   expect: { poll: { timeout: 20_000, interval: 20 } },
   pool: "forks",
-  setupFiles: ["test/support/seed-properties.ts"],
+  setupFiles: ["test/support/harness/seed-properties.ts"],
 };
 
 /**

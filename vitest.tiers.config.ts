@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { LONG_SIMULATIONS } from "./tools/suites.ts";
+import { LONG_SIMULATIONS } from "./tools/verify/suites.ts";
 
 /**
  * The configuration of the tests that `npm test` does not run. A path argument selects a group of them, such as
@@ -12,7 +12,7 @@ export default defineConfig({
     hookTimeout: 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },
     pool: "forks",
-    setupFiles: ["test/support/seed-properties.ts"],
+    setupFiles: ["test/support/harness/seed-properties.ts"],
     maxWorkers: 2,
   },
 });

@@ -35,7 +35,7 @@ updates:
       - dependency-name: node-linux-*
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
-      # A minor version sends a newer API version, which the Azurite in tools/azurite.ts must support first.
+      # A minor version sends a newer API version, which the Azurite in tools/programs/azurite.ts must support first.
       - dependency-name: "@azure/storage-blob"
         update-types: ["version-update:semver-major", "version-update:semver-minor"]
 

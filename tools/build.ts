@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { bundle } from "./bundle.ts";
-import { compileAhead } from "./compile-ahead.ts";
-import { COMMANDS, directLauncher, launcher, SERVER_FOLDER, writeLaunchers } from "./launcher.ts";
+import { bundle } from "./build/bundle.ts";
+import { compileAhead } from "./build/compile-ahead.ts";
+import { COMMANDS, directLauncher, launcher, SERVER_FOLDER, writeLaunchers } from "./build/launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 /**
@@ -33,7 +33,7 @@ execFileSync(
 // The generated code is JavaScript, which the compiler does not copy.
 cpSync(join(repositoryRoot, "server/proto/gen"), join(stagingFolder, "server/proto/gen"), { recursive: true });
 if (!process.argv.includes("--no-packages")) {
-  const { buildClientPackage } = await import("./client-package.ts");
+  const { buildClientPackage } = await import("./build/client-package.ts");
   buildClientPackage(join(stagingFolder, "packages/client"), flags);
 }
 await bundle(stagingFolder, { withTools: !isForImage });

@@ -3,10 +3,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { flagsReference } from "../server/config/flags/flags-reference.ts";
 import { dashboardJson } from "./dashboard/dashboard-json.ts";
-import { generateCrds } from "./generate-crds.ts";
+import { generateCrds } from "./generate/generate-crds.ts";
 import { generateReference } from "./reference/generate-reference.ts";
 import { repositoryRoot } from "./repository-root.ts";
-import { terminalPicture } from "./terminal-picture.ts";
+import { terminalPicture } from "./generate/terminal-picture.ts";
 
 /** `npm run generate`: writes all generated files of this repository. A test fails if one is out of date. */
 const target = process.argv[2] ?? repositoryRoot;

@@ -1,5 +1,5 @@
 import { errorChainMessages } from "./error-chain-messages.ts";
-import { etcdctlBinary } from "./etcd-binaries.ts";
+import { etcdctlBinary } from "./programs/etcd-binaries.ts";
 
 /** `node tools/pinned-etcdctl.ts`: fetches the pinned etcdctl unless it is in the cache, and prints only its path. */
 console.log = console.error;

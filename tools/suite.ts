@@ -1,4 +1,4 @@
-import { SUITES, suite, testFiles } from "./suites.ts";
+import { SUITES, suite, testFiles } from "./verify/suites.ts";
 
 /**
  * `npm run suite -- NAME [ARGS]`: runs one suite with the given arguments. The special name `files` runs the given test

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { archiveState } from "../../operator/backup/archive/archive-state.ts";
 import { Inventory } from "../../operator/backup/archive/inventory.ts";
 import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
-import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
+import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
 
 /**
  * Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects

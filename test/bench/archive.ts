@@ -12,12 +12,12 @@ import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
-import { etcdBinaries } from "../../tools/etcd-binaries.ts";
-import { Cluster } from "../support/cluster.ts";
-import { freePorts } from "../support/free-ports.ts";
-import { processCpuSeconds, processMemory } from "../support/process-stats.ts";
-import { serverBinary } from "../support/server-binary.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { freePorts } from "../support/network/free-ports.ts";
+import { processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 
 const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N] [--only load|rebuild]
 

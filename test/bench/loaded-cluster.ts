@@ -1,10 +1,10 @@
-import { Cluster } from "../support/cluster.ts";
-import type { ClientTls } from "../support/etcd-client.ts";
-import { processMemory } from "../support/process-stats.ts";
-import type { ServerBinary } from "../support/server-binary.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import type { ClientTls } from "../support/clients/etcd-client.ts";
+import { processMemory } from "../support/processes/process-stats.ts";
+import type { ServerBinary } from "../support/members/server-binary.ts";
 import { benchmark, LIST, RANGE_KEY, VALUE_BYTES, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
-import { separateHttpPortFlags } from "./production/contender.ts";
-import { meanCpuSeconds, waitUntilIdle, type IdleWait } from "./production/settle.ts";
+import { separateHttpPortFlags } from "./shared/contender.ts";
+import { meanCpuSeconds, waitUntilIdle, type IdleWait } from "./shared/settle.ts";
 
 /**
  * How clients connect: in plaintext, with mutual TLS, or with mutual TLS and etcd's HTTP API on a separate port. The

@@ -1,4 +1,4 @@
-import type { ServerBinary } from "../support/server-binary.ts";
+import type { ServerBinary } from "../support/members/server-binary.ts";
 import { syncsPerPut } from "./fsyncs-per-put.ts";
 import { measureIdleCluster, measureStartupTimes } from "./idle-cluster.ts";
 import { median } from "./report.ts";

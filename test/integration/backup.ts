@@ -7,18 +7,18 @@ import { manifestKey, snapshotKey } from "../../operator/types/backup/backup-lay
 import type { JobErrorCode } from "../../operator/types/jobs/job-error-code.ts";
 import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
 import { KV, Lease } from "../../server/proto/gen/rpc_pb.js";
-import { etcdBinaries } from "../../tools/etcd-binaries.ts";
-import { Cluster, ClusterMember } from "../support/cluster.ts";
-import { bytes, type EtcdClient } from "../support/etcd-client.ts";
-import { freePorts } from "../support/free-ports.ts";
-import { goldenPath } from "../support/golden.ts";
-import { operatorTool, type OperatorToolResult, type OperatorToolOptions } from "../support/operator-tool.ts";
-import { mebibytes } from "../support/process-stats.ts";
-import { S3Gateway } from "../support/s3-gateway.ts";
-import { SERVER_HELP, asEtcd36, serverBinary, type ServerBinary } from "../support/server-binary.ts";
-import { TcpProxy } from "../support/tcp-proxy.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
+import { Cluster, ClusterMember } from "../support/members/cluster.ts";
+import { bytes, type EtcdClient } from "../support/clients/etcd-client.ts";
+import { freePorts } from "../support/network/free-ports.ts";
+import { goldenPath } from "../support/harness/golden.ts";
+import { operatorTool, type OperatorToolResult, type OperatorToolOptions } from "../support/operator/operator-tool.ts";
+import { mebibytes } from "../support/processes/process-stats.ts";
+import { S3Gateway } from "../support/backup/s3-gateway.ts";
+import { SERVER_HELP, asEtcd36, serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
+import { TcpProxy } from "../support/network/tcp-proxy.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 
 const HELP = `npm run suite -- backup [options]
 

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { seriesValue } from "../../operator/types/metrics-text.ts";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { FILLED_VALUE_BYTES, fillKeys } from "../support/fill-keys.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { EventLoopMonitor } from "../support/event-loop-monitor.ts";
-import { mebibytes, processMemory } from "../support/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { TcpProxy } from "../support/tcp-proxy.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { FILLED_VALUE_BYTES, fillKeys } from "../support/clients/fill-keys.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { EventLoopMonitor } from "../support/metrics/event-loop-monitor.ts";
+import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { TcpProxy } from "../support/network/tcp-proxy.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 
 const HELP = `npm run suite -- catch-up [options]
 

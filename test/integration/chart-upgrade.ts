@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { BareApiServer, type KubectlResult } from "../support/kubernetes/bare-api-server.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 import { CHART, helm, NAMESPACE } from "./chart/helm.ts";
 
 /**

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { BareApiServer, type KubectlResult } from "../support/kubernetes/bare-api-server.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 import { withFirstValues, withVersion } from "./chart/changed-charts.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts";
 

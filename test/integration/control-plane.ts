@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster } from "../support/cluster.ts";
-import { harnessArguments } from "../support/harness-arguments.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { SERVER_HELP } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { harnessArguments } from "../support/harness/harness-arguments.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 import { makeStoreCertificate, startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
 import {
   verifyRun,

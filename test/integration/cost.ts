@@ -1,9 +1,9 @@
 import { parseArgs } from "node:util";
-import { Cluster } from "../support/cluster.ts";
-import { mebibytes, processMemory } from "../support/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./cost/expensive-requests.ts";
 import { floods } from "./cost/floods.ts";
 import { LatencyProbe } from "./cost/latency-probe.ts";

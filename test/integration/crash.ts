@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { harnessArguments } from "../support/harness-arguments.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { SERVER_HELP } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { harnessArguments } from "../support/harness/harness-arguments.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 import { checkLonePut } from "./lone-put.ts";
 import { ValueChurn } from "./value-churn.ts";
 

@@ -1,6 +1,6 @@
 import { OPTION_GROUPS } from "../../server/config/flags/options.ts";
-import type { BareApiServer } from "../support/bare-api-server.ts";
-import type { Verdicts } from "../support/verdicts.ts";
+import type { BareApiServer } from "../support/kubernetes/bare-api-server.ts";
+import type { Verdicts } from "../support/harness/verdicts.ts";
 import { cluster } from "./crd-validation-manifests.ts";
 
 const FLAG_NAMES = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];

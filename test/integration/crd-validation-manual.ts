@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { decodePolicy } from "../../server/config/sources/decode-policy.ts";
 import { isObject } from "../support/fake-kube/json-object.ts";
-import { manualPages } from "../support/manual.ts";
+import { manualPages } from "../support/docs/manual.ts";
 import { template } from "./chart/helm.ts";
 import { backup, bucket, cluster, restore, schedule, user } from "./crd-validation-manifests.ts";
 

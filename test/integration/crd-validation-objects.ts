@@ -14,7 +14,7 @@ import { serviceAccount } from "../../operator/resources/workload/service-accoun
 import { statefulSet } from "../../operator/resources/workload/stateful-set.ts";
 import type { EtcdClusterSpecInput } from "../../operator/types/cluster/etcd-cluster-spec.ts";
 import { FIELD_MANAGER } from "../../operator/types/names.ts";
-import type { KubectlResult, BareApiServer } from "../support/bare-api-server.ts";
+import type { KubectlResult, BareApiServer } from "../support/kubernetes/bare-api-server.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -23,9 +23,9 @@ import {
   etcdCluster,
   etcdRestore,
   VOLUME,
-} from "../support/operator-objects.ts";
-import { PLATFORM } from "../support/operator-platform.ts";
-import type { Verdicts } from "../support/verdicts.ts";
+} from "../support/operator/operator-objects.ts";
+import { PLATFORM } from "../support/operator/operator-platform.ts";
+import type { Verdicts } from "../support/harness/verdicts.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../operator/resources/inherited-metadata.ts";
 import { PLATFORM_SETTINGS } from "./crd-validation-platform.ts";
 

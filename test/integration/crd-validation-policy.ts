@@ -1,6 +1,6 @@
 import { LIMIT_NAMES, MAX_AUDIT_RULES, MAX_LIMIT_ENTRIES } from "../../server/policy/policy.ts";
-import type { BareApiServer } from "../support/bare-api-server.ts";
-import type { Verdicts } from "../support/verdicts.ts";
+import type { BareApiServer } from "../support/kubernetes/bare-api-server.ts";
+import type { Verdicts } from "../support/harness/verdicts.ts";
 import { row, type InvalidRow } from "./crd-validation-invalid.ts";
 import { cluster, restore, type Manifest } from "./crd-validation-manifests.ts";
 

@@ -5,9 +5,9 @@ import { ETCD_RESTORE_SPEC } from "../../operator/types/restore/etcd-restore.ts"
 import { QUANTITY_PATTERN } from "../../operator/types/schema/quantity.ts";
 import { fillDefaults } from "../../operator/types/schema/schema-defaults.ts";
 import { setCondition } from "../../operator/types/condition.ts";
-import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
-import { waitUntil } from "../support/wait-until.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { BareApiServer, type KubectlResult } from "../support/kubernetes/bare-api-server.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 import { INVALID_UPDATES, type InvalidUpdateRow } from "./crd-validation-changed.ts";
 import { checkExtraArgs } from "./crd-validation-flags.ts";
 import { INVALID, type InvalidRow } from "./crd-validation-invalid.ts";

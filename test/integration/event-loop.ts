@@ -2,14 +2,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Client } from "../../server/client/client.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { bytes } from "../support/etcd-client.ts";
-import { filledKey, fillKeys } from "../support/fill-keys.ts";
-import { EventLoopMonitor } from "../support/event-loop-monitor.ts";
-import { mebibytes, processMemory } from "../support/process-stats.ts";
-import { serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { bytes } from "../support/clients/etcd-client.ts";
+import { filledKey, fillKeys } from "../support/clients/fill-keys.ts";
+import { EventLoopMonitor } from "../support/metrics/event-loop-monitor.ts";
+import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 
 const HELP = `npm run suite -- event-loop [options]
 

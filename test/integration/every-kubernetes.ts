@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { fetchPrebuiltBinaries } from "../../tools/go-binaries.ts";
+import { fetchPrebuiltBinaries } from "../../tools/programs/go-binaries.ts";
 import {
   KUBERNETES_MINOR,
   KUBERNETES_MINORS,
@@ -9,8 +9,8 @@ import {
 } from "../../tools/kubernetes/binaries.ts";
 import { runningStore } from "../../tools/kubernetes/running-store.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { OLDEST_KUBERNETES } from "../support/oldest-kubernetes.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { OLDEST_KUBERNETES } from "../support/kubernetes/oldest-kubernetes.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 
 const HELP = `npm run suite -- every-kubernetes [--all]
 

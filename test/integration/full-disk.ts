@@ -1,9 +1,9 @@
 import { parseArgs } from "node:util";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 import { checkDefragmentOnFullDisk } from "./full-disk/defragment.ts";
 import { checkInstallAtFullQuota, DEFAULT_QUOTA_BYTES } from "./full-disk/install-at-full-quota.ts";
 import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";

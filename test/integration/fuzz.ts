@@ -1,10 +1,10 @@
 import { parseArgs } from "node:util";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
-import { Cluster } from "../support/cluster.ts";
-import { mebibytes, processMemory } from "../support/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 import { fuzzGrpc } from "./fuzz/fuzz-grpc.ts";
 import { fuzzHttp2 } from "./fuzz/fuzz-http2.ts";
 import { fuzzJson } from "./fuzz/fuzz-json.ts";

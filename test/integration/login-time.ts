@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { Auth } from "../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../support/cluster.ts";
-import { harnessArguments } from "../support/harness-arguments.ts";
-import { serverBinary, SERVER_HELP, type ServerBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { harnessArguments } from "../support/harness/harness-arguments.ts";
+import { serverBinary, SERVER_HELP, type ServerBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 
 const HELP = `node test/integration/login-time.ts [--server NAME]
 

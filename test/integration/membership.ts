@@ -1,11 +1,11 @@
 import { parseArgs } from "node:util";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { MembershipDriver } from "../support/etcd-membership.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { MembershipDriver } from "../support/clients/etcd-membership.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 

@@ -4,12 +4,12 @@ import { parseArgs } from "node:util";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { bytes } from "../support/etcd-client.ts";
-import { MemoryCgroup } from "../support/memory-cgroup.ts";
-import { serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { bytes } from "../support/clients/etcd-client.ts";
+import { MemoryCgroup } from "../support/processes/memory-cgroup.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 
 const HELP = `npm run suite -- memory-limit [options]
 

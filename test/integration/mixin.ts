@@ -3,14 +3,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { goModuleSource } from "../../tools/go-binaries.ts";
-import { mixinBinaries } from "../../tools/mixin-binaries.ts";
+import { goModuleSource } from "../../tools/programs/go-binaries.ts";
+import { mixinBinaries } from "../../tools/programs/mixin-binaries.ts";
 import { Client } from "../../server/client/client.ts";
-import { Cluster } from "../support/cluster.ts";
-import { bytes } from "../support/etcd-client.ts";
-import { Prometheus, promtoolError, selectorsOf } from "../support/prometheus.ts";
-import { SERVER_HELP, serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { bytes } from "../support/clients/etcd-client.ts";
+import { Prometheus, promtoolError, selectorsOf } from "../support/metrics/prometheus.ts";
+import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 import { JOB, Mixin } from "./mixin/mixin-rules.ts";
 
 const HELP = `node test/integration/mixin.ts [options]

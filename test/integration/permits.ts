@@ -7,14 +7,14 @@ import type { MemberStep } from "../../server/main/pod/member-run.ts";
 import type { IdentityResponse } from "../../server/main/pod/phase.ts";
 import { permitFromJson } from "../../server/data-dir/permits/permit.ts";
 import { permittedMember } from "../../server/data-dir/permits/permitted-member.ts";
-import { bytes } from "../support/etcd-client.ts";
-import { ManualOperator } from "../support/manual-operator.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { kvorumTool } from "../support/kvorum-tool.ts";
-import { PermitSigner, type PermitFields } from "../support/permit-signer.ts";
-import { kvorumCommand, Pod, type PodCluster } from "../support/pod.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { bytes } from "../support/clients/etcd-client.ts";
+import { ManualOperator } from "../support/operator/manual-operator.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { kvorumTool } from "../support/members/kvorum-tool.ts";
+import { PermitSigner, type PermitFields } from "../support/operator/permit-signer.ts";
+import { kvorumCommand, Pod, type PodCluster } from "../support/operator/pod.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 
 const HELP = `node test/integration/permits.ts [options]
 

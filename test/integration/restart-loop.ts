@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { harnessArguments } from "../support/harness-arguments.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { HoldingProxy } from "../support/holding-proxy.ts";
-import { SERVER_HELP } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
-import { waitUntil } from "../support/wait-until.ts";
-import { WriteLoad } from "../support/write-load.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { harnessArguments } from "../support/harness/harness-arguments.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { HoldingProxy } from "../support/network/holding-proxy.ts";
+import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
+import { WriteLoad } from "../support/clients/write-load.ts";
 
 const HELP = `node test/integration/restart-loop.ts [options]
 

@@ -2,12 +2,12 @@
 // cleans up, while the other keeps working.
 import { setTimeout as sleep } from "node:timers/promises";
 import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
-import { BareApiServer, type KubectlResult } from "../support/bare-api-server.ts";
-import { Cluster } from "../support/cluster.ts";
-import { hashAgreement, hashText } from "../support/hash-agreement.ts";
-import { metricByLabel, PolicyVolume } from "../support/policy-volume.ts";
-import { serverBinary } from "../support/server-binary.ts";
-import { Verdicts } from "../support/verdicts.ts";
+import { BareApiServer, type KubectlResult } from "../support/kubernetes/bare-api-server.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
+import { metricByLabel, PolicyVolume } from "../support/kubernetes/policy-volume.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 
 const QUOTA_BYTES = 1_000_000;
 const MAX_OBJECTS = 200;

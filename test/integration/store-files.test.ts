@@ -2,8 +2,8 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
-import { openFilesIn } from "../support/open-files.ts";
-import { tempFolder } from "../support/temp-folder.ts";
+import { openFilesIn } from "../support/processes/open-files.ts";
+import { tempFolder } from "../support/harness/temp-folder.ts";
 
 // The store holds its files open only if the disk has enough free space, which the test machine may not have.
 vi.mock("../../server/host/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));

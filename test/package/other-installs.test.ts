@@ -8,8 +8,8 @@ import {
   installInNewProject,
   runInShell,
   userEnvironment,
-} from "../support/installed-kvorum.ts";
-import { tempFolder } from "../support/temp-folder.ts";
+} from "../support/members/installed-kvorum.ts";
+import { tempFolder } from "../support/harness/temp-folder.ts";
 
 const TIMEOUT_MS = 900_000;
 /** The git URL of this checkout. npm clones the last commit, so uncommitted changes are not tested. */

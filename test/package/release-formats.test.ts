@@ -8,10 +8,10 @@ import { INLINE, layoutOf, VALUE_FILES } from "../integration/promises/data-layo
 import { startBuiltMember } from "../integration/promises/members.ts";
 import { LAST_FORMAT_1_RELEASE, RELEASES } from "../integration/promises/releases.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
-import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { atEnd } from "../support/lifetime.ts";
-import { tempFolder } from "../support/temp-folder.ts";
-import { waitUntil } from "../support/wait-until.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { atEnd } from "../support/harness/lifetime.ts";
+import { tempFolder } from "../support/harness/temp-folder.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
 
 /** These tests check both formats of the data directory against the releases. Run `npm run verify -- promises`. */
 

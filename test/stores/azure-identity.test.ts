@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { bytesSource } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
-import { AZURE_ACCOUNT, startAzurite } from "../support/azurite.ts";
-import { TestCA } from "../support/certificates.ts";
-import { startEntra, TENANT } from "../support/fake-entra.ts";
-import { testJobDependencies } from "../support/test-job-dependencies.ts";
-import { tempFolder } from "../support/temp-folder.ts";
+import { AZURE_ACCOUNT, startAzurite } from "../support/backup/azurite.ts";
+import { TestCA } from "../support/tls/certificates.ts";
+import { startEntra, TENANT } from "../support/backup/fake-entra.ts";
+import { testJobDependencies } from "../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../support/harness/temp-folder.ts";
 
 afterEach(() => {
   vi.unstubAllEnvs();

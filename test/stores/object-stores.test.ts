@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { bytesSource, type ObjectStore } from "../../operator/backup/store/object-store.ts";
 import { openStore } from "../../operator/backup/store/open-store.ts";
-import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../support/azurite.ts";
-import { testJobDependencies } from "../support/test-job-dependencies.ts";
-import { S3Gateway } from "../support/s3-gateway.ts";
-import { TcpProxy, type ProxiedConnection } from "../support/tcp-proxy.ts";
-import { tempFolder } from "../support/temp-folder.ts";
+import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../support/backup/azurite.ts";
+import { testJobDependencies } from "../support/backup/test-job-dependencies.ts";
+import { S3Gateway } from "../support/backup/s3-gateway.ts";
+import { TcpProxy, type ProxiedConnection } from "../support/network/tcp-proxy.ts";
+import { tempFolder } from "../support/harness/temp-folder.ts";
 
 const MEBIBYTE = 1 << 20;
 const LARGE = randomBytes(20 * MEBIBYTE + 12);

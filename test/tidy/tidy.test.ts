@@ -67,7 +67,8 @@ test("a member stores no client-chosen keys or IDs in a plain Map or Set, where 
 test("unit and simulation tests need only Node: no /proc, no /dev/full and no other program", () => {
   const linuxOnly = /["'`]\/(proc\/|dev\/full)|reusePort: true \}\)/;
   const program = /(?<![.\w])(spawn|spawnSync|execFile|execFileSync|execSync)\(\s*["'`]|\(\s*"(curl|openssl|git|go)",/;
-  const helper = /support\/(open-files|process-stats|service-manager|etcd-binaries|s3-gateway|bare-api-server)\.ts/;
+  const helper =
+    /support\/\w+\/(open-files|process-stats|service-manager|etcd-binaries|s3-gateway|bare-api-server)\.ts/;
   const found = files
     .filter((path) => /^test\/(unit|simulation)\//.test(path))
     .filter((path) => [linuxOnly, program, helper].some((pattern) => pattern.test(readFileSync(path, "utf8"))));

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Fifo } from "../../server/base/fifo.ts";
 import { IdMap } from "../../server/base/id-map.ts";
 import { LargeMap } from "../../server/base/large-map.ts";
-import { cpuMsOf } from "../support/cpu-time.ts";
+import { cpuMsOf } from "../support/time/cpu-time.ts";
 
 const LONG_PREFIX = "a".repeat(16_384);
 

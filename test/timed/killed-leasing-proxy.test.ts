@@ -8,8 +8,8 @@ import {
   type MemberFixture,
 } from "../conformance/proxy/leasing-fixture.ts";
 import type { Implementation, RunningProxy } from "../conformance/proxy/running-proxy.ts";
-import { forAll } from "../support/lifetime.ts";
-import { bytes } from "../support/test-machine.ts";
+import { forAll } from "../support/harness/lifetime.ts";
+import { bytes } from "../support/storage/test-machine.ts";
 
 /**
  * Pairs of leasing proxy implementations. A leasing proxy caches a key while it owns that key through a lease. The

@@ -1,8 +1,8 @@
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
-import { directLauncher, writeLaunchers } from "../launcher.ts";
-import { productionPackages } from "../production-packages.ts";
+import { directLauncher, writeLaunchers } from "../build/launcher.ts";
+import { productionPackages } from "../release/production-packages.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, existsSync, lstatSync, readFileSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
-import { fileSha256 } from "../file-sha256.ts";
+import { fileSha256 } from "./file-sha256.ts";
 import type { ReleasedFile } from "./released-file.ts";
 
 const MAX_ATTEMPTS = 3;

@@ -1,4 +1,4 @@
-import type { Architecture } from "../architecture.ts";
+import type { Architecture } from "../release/architecture.ts";
 
 /** The download location of a program's official Linux release. */
 export interface ReleasedFile {

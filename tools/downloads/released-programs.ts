@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { hostArchitecture } from "../architecture.ts";
+import { hostArchitecture } from "../release/architecture.ts";
 import { cacheFolder } from "../cache-folder.ts";
 import { Downloader, DownloadError } from "./downloader.ts";
 import type { ReleaseLayout } from "./released-file.ts";

@@ -2,8 +2,8 @@ import { execFile } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { NODE_ARCH, type Architecture } from "../architecture.ts";
-import { NODE_VERSION } from "../pinned-node.ts";
+import { NODE_ARCH, type Architecture } from "../release/architecture.ts";
+import { NODE_VERSION } from "../build/pinned-node.ts";
 import { buildah } from "./buildah.ts";
 import { imageFolder } from "./layout.ts";
 

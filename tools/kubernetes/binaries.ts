@@ -1,5 +1,5 @@
 import { corednsRelease, helmRelease, kubernetesRelease, versitygwRelease } from "../downloads/released-file.ts";
-import { releasedEtcdBinaries } from "../etcd-binaries.ts";
+import { releasedEtcdBinaries } from "../programs/etcd-binaries.ts";
 import {
   goBinaries,
   goBinary,
@@ -8,7 +8,7 @@ import {
   programPath,
   type GoModule,
   type GoProgram,
-} from "../go-binaries.ts";
+} from "../programs/go-binaries.ts";
 
 /** One release of each supported minor version, oldest first. conda-forge has those up to 1.34. */
 const RELEASES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { binFolder } from "../go-binaries.ts";
+import { binFolder } from "../programs/go-binaries.ts";
 import { s3GatewayBinary } from "./binaries.ts";
 import { importImages } from "./containerd-images.ts";
 import { buildImage, KVORUM_IMAGE, type ImageOptions } from "./image.ts";

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { binFolder } from "../go-binaries.ts";
+import { binFolder } from "../programs/go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { kubernetesPath } from "./binaries.ts";
 import { clientKubeconfigPath } from "./certificates.ts";

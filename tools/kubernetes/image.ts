@@ -9,8 +9,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Architecture } from "../architecture.ts";
-import { etcdctlBinary } from "../etcd-binaries.ts";
+import type { Architecture } from "../release/architecture.ts";
+import { etcdctlBinary } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { baseImage } from "./base-image.ts";
 import { buildah, clearLayersOverLimit } from "./buildah.ts";

@@ -1,8 +1,8 @@
 import { Resolver } from "node:dns/promises";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { releasedEtcdBinaries } from "../etcd-binaries.ts";
-import { binFolder } from "../go-binaries.ts";
+import { releasedEtcdBinaries } from "../programs/etcd-binaries.ts";
+import { binFolder } from "../programs/go-binaries.ts";
 import { clusterBinaries } from "./binaries.ts";
 import { makeCertificates } from "./certificates.ts";
 import { clusterObjects } from "./cluster-objects.ts";

@@ -24,7 +24,7 @@ try {
   process.exitCode = isInstalling ? 0 : 1;
 }
 
-/** @returns {string} the path of the pinned Node, in one of the folders that tools/launcher.ts searches */
+/** @returns {string} the path of the pinned Node, in one of the folders that tools/build/launcher.ts searches */
 function fetchNode() {
   const name = Object.keys(versions).find((packageName) =>
     packageName.endsWith(`-${process.platform}-${process.arch}`),

@@ -1,5 +1,5 @@
-import { ETCD } from "../etcd-binaries.ts";
-import { sbom, type Spdx } from "../sbom.ts";
+import { ETCD } from "../programs/etcd-binaries.ts";
+import { sbom, type Spdx } from "./sbom.ts";
 import type { Runtime } from "./release-image.ts";
 
 /**

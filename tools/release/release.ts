@@ -1,4 +1,4 @@
-import { ARCHITECTURES, type Architecture } from "../architecture.ts";
+import { ARCHITECTURES, type Architecture } from "./architecture.ts";
 
 /** The version to release and the locations where it will be published. */
 export interface Release {

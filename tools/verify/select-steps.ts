@@ -1,4 +1,4 @@
-import type { Step } from "../steps.ts";
+import type { Step } from "./steps.ts";
 
 /** A step with the names under which its results are recorded: its own, or `STEP/PART` for each of its parts. */
 export interface NamedStep {

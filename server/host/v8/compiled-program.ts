@@ -20,7 +20,7 @@ const BYTECODE_SUFFIX = ".compiled";
 const CHECKSUM_BYTES = 4;
 
 /**
- * Loads the bundled program from a folder, using the V8 bytecode that the build saved there (`tools/compile-ahead`).
+ * Loads the bundled program from a folder, using the V8 bytecode that the build saved there (`tools/build/compile-ahead.ts`).
  * Node's own compile cache is created before a file runs, so it lacks nearly all functions. V8 would then compile each
  * function on its first call, which takes a fifth of a member's startup time.
  *

@@ -1,6 +1,6 @@
-import { limitSuffix } from "../production/command.ts";
-import { compare } from "../production/comparison.ts";
-import { requireFreeDisk } from "../production/disk.ts";
+import { limitSuffix } from "../shared/command.ts";
+import { compare } from "../shared/comparison.ts";
+import { requireFreeDisk } from "../shared/disk.ts";
 import { COLD_LAYOUT } from "./layout.ts";
 import { parseOptions } from "./options.ts";
 import { READ_STEPS } from "./read-steps.ts";

@@ -1,4 +1,4 @@
-import type { TableLayout } from "../production/table.ts";
+import type { TableLayout } from "../shared/table.ts";
 
 export const FILL = "fill";
 export const RANDOM_GET = "random get, 100 clients";

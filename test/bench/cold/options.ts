@@ -1,13 +1,13 @@
 import { parseArgs } from "node:util";
-import { MemoryCgroup } from "../../support/memory-cgroup.ts";
-import { positiveInteger } from "../production/command.ts";
+import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { positiveInteger } from "../shared/command.ts";
 import {
   COMPARISON_HELP,
   COMPARISON_OPTIONS,
   comparisonOptions,
   type ComparisonOptions,
-} from "../production/comparison-options.ts";
-import type { Workload } from "../production/driver.ts";
+} from "../shared/comparison-options.ts";
+import type { Workload } from "../shared/driver.ts";
 import { parseValueBytes } from "../production/options.ts";
 import { READ_STEPS, type ReadStep } from "./read-steps.ts";
 

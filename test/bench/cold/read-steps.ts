@@ -1,6 +1,6 @@
-import { deviceBytes } from "../production/device.ts";
-import type { Driver } from "../production/driver.ts";
-import { measureLoad, measureMaintenance, measureMemory, sequence, type Run } from "../production/measurements.ts";
+import { deviceBytes } from "../shared/device.ts";
+import type { Driver } from "../shared/driver.ts";
+import { measureLoad, measureMaintenance, measureMemory, sequence, type Run } from "../shared/measurements.ts";
 import { LIST, RANDOM_GET } from "./layout.ts";
 
 export interface ReadStep {

@@ -1,14 +1,14 @@
 import { totalmem } from "node:os";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { MemoryCgroup } from "../../support/memory-cgroup.ts";
-import type { StepResult } from "../production/comparison.ts";
-import { startCluster, type Contender } from "../production/contender.ts";
-import { deviceBytes } from "../production/device.ts";
-import { quotaBytes } from "../production/disk.ts";
-import { driverFor, type Driver, type Figures, type Workload } from "../production/driver.ts";
-import { checkKeyCount, measureDisk, measureMemory, measureRestart, sequence } from "../production/measurements.ts";
-import { settle } from "../production/settle.ts";
-import { supervise } from "../production/supervise.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import type { StepResult } from "../shared/comparison.ts";
+import { startCluster, type Contender } from "../shared/contender.ts";
+import { deviceBytes } from "../shared/device.ts";
+import { quotaBytes } from "../shared/disk.ts";
+import { driverFor, type Driver, type Figures, type Workload } from "../shared/driver.ts";
+import { checkKeyCount, measureDisk, measureMemory, measureRestart, sequence } from "../shared/measurements.ts";
+import { settle } from "../shared/settle.ts";
+import { supervise } from "../shared/supervise.ts";
 import { FILL } from "./layout.ts";
 import type { Options } from "./options.ts";
 

@@ -1,4 +1,4 @@
-import type { Contender } from "../production/contender.ts";
+import type { Contender } from "../shared/contender.ts";
 import type { Trial } from "./trial.ts";
 
 /**

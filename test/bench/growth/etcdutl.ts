@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { etcdRelease } from "../../../tools/downloads/released-file.ts";
-import { NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
-import { goBinary, type GoModule } from "../../../tools/go-binaries.ts";
+import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import { goBinary, type GoModule } from "../../../tools/programs/go-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { ServerBinary } from "../../support/server-binary.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
 
 const NAME = "etcdutl-3.7";
 const MODULE: GoModule = {

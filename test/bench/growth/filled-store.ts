@@ -1,5 +1,5 @@
-import type { ClusterMember } from "../../support/cluster.ts";
-import type { Workload } from "../production/driver.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { Workload } from "../shared/driver.ts";
 import {
   checkKeyCount,
   measureDisk,
@@ -8,7 +8,7 @@ import {
   measureMemory,
   sequence,
   type Run,
-} from "../production/measurements.ts";
+} from "../shared/measurements.ts";
 import { loadCurves, memoryCurve, type Curve } from "./axis.ts";
 import { withPeakMemory } from "./peak-memory.ts";
 import { CLIENTS, type Trial } from "./trial.ts";

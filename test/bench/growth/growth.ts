@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { limitSuffix, writeResults } from "../production/command.ts";
-import { parseContender, type Contender } from "../production/contender.ts";
-import { diskShortage } from "../production/disk.ts";
-import { buildDriver } from "../production/driver.ts";
-import { describeSetup } from "../production/setup.ts";
+import { limitSuffix, writeResults } from "../shared/command.ts";
+import { parseContender, type Contender } from "../shared/contender.ts";
+import { diskShortage } from "../shared/disk.ts";
+import { buildDriver } from "../shared/driver.ts";
+import { describeSetup } from "../shared/setup.ts";
 import type { Axis } from "./axis.ts";
 import { markdown } from "./markdown.ts";
 import { parseOptions, type Options } from "./options.ts";

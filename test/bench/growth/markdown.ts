@@ -1,4 +1,4 @@
-import { formatNumber } from "../production/table.ts";
+import { formatNumber } from "../shared/table.ts";
 import { markdownTable } from "../report.ts";
 import type { Axis } from "./axis.ts";
 import { curveValues, type Results } from "./results.ts";

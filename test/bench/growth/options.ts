@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { SERVER_HELP } from "../../support/server-binary.ts";
-import { positiveInteger } from "../production/command.ts";
+import { SERVER_HELP } from "../../support/members/server-binary.ts";
+import { positiveInteger } from "../shared/command.ts";
 import { KEYS } from "./axes/keys.ts";
 import { LARGEST } from "./axes/largest.ts";
 import { LEASES } from "./axes/leases.ts";

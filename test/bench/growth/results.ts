@@ -1,4 +1,4 @@
-import type { Figures } from "../production/driver.ts";
+import type { Figures } from "../shared/driver.ts";
 import type { Curve } from "./axis.ts";
 
 /**

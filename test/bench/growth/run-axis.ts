@@ -1,8 +1,8 @@
-import { errorMessages } from "../production/command.ts";
-import type { Contender } from "../production/contender.ts";
-import { diskShortage } from "../production/disk.ts";
-import type { Figures } from "../production/driver.ts";
-import { formatNumber } from "../production/table.ts";
+import { errorMessages } from "../shared/command.ts";
+import type { Contender } from "../shared/contender.ts";
+import { diskShortage } from "../shared/disk.ts";
+import type { Figures } from "../shared/driver.ts";
+import { formatNumber } from "../shared/table.ts";
 import type { Axis } from "./axis.ts";
 import type { Results } from "./results.ts";
 import { Trial } from "./trial.ts";

@@ -1,8 +1,8 @@
-import type { Cluster, ClusterMember } from "../../support/cluster.ts";
-import { startCluster, type Contender } from "../production/contender.ts";
-import { driverFor, type Driver, type DriverOptions, type Figures, type Workload } from "../production/driver.ts";
-import type { Run } from "../production/measurements.ts";
-import { supervise } from "../production/supervise.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { startCluster, type Contender } from "../shared/contender.ts";
+import { driverFor, type Driver, type DriverOptions, type Figures, type Workload } from "../shared/driver.ts";
+import type { Run } from "../shared/measurements.ts";
+import { supervise } from "../shared/supervise.ts";
 
 /** The number of concurrent clients in a load step. */
 export const CLIENTS = 100;

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { waitUntil } from "../../support/wait-until.ts";
-import type { Figures } from "../production/driver.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
+import type { Figures } from "../shared/driver.ts";
 
 const FINISHED = "finished scheduled compaction";
 const TIMEOUT_MS = 30 * 60_000;

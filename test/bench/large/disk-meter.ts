@@ -1,7 +1,7 @@
-import type { ClusterMember } from "../../support/cluster.ts";
-import { usedBytes } from "../production/disk.ts";
-import type { Figures } from "../production/driver.ts";
-import { formatNumber } from "../production/table.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { usedBytes } from "../shared/disk.ts";
+import type { Figures } from "../shared/driver.ts";
+import { formatNumber } from "../shared/table.ts";
 import type { Options } from "./options.ts";
 
 const SAMPLES_PER_COMPACTION = 5;

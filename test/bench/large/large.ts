@@ -1,5 +1,5 @@
-import { compare } from "../production/comparison.ts";
-import { diskShortage } from "../production/disk.ts";
+import { compare } from "../shared/comparison.ts";
+import { diskShortage } from "../shared/disk.ts";
 import { largeLayout } from "./layout.ts";
 import { parseOptions, SMALL_VALUE_BYTES } from "./options.ts";
 import { diskBytes, runStore } from "./run-store.ts";

@@ -1,4 +1,4 @@
-import type { TableLayout } from "../production/table.ts";
+import type { TableLayout } from "../shared/table.ts";
 import { STEADY_LAYOUT } from "../steady/layout.ts";
 import { diskFigure, sampleSeconds } from "./disk-meter.ts";
 import type { Options } from "./options.ts";

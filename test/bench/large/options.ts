@@ -1,14 +1,14 @@
 import { parseArgs } from "node:util";
-import { MemoryCgroup } from "../../support/memory-cgroup.ts";
+import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
 import { LARGEST } from "../growth/axes/largest.ts";
 import { largeValues, type Store } from "../growth/filled-store.ts";
-import { limitSuffix, positiveInteger } from "../production/command.ts";
+import { limitSuffix, positiveInteger } from "../shared/command.ts";
 import {
   COMPARISON_HELP,
   COMPARISON_OPTIONS,
   comparisonOptions,
   type ComparisonOptions,
-} from "../production/comparison-options.ts";
+} from "../shared/comparison-options.ts";
 
 /** The values of the store that has as many rows as the large one. They are still large enough for value files. */
 export const SMALL_VALUE_BYTES = 2100;

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { SERVER_HELP } from "../../support/server-binary.ts";
-import { positiveInteger } from "./command.ts";
-import { parseContender, type Contender } from "./contender.ts";
-import type { Workload } from "./driver.ts";
+import { SERVER_HELP } from "../../support/members/server-binary.ts";
+import { positiveInteger } from "../shared/command.ts";
+import { parseContender, type Contender } from "../shared/contender.ts";
+import type { Workload } from "../shared/driver.ts";
 import { STEPS, type Step } from "./steps.ts";
 
 const HELP = `npm run bench -- production [options]

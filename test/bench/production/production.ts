@@ -1,15 +1,15 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { markdownTable } from "../report.ts";
-import { limitSuffix, writeResults } from "./command.ts";
-import { requireFreeDisk } from "./disk.ts";
-import { buildDriver, driverFor } from "./driver.ts";
+import { limitSuffix, writeResults } from "../shared/command.ts";
+import { requireFreeDisk } from "../shared/disk.ts";
+import { buildDriver, driverFor } from "../shared/driver.ts";
 import { parseOptions, type Options } from "./options.ts";
 import { runRound } from "./round.ts";
-import { describeSetup, type Setup } from "./setup.ts";
+import { describeSetup, type Setup } from "../shared/setup.ts";
 import { slowSyncProblem } from "./slow-syncs.ts";
-import type { Sample } from "./summary.ts";
-import { mainFigure, resultTable } from "./table.ts";
+import type { Sample } from "../shared/summary.ts";
+import { mainFigure, resultTable } from "../shared/table.ts";
 
 /** Runs `npm run bench -- production`. */
 export async function production(args: readonly string[]): Promise<void> {

@@ -1,12 +1,12 @@
-import type { ClusterMember } from "../../support/cluster.ts";
-import { startCluster, type Contender } from "./contender.ts";
-import { quotaBytes } from "./disk.ts";
-import type { Driver, Figures } from "./driver.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { startCluster, type Contender } from "../shared/contender.ts";
+import { quotaBytes } from "../shared/disk.ts";
+import type { Driver, Figures } from "../shared/driver.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
 import type { Step } from "./steps.ts";
-import type { Sample } from "./summary.ts";
-import { supervise } from "./supervise.ts";
+import type { Sample } from "../shared/summary.ts";
+import { supervise } from "../shared/supervise.ts";
 
 /** Runs the steps on fresh members, and yields each result. The order of the servers is reversed in every second round. */
 export async function* runRound(options: Options, driver: Driver, round: number): AsyncGenerator<Sample> {

@@ -7,7 +7,7 @@ import {
   measureRestart,
   sequence,
   type Run,
-} from "./measurements.ts";
+} from "../shared/measurements.ts";
 
 export interface Step {
   readonly name: string;

@@ -1,4 +1,4 @@
-import type { Workload } from "./driver.ts";
+import type { Workload } from "../shared/driver.ts";
 import { FILL, LIST, RANDOM_GET, SLOW_PUT, SNAPSHOT, UPDATE, WATCHED_PUT } from "./steps.ts";
 
 /** A bound for the ratio Kvorum ÷ etcd. */

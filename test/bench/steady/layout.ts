@@ -1,4 +1,4 @@
-import type { TableLayout } from "../production/table.ts";
+import type { TableLayout } from "../shared/table.ts";
 
 /** The highest ratios Kvorum ÷ etcd that meet the targets. */
 const MAX_RATIOS: Readonly<Record<string, number>> = {

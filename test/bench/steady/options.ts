@@ -1,11 +1,11 @@
 import { parseArgs } from "node:util";
-import { positiveInteger } from "../production/command.ts";
+import { positiveInteger } from "../shared/command.ts";
 import {
   COMPARISON_HELP,
   COMPARISON_OPTIONS,
   comparisonOptions,
   type ComparisonOptions,
-} from "../production/comparison-options.ts";
+} from "../shared/comparison-options.ts";
 import { CASES, type SteadyCase } from "./cases.ts";
 
 const HELP = `npm run bench -- steady [options]

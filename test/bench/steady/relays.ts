@@ -1,5 +1,5 @@
-import { freePorts } from "../../support/free-ports.ts";
-import { driverFor } from "../production/driver.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { driverFor } from "../shared/driver.ts";
 
 /** TCP relays that delay the traffic between members. Each is a process of the Go driver in front of one peer port. */
 export class Relays implements AsyncDisposable {

@@ -1,5 +1,5 @@
-import { compare } from "../production/comparison.ts";
-import { diskShortage, FIXED_BYTES } from "../production/disk.ts";
+import { compare } from "../shared/comparison.ts";
+import { diskShortage, FIXED_BYTES } from "../shared/disk.ts";
 import { STEADY_LAYOUT } from "./layout.ts";
 import { parseOptions } from "./options.ts";
 import { runCase, storeBytes } from "./run-case.ts";

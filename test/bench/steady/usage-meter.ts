@@ -1,8 +1,8 @@
-import type { ClusterMember } from "../../support/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { anonymousMib } from "../growth/peak-memory.ts";
-import { deviceBytes } from "../production/device.ts";
-import type { Figures } from "../production/driver.ts";
-import { meanCpuSeconds } from "../production/settle.ts";
+import { deviceBytes } from "../shared/device.ts";
+import type { Figures } from "../shared/driver.ts";
+import { meanCpuSeconds } from "../shared/settle.ts";
 import { median } from "../report.ts";
 
 const MEMORY_SAMPLE_EVERY_MS = 1000;

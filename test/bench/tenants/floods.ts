@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "../../support/cluster.ts";
-import type { StepResult } from "../production/comparison.ts";
-import { parseContender, scratchFolder } from "../production/contender.ts";
-import { driverFor, type Figures } from "../production/driver.ts";
-import type { Histogram } from "../production/histogram.ts";
-import { waitUntilIdle, type IdleWait } from "../production/settle.ts";
-import { supervise } from "../production/supervise.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { StepResult } from "../shared/comparison.ts";
+import { parseContender, scratchFolder } from "../shared/contender.ts";
+import { driverFor, type Figures } from "../shared/driver.ts";
+import type { Histogram } from "../shared/histogram.ts";
+import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";
+import { supervise } from "../shared/supervise.ts";
 import type { Options } from "./options.ts";
 import { startMember, type PolicyContender } from "./start-member.ts";
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { SERVER_HELP } from "../../support/server-binary.ts";
-import { positiveInteger } from "../production/command.ts";
-import { parseContender, type Contender } from "../production/contender.ts";
+import { SERVER_HELP } from "../../support/members/server-binary.ts";
+import { positiveInteger } from "../shared/command.ts";
+import { parseContender, type Contender } from "../shared/contender.ts";
 
 const HELP = `npm run bench -- tenants [options]
 

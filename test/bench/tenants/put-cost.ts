@@ -1,10 +1,10 @@
-import type { ClusterMember } from "../../support/cluster.ts";
-import { metricFamilies } from "../../support/metric-families.ts";
-import { processCpuSeconds } from "../../support/process-stats.ts";
-import { driverFor, type Figures } from "../production/driver.ts";
-import { waitUntilIdle, type IdleWait } from "../production/settle.ts";
-import type { Sample } from "../production/summary.ts";
-import { supervise } from "../production/supervise.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { metricFamilies } from "../../support/metrics/metric-families.ts";
+import { processCpuSeconds } from "../../support/processes/process-stats.ts";
+import { driverFor, type Figures } from "../shared/driver.ts";
+import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";
+import type { Sample } from "../shared/summary.ts";
+import { supervise } from "../shared/supervise.ts";
 import type { Options } from "./options.ts";
 import { startMember, type PolicyContender } from "./start-member.ts";
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { scratchFolder, startCluster, type Contender } from "../production/contender.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 
 const QUOTA_BYTES = 8 * 1024 ** 3;
 

@@ -1,5 +1,5 @@
-import { summarizeFigure, type Sample } from "../production/summary.ts";
-import { formatNumber } from "../production/table.ts";
+import { summarizeFigure, type Sample } from "../shared/summary.ts";
+import { formatNumber } from "../shared/table.ts";
 import { markdownTable } from "../report.ts";
 import { ALONE, WITH_LIMITS } from "./floods.ts";
 import { AUDITED, NO_POLICY, QUOTAS } from "./put-cost.ts";

@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { writeResults } from "../production/command.ts";
-import type { Contender } from "../production/contender.ts";
-import { buildDriver } from "../production/driver.ts";
-import { describeSetup, type Setup } from "../production/setup.ts";
-import type { Sample } from "../production/summary.ts";
-import { formatNumber } from "../production/table.ts";
+import { writeResults } from "../shared/command.ts";
+import type { Contender } from "../shared/contender.ts";
+import { buildDriver } from "../shared/driver.ts";
+import { describeSetup, type Setup } from "../shared/setup.ts";
+import type { Sample } from "../shared/summary.ts";
+import { formatNumber } from "../shared/table.ts";
 import { markdownTable } from "../report.ts";
 import { FLOOD_LIMITS, floodContenders, QUIET_TENANT, runFloods } from "./floods.ts";
 import { parseOptions, type Options } from "./options.ts";

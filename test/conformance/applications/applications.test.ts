@@ -5,10 +5,10 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KeySpace } from "../../../server/client/key-space.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { mountedSecret } from "../../support/mounted-secret.ts";
-import { clientWith, securedMember } from "../../support/secured-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
+import { clientWith, securedMember } from "../../support/members/secured-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { writeConfigFolder, runExample } from "./example-pod.ts";
 
 /**

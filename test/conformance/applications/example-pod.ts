@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 interface ExampleObject {
   readonly kind: string;

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { hashKvOfFile } from "../../../server/cli/etcdutl/hash-kv-of-file.ts";
-import { ArchivedCluster, keyLines } from "../../support/archived-cluster.ts";
-import { run, startEtcd } from "../../support/etcd-binaries.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
+import { ArchivedCluster, keyLines } from "../../support/backup/archived-cluster.ts";
+import { run, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, index) => index + 1);
 const STEP_COUNT = SEEDS.length > 1 ? 200 : 100;

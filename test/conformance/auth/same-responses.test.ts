@@ -3,10 +3,10 @@ import type { CallOptions } from "../../../server/client/calls.ts";
 import { Client } from "../../../server/client/client.ts";
 import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
-import { comparableResponse } from "../../support/comparable-responses.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { comparableResponse } from "../../support/clients/comparable-responses.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 type Call = (client: Client, options: CallOptions) => Promise<unknown>;
 

@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse } from "../../support/comparable-responses.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { comparableResponse } from "../../support/clients/comparable-responses.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const KEYS = {
   rsa: () => generateKeyPairSync("rsa", { modulusLength: 2048 }),

@@ -5,7 +5,7 @@ import {
   KV,
   type RequestOpSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/etcd-client.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { put, range, deleteRange, txn, compact } = KV.method;

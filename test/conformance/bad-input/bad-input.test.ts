@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { runBadCalls, type BadCallResult } from "./run-bad-calls.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 

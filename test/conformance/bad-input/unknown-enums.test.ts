@@ -7,8 +7,8 @@ import {
   type AlarmType,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";

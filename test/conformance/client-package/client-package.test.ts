@@ -5,10 +5,10 @@ import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { secretData } from "../../../operator/certificates/secret-data.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
 import { readChartExample } from "../../../tools/demo/manifests.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { mountedSecret } from "../../support/mounted-secret.ts";
-import { clientWith, securedMember } from "../../support/secured-member.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
+import { clientWith, securedMember } from "../../support/members/secured-member.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { InstalledPackage } from "./installed-package.ts";
 

@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { SERVER_HELP, serverBinary } from "../../support/server-binary.ts";
+import { SERVER_HELP, serverBinary } from "../../support/members/server-binary.ts";
 import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
 import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";

@@ -2,8 +2,8 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { ServerBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 /** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";

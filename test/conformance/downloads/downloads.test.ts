@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { hostArchitecture } from "../../../tools/architecture.ts";
+import { hostArchitecture } from "../../../tools/release/architecture.ts";
 import { Downloader, DownloadError } from "../../../tools/downloads/downloader.ts";
 import {
   corednsRelease,
@@ -12,9 +12,9 @@ import {
   kubernetesRelease,
   versitygwRelease,
 } from "../../../tools/downloads/released-file.ts";
-import { releaseServer, type ScriptedResponse, type Site } from "../../support/release-server.ts";
-import { standInPrograms } from "../../support/stand-in-programs.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { releaseServer, type ScriptedResponse, type Site } from "../../support/network/release-server.ts";
+import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const PROGRAM = Buffer.from("released");
 const CHECKSUM = hash("sha256", PROGRAM);
@@ -113,7 +113,7 @@ test.each(["stall", "silence"] as const)(
 );
 
 describe("with an empty cache", () => {
-  const SCRIPT = `import { goBinaries } from "./tools/go-binaries.ts";
+  const SCRIPT = `import { goBinaries } from "./tools/programs/go-binaries.ts";
     import { kubernetesRelease } from "./tools/downloads/released-file.ts";
     const builds = ["kubectl", "kubelet"].map((name) => ({ name, path: ".", seconds: 1 }));
     const modules = [{ name: "kubernetes", require: [], releaseLayout: kubernetesRelease("v1.2.3"), builds }];

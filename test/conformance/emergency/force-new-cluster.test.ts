@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { run, etcdBinary, startKvorum } from "../../support/etcd-binaries.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { run, etcdBinary, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 test("--force-new-cluster turns one of three members into a single-member cluster that keeps all data, also after a restart", async () => {
   // Without this flag, a new cluster rejects member additions for its first few seconds.

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /** Each server with its own etcdutl. */

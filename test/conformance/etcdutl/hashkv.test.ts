@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /**

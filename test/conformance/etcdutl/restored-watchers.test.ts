@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { etcdBinary, run, startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { etcdBinary, run, startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
 const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;

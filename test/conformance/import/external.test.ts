@@ -5,9 +5,9 @@ import { expect, test } from "vitest";
 import { backupUpload } from "../../../operator/backup/backup-upload-command.ts";
 import { withExternal } from "../../../operator/resources/jobs/external-access.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { etcdBinary, startEtcd, startServer } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { etcdBinary, startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 test("a backup of an external etcd authenticates, reports a rejected login, and reports writes made after the snapshot", async () => {
   const folder = tempFolder();

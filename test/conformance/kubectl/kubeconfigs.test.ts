@@ -8,10 +8,10 @@ import { memberSelector } from "../../../operator/types/names.ts";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { StoredObjects } from "../../simulation/operator/controllers/stored-objects.ts";
-import { TestCA } from "../../support/certificates.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
 import { FakeKube } from "../../support/fake-kube/fake-kube.ts";
-import { etcdCluster } from "../../support/operator-objects.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { etcdCluster } from "../../support/operator/operator-objects.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { identityOf, startApiProxy, startHttpProxy } from "./api-proxy.ts";
 
 /** Runs each kubeconfig through the real kubectl and through the built plugin, and compares what the API server sees. */

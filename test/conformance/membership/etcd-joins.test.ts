@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 // Without this flag, a new cluster rejects member additions for its first few seconds.
 const flags = ["--strict-reconfig-check=false"];

@@ -1,14 +1,14 @@
 import { expect, onTestFinished, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes, details } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { hashAgreement } from "../../support/hash-agreement.ts";
-import { metricByLabel, PolicyVolume } from "../../support/policy-volume.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { TEST_SEED } from "../../support/test-seed.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes, details } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { hashAgreement } from "../../support/clients/hash-agreement.ts";
+import { metricByLabel, PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { TEST_SEED } from "../../support/harness/test-seed.ts";
 
 test("members with different policies and an etcd member keep equal hashes", async () => {
   const binary = serverBinary("source");

@@ -1,10 +1,10 @@
 import { describe, expect, test, onTestFinished } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { metricFamilies, type MetricFamily } from "../../support/metric-families.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { metricFamilies, type MetricFamily } from "../../support/metrics/metric-families.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { ONLY_AFTER_FAILURES, isListed, ETCD_ONLY, KVORUM_ONLY } from "./deliberate-differences.ts";
 
 type Families = ReadonlyMap<string, MetricFamily>;

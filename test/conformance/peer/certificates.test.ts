@@ -10,12 +10,12 @@ import {
   privateKeyPem,
   type CertificateCase,
   type CertificateWithKey,
-} from "../../support/certificate-cases.ts";
-import { TestCA, type CertificateFiles } from "../../support/certificates.ts";
-import { etcdBinary, startEtcd } from "../../support/etcd-binaries.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { listenTls } from "../../support/tls-port.ts";
+} from "../../support/tls/certificate-cases.ts";
+import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
+import { etcdBinary, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { listenTls } from "../../support/tls/tls-port.ts";
 
 interface CertificateFixture {
   /** A bundle of the trusted CAs of all test cases, plus the CA that signed the `server` certificate. */

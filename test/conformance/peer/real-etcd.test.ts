@@ -4,23 +4,23 @@ import { must } from "../../../server/base/assert.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
 import { clientTls } from "../../../server/host/tls/tls-files.ts";
-import { serverOptions } from "../../support/tls-port.ts";
+import { serverOptions } from "../../support/tls/tls-port.ts";
 import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
 import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { PeerClient, type PeerTls } from "../../../server/transport/peer-client.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { startEtcd } from "../../support/etcd-binaries.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import {
   message,
   RecordingHandlers,
   silentLogger,
   TestMember,
   type TestMemberOptions,
-} from "../../support/peer-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+} from "../../support/network/peer-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** A timeout that is long enough for any call, even on a slow machine. */
 const CALL_TIMEOUT_MS = 30_000;

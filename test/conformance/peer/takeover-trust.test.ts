@@ -4,12 +4,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { checkSourceTls } from "../../../operator/controllers/cluster/takeover/check-source-tls.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { peerChecker } from "../../../server/main/pod/peer-checks.ts";
-import { startEtcd } from "../../support/etcd-binaries.ts";
-import { etcdCluster } from "../../support/operator-objects.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { createSourceCA, issueFrom, tlsSecretData } from "../../support/source-certificates.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { startEtcd } from "../../support/members/etcd-binaries.ts";
+import { etcdCluster } from "../../support/operator/operator-objects.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "../../support/tls/source-certificates.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const PEER_URL = "https://etcd-0.etcd:2380";
 const HOSTS = ["etcd-0.etcd", "127.0.0.1"];

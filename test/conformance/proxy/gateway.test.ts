@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { startEtcd } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
 
 test.each(["etcd", "kvorum"] as const)("the gateway of %s skips a member that is down", async (implementation) => {

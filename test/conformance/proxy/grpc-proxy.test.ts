@@ -7,10 +7,10 @@ import {
   TxnRequestSchema,
   WatchCreateRequest_FilterType as FilterType,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { startEtcd, type RunningEtcd } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { startEtcd, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { comparable, comparableResult } from "./comparable.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";

@@ -1,11 +1,11 @@
 import { expect } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum, type RunningEtcd } from "../../support/etcd-binaries.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { bytes, text } from "../../support/test-machine.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { startEtcd, startKvorum, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { bytes, text } from "../../support/storage/test-machine.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 
 /** The implementations of the member and of the two proxies in front of it. */

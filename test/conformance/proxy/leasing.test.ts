@@ -2,9 +2,9 @@ import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import type { Client } from "../../../server/client/client.ts";
 import { CompareSchema, type TxnResponse } from "../../../server/proto/gen/rpc_pb.js";
-import { forAll } from "../../support/lifetime.ts";
-import { bytes, text } from "../../support/test-machine.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { forAll } from "../../support/harness/lifetime.ts";
+import { bytes, text } from "../../support/storage/test-machine.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { comparable } from "./comparable.ts";
 import {
   countMemberRequests,

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { TcpProxy, type ProxiedConnection } from "../../support/tcp-proxy.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { TcpProxy, type ProxiedConnection } from "../../support/network/tcp-proxy.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 

@@ -2,10 +2,10 @@ import { spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
-import { etcdBinary } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { etcdBinary } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 /** The implementation of a proxy or a member. */
 export type Implementation = "etcd" | "kvorum";

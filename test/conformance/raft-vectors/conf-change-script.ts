@@ -4,7 +4,7 @@ import { simpleChange, enterJoint, leaveJoint } from "../../../server/raft/conf-
 import type { ChangeResult, Members, NewMemberOptions } from "../../../server/raft/conf-changer.ts";
 import { emptyConfiguration } from "../../../server/raft/configuration.ts";
 import { progressStatus } from "../../../server/raft/status.ts";
-import { type Directive, argumentValues } from "../../support/data-driven.ts";
+import { type Directive, argumentValues } from "../../support/harness/data-driven.ts";
 import { describeConfiguration, describeProgress } from "./describe-configuration.ts";
 
 const changeTypes: Readonly<Record<string, ConfChangeType>> = {

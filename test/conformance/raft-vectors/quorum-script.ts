@@ -3,7 +3,7 @@ import { jointCommittedIndex, jointVoteResult, jointVoters } from "../../../serv
 import { majorityCommittedIndex, majorityVoteResult } from "../../../server/raft/quorum-majority.ts";
 import type { VoteResult } from "../../../server/raft/quorum-majority.ts";
 import { sortedIds } from "../../../server/raft/sorted-ids.ts";
-import { type Directive, argumentValues } from "../../support/data-driven.ts";
+import { type Directive, argumentValues } from "../../support/harness/data-driven.ts";
 
 const voteNames: Readonly<Record<VoteResult, string>> = { pending: "VotePending", lost: "VoteLost", won: "VoteWon" };
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { goModuleSource } from "../../../tools/go-binaries.ts";
-import { type Directive, parseDataDriven } from "../../support/data-driven.ts";
+import { goModuleSource } from "../../../tools/programs/go-binaries.ts";
+import { type Directive, parseDataDriven } from "../../support/harness/data-driven.ts";
 import { confChangeScript } from "./conf-change-script.ts";
 import { interactionScript } from "./interaction-script.ts";
 import { quorumScript } from "./quorum-script.ts";

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { run } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { metricFamilies } from "../../support/metric-families.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { run } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { metricFamilies } from "../../support/metrics/metric-families.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 const GRPC_HEADERS = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { RpcError } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 

@@ -2,9 +2,9 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 const REQUIRE_LEADER = { metadata: { hasleader: "true" } };
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { RpcError } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** How long a call may wait for a lock or for leadership. */

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
 
 const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";

@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { Auth } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** The names under which Kvorum lists the single bytes 0xfe, 0xff and 0xfd, which are not valid UTF-8. */
 const [USER_FE, USER_FF, ROLE_FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];

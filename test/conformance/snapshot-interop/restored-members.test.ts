@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, ClusterMember } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { etcdBinary, run, startKvorum } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { forAll } from "../../support/lifetime.ts";
-import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { etcdBinary, run, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { forAll } from "../../support/harness/lifetime.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**
  * The names of three snapshots of one cluster. `users` has the same revision as `first`, and one more user. `later` has

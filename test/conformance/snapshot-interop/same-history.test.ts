@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { comparableResponse, contentsOf } from "../../support/comparable-responses.ts";
-import { startServer } from "../../support/etcd-binaries.ts";
-import { RandomOperations } from "../../support/random-operations.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { comparableResponse, contentsOf } from "../../support/clients/comparable-responses.ts";
+import { startServer } from "../../support/members/etcd-binaries.ts";
+import { RandomOperations } from "../../support/clients/random-operations.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** The number of calls per seed. `KVORUM_HISTORY=all` selects the long run. */
 const OPERATION_COUNT = process.env["KVORUM_HISTORY"] === "all" ? 10_000 : 4000;

@@ -4,11 +4,11 @@ import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
 import type { RowBatches } from "../../../server/snapshot/database-stream.ts";
-import { etcdBinary, run, startEtcd } from "../../support/etcd-binaries.ts";
-import { goldenPath } from "../../support/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { appendTrailer, layOutByTotals, writeDatabase } from "../../support/write-database.ts";
+import { etcdBinary, run, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { goldenPath } from "../../support/harness/golden.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { appendTrailer, layOutByTotals, writeDatabase } from "../../support/storage/write-database.ts";
 
 /** Checks that real etcdutl and etcd accept Kvorum's snapshots, and that Kvorum reads etcd's. */
 

@@ -12,16 +12,16 @@ import {
   Maintenance,
   RangeRequest_SortTarget,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { TestCA } from "../../support/certificates.ts";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { comparableResponse } from "../../support/comparable-responses.ts";
-import { startServer } from "../../support/etcd-binaries.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import type { FlagRow, LogRow, SpanRow } from "../../support/flag-row.ts";
-import { hashAgreement } from "../../support/hash-agreement.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { comparableResponse } from "../../support/clients/comparable-responses.ts";
+import { startServer } from "../../support/members/etcd-binaries.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import type { FlagRow, LogRow, SpanRow } from "../../support/members/flag-row.ts";
+import { hashAgreement } from "../../support/clients/hash-agreement.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const key = bytes("k");
 const keysOnly = { key, keysOnly: true };

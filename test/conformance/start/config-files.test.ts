@@ -4,8 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** A config file full of constructs that a YAML 1.2 parser or a strict parser would interpret differently. */
 const CONFIG_TEXT = `---

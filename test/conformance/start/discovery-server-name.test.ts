@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { TestCA } from "../../support/certificates.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const TOKEN = "8A591FAB";
 

@@ -2,12 +2,12 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { run, etcdBinary, startEtcd, startKvorum, type RunningEtcd } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { run, etcdBinary, startEtcd, startKvorum, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const TOKEN = "8A591FAB";
 

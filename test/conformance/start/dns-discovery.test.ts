@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { TestCA } from "../../support/certificates.ts";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { NameServer } from "../../support/name-server.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { NameServer } from "../../support/network/name-server.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const DOMAIN = "kvorum.test";
 const SRV_FLAGS = [`--discovery-srv=${DOMAIN}`];

@@ -2,11 +2,11 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { etcd37, etcdWithV2 } from "../../../tools/etcd-binaries.ts";
-import { etcdBinary, startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { etcd37, etcdWithV2 } from "../../../tools/programs/etcd-binaries.ts";
+import { etcdBinary, startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const GET_KEY_ARGS = ["get", "key", "--print-value-only"];
 

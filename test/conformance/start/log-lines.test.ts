@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Auth, Compare_CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import type { LogRow } from "../../support/flag-row.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import type { LogRow } from "../../support/members/flag-row.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 type LogLine = Readonly<Record<string, unknown>>;
 

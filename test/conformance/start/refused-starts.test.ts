@@ -2,9 +2,9 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
-import { ANY_PORTS, folderContents, runUntilExit } from "../../support/refused-start.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**
  * Returns a folder's contents without LevelDB's own files, because LevelDB rewrites those whenever it opens the store.

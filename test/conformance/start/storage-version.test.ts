@@ -5,10 +5,10 @@ import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_intern
 import { encodeMessage } from "../../../server/proto/raft-codec.ts";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { message } from "../../support/peer-member.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import { message } from "../../support/network/peer-member.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import { runKvorumTool, runEtcdTool } from "../etcdutl/both-tools.ts";
 
 /** An ID that belongs to no member of the cluster. A member accepts Raft messages from it anyway. */

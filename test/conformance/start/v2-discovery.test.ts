@@ -4,12 +4,12 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from "n
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { TestCA } from "../../support/certificates.ts";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { etcdBinary, run } from "../../support/etcd-binaries.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/discovery-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { V2Registry } from "../../support/v2-registry.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { V2Registry } from "../../support/members/v2-registry.ts";
 
 const SERVERS = ["source", "etcd"] as const;
 /** A member's ID, and therefore its registry key, is derived from this URL. */

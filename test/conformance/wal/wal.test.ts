@@ -3,10 +3,10 @@ import { beforeAll, expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readWal } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
-import { run, startEtcd } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { asGoContents, type GoContents, writeSampleLog } from "../../support/wal-sample.ts";
-import { readSnapshotMarkers } from "../../support/wal-markers.ts";
+import { run, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { asGoContents, type GoContents, writeSampleLog } from "../../support/storage/wal-sample.ts";
+import { readSnapshotMarkers } from "../../support/storage/wal-markers.ts";
 
 /**
  * Tests WAL compatibility in both directions with etcd's wal package, through test/conformance/wal-go, and with a

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { goBinary, goModuleSource } from "../../../tools/go-binaries.ts";
+import { goBinary, goModuleSource } from "../../../tools/programs/go-binaries.ts";
 import { kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
 
 const MODULE = "github.com/cert-manager/cert-manager@v1.21.3";

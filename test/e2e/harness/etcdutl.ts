@@ -3,8 +3,8 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 
 interface HashKv {

@@ -3,10 +3,10 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
+import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
 import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
-import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
+import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
 import type { TestCase } from "./test-case.ts";
 
 const COMMAND_TIMEOUT_MS = 120_000;

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubectlWithInput, loadProgram } from "../../../tools/kubernetes/cluster.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { allowsIngress } from "../../support/network-policy.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { allowsIngress } from "../../support/kubernetes/network-policy.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
 const MANUAL_PAGES = ["move-in", "takeover-tls"]

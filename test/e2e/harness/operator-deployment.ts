@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import type { FailpointName } from "../../../operator/config/failpoints.ts";
 import { helmPath, kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { List, Pod } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { readChartExample } from "../../../tools/demo/manifests.ts";
-import { etcdctlBinary, NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
-import { goBinary } from "../../../tools/go-binaries.ts";
+import { etcdctlBinary, NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import { goBinary } from "../../../tools/programs/go-binaries.ts";
 import { loadProgram } from "../../../tools/kubernetes/cluster.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Scenario } from "../harness/scenario.ts";

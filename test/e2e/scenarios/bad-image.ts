@@ -1,5 +1,5 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A nonexistent image stalls the rollout at the first pod. Reverting to the previous image repairs the cluster. */

@@ -1,5 +1,5 @@
 import type { Scenario } from "../harness/scenario.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const AVAILABLE_MAX_MS = 120_000;
 

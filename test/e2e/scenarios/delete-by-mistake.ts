@@ -3,7 +3,7 @@ import { etcdutlHashes } from "../harness/etcdutl.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { hashMembers } from "../observer/hash-members.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const DELETION_TIMEOUT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;

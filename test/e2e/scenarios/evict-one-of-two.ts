@@ -1,5 +1,5 @@
 import { kubectlWithInput } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** Evicts pods as a node drain does. In a two-member cluster, the members can be evicted one at a time. */

@@ -1,6 +1,6 @@
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
-import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
+import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

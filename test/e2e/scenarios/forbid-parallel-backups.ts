@@ -1,5 +1,5 @@
 import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-backup-schedule.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const MIN_SKIPPED_RUNS = 2;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
 import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
 import { nodeName } from "../../../tools/kubernetes/layout.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import { runPlugin } from "../harness/run-plugin.ts";

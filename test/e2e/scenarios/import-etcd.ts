@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { TestCA } from "../../support/certificates.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { votingMembers } from "../observer/observation.ts";
 import type { Scenario } from "../harness/scenario.ts";
 

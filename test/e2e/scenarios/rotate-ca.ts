@@ -7,7 +7,7 @@ import { CERTIFICATE_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/cert
 import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
 import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

@@ -1,5 +1,5 @@
 import { parse } from "yaml";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { runCommands } from "../harness/follow-runbook.ts";
 import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -3,7 +3,7 @@ import { must } from "../../../server/base/assert.ts";
 import { loadImage } from "../../../tools/kubernetes/cluster.ts";
 import { ensureReleaseBuilt } from "../../integration/promises/built-release.ts";
 import { LAST_FORMAT_1_RELEASE } from "../../integration/promises/releases.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { mountedSecret } from "../../support/mounted-secret.ts";
-import { clientWith, clusterSecrets } from "../../support/secured-member.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
+import { clientWith, clusterSecrets } from "../../support/members/secured-member.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 test("gRPC, the gateway, metrics and the peer port load new certificates and CAs without a restart", async () => {
   const [old, next] = [await clusterSecrets(), await clusterSecrets()];

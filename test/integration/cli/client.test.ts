@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { startDev } from "../../support/installed-kvorum.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { startDev } from "../../support/members/installed-kvorum.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const KVORUM = join(repositoryRoot, "dist/bin/kvorum");
 

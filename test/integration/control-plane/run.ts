@@ -1,6 +1,6 @@
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
-import type { Cluster } from "../../support/cluster.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ControlPlane } from "./start-control-plane.ts";
 import type { KubeApi } from "./kube-api.ts";
 import { MemberKiller } from "./member-killer.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../server/base/prng.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { KubeFailure, type KubeApi } from "./kube-api.ts";
 import { DEPLOYMENT_LABEL, unsettledReasons } from "./settled.ts";
 import type { WriteTimes } from "./write-times.ts";

@@ -9,8 +9,8 @@ import {
   type RequestOpSchema,
   type TxnRequestSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import type { Cluster } from "../../support/cluster.ts";
-import { bytes, details, type EtcdClient } from "../../support/etcd-client.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
+import { bytes, details, type EtcdClient } from "../../support/clients/etcd-client.ts";
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Txn = MessageInitShape<typeof TxnRequestSchema>;

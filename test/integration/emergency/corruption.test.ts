@@ -5,11 +5,11 @@ import {
   KV,
   Maintenance,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { damageStore } from "../../support/damaged-store.ts";
-import { bytes, details } from "../../support/etcd-client.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { damageStore } from "../../support/storage/damaged-store.ts";
+import { bytes, details } from "../../support/clients/etcd-client.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 /** Starts three members and writes some keys, then stops one follower and damages its store. */
 async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; damaged: ClusterMember; id: bigint }> {

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { details } from "../../support/etcd-client.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { details } from "../../support/clients/etcd-client.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 /**
  * Starts three members with an injected bug that makes a put of "poison" fail to apply. The bug affects the named
@@ -12,7 +12,7 @@ import { waitUntil } from "../../support/wait-until.ts";
  */
 async function clusterWithBug(member?: string): Promise<Cluster> {
   const { command, ...binary } = serverBinary("source");
-  const preloadUrl = `file://${join(repositoryRoot, "test/support/planted-failure.ts")}`;
+  const preloadUrl = `file://${join(repositoryRoot, "test/support/members/planted-failure.ts")}`;
   const [node, ...rest] = command;
   const memberPreloadUrl = member === undefined ? preloadUrl : `${preloadUrl}?member=${member}`;
   const cluster = await Cluster.create({

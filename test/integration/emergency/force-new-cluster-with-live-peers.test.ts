@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 const DISPUTED_REMOVAL_LOG = "a peer reports this member as removed, but the majority does not";
 

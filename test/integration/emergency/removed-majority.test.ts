@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 function start(members: readonly ClusterMember[]): void {
   for (const member of members) member.start();

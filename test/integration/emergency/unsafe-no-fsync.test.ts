@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { SYNC_CALLS, systemCalls } from "../../support/system-calls.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { SYNC_CALLS, systemCalls } from "../../support/processes/system-calls.ts";
 
 const WRITES = 50;
 

@@ -1,9 +1,9 @@
 import { quotaBytes } from "../../../operator/resources/pod/server-arguments.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../support/cluster.ts";
-import { bytes, details } from "../../support/etcd-client.ts";
-import { hashAgreement, hashText } from "../../support/hash-agreement.ts";
-import type { Verdicts } from "../../support/verdicts.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { bytes, details } from "../../support/clients/etcd-client.ts";
+import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { freeMib, MIB, mount } from "./small-disk.ts";
 
 /** Two full stores leave a tenth of the volume, which must hold the WAL and the reserved space. */

@@ -10,7 +10,7 @@ import {
 } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { Auth, Cluster, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/etcd-client.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
 
 const KEYS = 100;
 const PASSWORD = "root's";

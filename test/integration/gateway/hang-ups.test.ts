@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { openFiles } from "../../support/open-files.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { openFiles } from "../../support/processes/open-files.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 /**
  * Padding that is larger than all the socket buffers together. A member that does not read the padding never sees the

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { hexId } from "../../../server/base/ids.ts";
 import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { raisePriority } from "../../support/raise-priority.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { raisePriority } from "../../support/processes/raise-priority.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { HeartbeatStats } from "./listener-process.ts";
 
 /** No server listens at this URL. The learner never responds, so the leader sends it only heartbeats. */

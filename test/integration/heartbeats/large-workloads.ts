@@ -5,9 +5,9 @@ import {
   KV,
   Maintenance,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, type EtcdClient } from "../../support/etcd-client.ts";
-import { filledKey } from "../../support/fill-keys.ts";
-import { mebibytes } from "../../support/process-stats.ts";
+import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
+import { filledKey } from "../../support/clients/fill-keys.ts";
+import { mebibytes } from "../../support/processes/process-stats.ts";
 import { call, txn, type ExpensiveRequest } from "../cost/expensive-requests.ts";
 
 const TIMEOUT_MS = 120_000;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/etcd-client.ts";
-import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "../../support/greedy-host.ts";
-import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../support/http2-frames.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "../../support/network/greedy-host.ts";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../support/network/http2-frames.ts";
 import type { ExpensiveRequest } from "../cost/expensive-requests.ts";
 
 const FLOOD_MS = 3000;

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { notifyReady } from "../../../server/host/notify-ready.ts";
 import type { Logger } from "../../../server/ports/logger.ts";
-import { serviceManager } from "../../support/service-manager.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { serviceManager } from "../../support/processes/service-manager.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 function collectingLogger() {
   const lines: string[] = [];

@@ -5,11 +5,11 @@ import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
-import { errorIgnoringPort } from "../../support/error-ignoring-port.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { listenTls, serverOptions } from "../../support/tls-port.ts";
+import { errorIgnoringPort } from "../../support/tls/error-ignoring-port.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { listenTls, serverOptions } from "../../support/tls/tls-port.ts";
 
 const curl = promisify(execFile);
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { details } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { details } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 /**
  * How long a member must be connected before it counts as healthy when a membership change is validated (etcd's

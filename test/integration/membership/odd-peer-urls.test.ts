@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 test.each([
   ["too long", `unixs://${"a".repeat(120)}:1`],

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster as ClusterService, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { details } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { timeLimit } from "../../support/time-limit.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { details } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { timeLimit } from "../../support/harness/time-limit.ts";
 
 /**
  * The latency above which a write counts as slow. For comparison, an election takes at least one second, and a lost

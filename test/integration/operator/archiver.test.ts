@@ -5,8 +5,8 @@ import { findLatestBackup } from "../../../operator/backup/operations/find-lates
 import { StoreError } from "../../../operator/backup/store/object-store.ts";
 import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
 import { manifestKey } from "../../../operator/types/backup/backup-layout.ts";
-import { ArchivedCluster } from "../../support/archived-cluster.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { ArchivedCluster } from "../../support/backup/archived-cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 /**
  * Starts a cluster to archive. The archiver writes every change of the cluster to the backup store, in files called

@@ -6,12 +6,12 @@ import { promisify } from "node:util";
 import { Decrypter, generateIdentity } from "age-encryption";
 import { expect, test } from "vitest";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { goldenFile } from "../../support/golden.ts";
-import { snapshotMember } from "../../support/snapshot-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { goldenFile } from "../../support/harness/golden.ts";
+import { snapshotMember } from "../../support/backup/snapshot-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const KEY = "ns/x/uid/b/snapshot.db";
-const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/count-cipher-bytes.mjs")).href;
+const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/backup/count-cipher-bytes.mjs")).href;
 
 test("the built operator encrypts and verifies a backup with the native cipher, and the age library can decrypt it", async () => {
   const [store, workFolder, identity] = [tempFolder(), tempFolder(), await generateIdentity()];

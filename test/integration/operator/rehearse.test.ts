@@ -5,10 +5,10 @@ import { verifyBackup } from "../../../operator/backup/operations/verify-backup.
 import { fetchedSnapshotPath } from "../../../operator/types/backup/backup-layout.ts";
 import { parseJobResult } from "../../../operator/types/jobs/job-result.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { ArchivedCluster } from "../../support/archived-cluster.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { ArchivedCluster } from "../../support/backup/archived-cluster.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 test("a rehearsal (a test restore) passes for a valid backup, and reports a wrong hash or a member that cannot start", async () => {
   const cluster = await ArchivedCluster.start(serverBinary("kvorum"));

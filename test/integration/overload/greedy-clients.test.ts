@@ -5,10 +5,10 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { MessageReader } from "../../../server/grpc/message-reader.ts";
 import { KV, Maintenance, Watch, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { GreedyHost, rawCall } from "../../support/greedy-host.ts";
-import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { GreedyHost, rawCall } from "../../support/network/greedy-host.ts";
+import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import {
   DEFERRABLE_LOADS,
   NON_DEFERRABLE_LOADS,

@@ -3,8 +3,8 @@ import { expect } from "vitest";
 import { messagePrefix } from "../../../server/grpc/message-reader.ts";
 import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
-import type { EtcdClient } from "../../support/etcd-client.ts";
-import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "../../support/greedy-host.ts";
+import type { EtcdClient } from "../../support/clients/etcd-client.ts";
+import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "../../support/network/greedy-host.ts";
 
 export const MEGABYTE = 1_000_000;
 export const KEY = Buffer.from("key");

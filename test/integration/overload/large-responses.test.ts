@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const KEYS = 10_000;

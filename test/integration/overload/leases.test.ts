@@ -2,9 +2,9 @@ import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 
 const PAUSE_MS = 4000;
 const RENEW_EVERY_MS = 300;

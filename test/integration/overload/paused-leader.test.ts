@@ -2,11 +2,11 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { enforcesTimeLimits, timeLimit } from "../../support/time-limit.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { enforcesTimeLimits, timeLimit } from "../../support/harness/time-limit.ts";
 
 async function startCluster(
   electionTimeoutMs: number,
@@ -14,7 +14,7 @@ async function startCluster(
   holdFile = "",
 ): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
-  const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../support/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
+  const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../support/members/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
   const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", pauseHook, ...args] } as const;
   const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...extraFlags];
   const cluster = await Cluster.create({ binary, size: 3, flags });

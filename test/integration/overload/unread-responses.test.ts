@@ -2,9 +2,9 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
-import { processMemory } from "../../support/process-stats.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { processMemory } from "../../support/processes/process-stats.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const KEYS = 32;

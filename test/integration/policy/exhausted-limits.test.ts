@@ -16,13 +16,13 @@ import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-p
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client, Code } from "../../../server/client/client.ts";
 import { watchChanges } from "../../../server/client/watch-changes.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { limitedMember } from "../../support/limited-member.ts";
-import { mountedSecret } from "../../support/mounted-secret.ts";
-import { etcdCluster } from "../../support/operator-objects.ts";
-import { clusterSecrets } from "../../support/secured-member.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { limitedMember } from "../../support/members/limited-member.ts";
+import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
+import { etcdCluster } from "../../support/operator/operator-objects.ts";
+import { clusterSecrets } from "../../support/members/secured-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 // The plugin reaches the member directly, instead of through a port-forward.
 vi.mock("../../../operator/plugin/members/client-access.ts");

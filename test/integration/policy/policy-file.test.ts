@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes } from "../../support/etcd-client.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { metricByLabel, PolicyVolume } from "../../support/policy-volume.ts";
-import { ANY_PORTS, runUntilExit } from "../../support/refused-start.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { metricByLabel, PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
+import { ANY_PORTS, runUntilExit } from "../../support/members/refused-start.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 async function startCluster(volume: PolicyVolume, ...flags: readonly string[]): Promise<Cluster> {
   const binary = serverBinary("kvorum");

@@ -3,12 +3,12 @@ import { describe, expect, test } from "vitest";
 import { Client, Code, type ClientOptions, type RpcError } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/etcd-client.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { atEnd, forAll } from "../../support/lifetime.ts";
-import { limitedMember } from "../../support/limited-member.ts";
-import { metricByLabel } from "../../support/policy-volume.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { atEnd, forAll } from "../../support/harness/lifetime.ts";
+import { limitedMember } from "../../support/members/limited-member.ts";
+import { metricByLabel } from "../../support/kubernetes/policy-volume.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 // A debt of one large request outlasts any test at a byte per second, so no test depends on the speed of the machine.
 const LARGE = new Uint8Array(10_000);

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { forAll } from "../../support/lifetime.ts";
+import { forAll } from "../../support/harness/lifetime.ts";
 import { breakingChanges, listInterfaces, interfaceListPath } from "./interfaces.ts";
 import { RELEASES } from "./releases.ts";
 

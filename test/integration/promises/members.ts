@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterMember } from "../../support/cluster.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { ManualOperator } from "../../support/manual-operator.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { Pod, type PodCluster } from "../../support/pod.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { ClusterMember } from "../../support/members/cluster.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { ManualOperator } from "../../support/operator/manual-operator.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { Pod, type PodCluster } from "../../support/operator/pod.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
 

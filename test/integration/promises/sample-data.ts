@@ -1,5 +1,5 @@
 import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import type { EtcdClient } from "../../support/etcd-client.ts";
+import type { EtcdClient } from "../../support/clients/etcd-client.ts";
 
 const TIMEOUT_MS = 60_000;
 export const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };

@@ -5,11 +5,11 @@ import { connect, type IncomingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { ClusterMember } from "../../support/cluster.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { atEnd } from "../../support/lifetime.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { waitUntil } from "../../support/wait-until.ts";
+import { ClusterMember } from "../../support/members/cluster.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { atEnd } from "../../support/harness/lifetime.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { bootstrapPod, startBuiltMember } from "./members.ts";
 
 /** Routes that the sources do not spell out as one string. */

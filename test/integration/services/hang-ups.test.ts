@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
-import { startKvorum } from "../../support/etcd-binaries.ts";
-import { openFiles } from "../../support/open-files.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startKvorum } from "../../support/members/etcd-binaries.ts";
+import { openFiles } from "../../support/processes/open-files.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
 /**

@@ -9,10 +9,10 @@ import {
   type RangeStreamResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../server/rpc/status.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { bytes, type EtcdClient } from "../../support/etcd-client.ts";
-import { mebibytes, processMemory } from "../../support/process-stats.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
+import { mebibytes, processMemory } from "../../support/processes/process-stats.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
 

@@ -7,7 +7,7 @@ import { Health } from "../../../server/proto/gen/health_pb.js";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
-import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "../../support/http2-frames.ts";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "../../support/network/http2-frames.ts";
 
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Health];
 const PROBES = ["/health", "/livez", "/readyz", "/version", "/metrics", "/debug/vars", "/nothing"];

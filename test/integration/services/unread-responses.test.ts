@@ -9,8 +9,8 @@ import {
   WatchRequestSchema,
   type WatchRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { startKvorum } from "../../support/etcd-binaries.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { startKvorum } from "../../support/members/etcd-binaries.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** Far more requests than a member reads from a client that does not read its responses. */
 const REQUESTS = 1_000_000;

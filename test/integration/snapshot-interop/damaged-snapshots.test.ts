@@ -9,11 +9,11 @@ import { openDiskStore } from "../../../server/host/store/open-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapshot.ts";
-import { goldenFile } from "../../support/golden.ts";
-import { kvorumTool } from "../../support/kvorum-tool.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
-import { appendTrailer, writeDatabase } from "../../support/write-database.ts";
+import { goldenFile } from "../../support/harness/golden.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { appendTrailer, writeDatabase } from "../../support/storage/write-database.ts";
 
 const GOLDENS = ["empty", "keys100", "compacted", "auth", "tree3"];
 const VARIANTS = 120;

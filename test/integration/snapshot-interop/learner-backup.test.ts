@@ -2,11 +2,11 @@ import { expect, onTestFinished, test } from "vitest";
 import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
 import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { Cluster } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { testJobDependencies } from "../../support/test-job-dependencies.ts";
-import { serverBinary } from "../../support/server-binary.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { testJobDependencies } from "../../support/backup/test-job-dependencies.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 test("a verified backup can be taken from a learner whose voters are down", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });

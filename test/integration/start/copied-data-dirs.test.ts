@@ -2,9 +2,9 @@ import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster as Members } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { hashAgreement } from "../../support/hash-agreement.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { hashAgreement } from "../../support/clients/hash-agreement.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 async function createCluster(size: number, flags: readonly string[] = []): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size, flags });

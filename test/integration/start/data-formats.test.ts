@@ -5,9 +5,9 @@ import { hexId } from "../../../server/base/ids.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { VALUE_FILES_VARIABLE } from "../../../operator/types/names.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { ManualOperator } from "../../support/manual-operator.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { ManualOperator } from "../../support/operator/manual-operator.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { INLINE, layoutOf, VALUE_FILES } from "../promises/data-layout.ts";
 import { bootstrapPod, CLUSTER_UID, killAtEnd, podCluster, startBuiltMember } from "../promises/members.ts";
 

@@ -4,9 +4,9 @@ import { request, Agent } from "node:http";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../../support/free-ports.ts";
-import { serviceManager } from "../../support/service-manager.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { serviceManager } from "../../support/processes/service-manager.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const MAIN = join(import.meta.dirname, "../../../server/cli/etcd-main.ts");
 

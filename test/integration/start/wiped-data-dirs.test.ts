@@ -2,9 +2,9 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/cluster.ts";
-import { MembershipDriver } from "../../support/etcd-membership.ts";
-import { serverBinary } from "../../support/server-binary.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 /**
  * Starts a cluster and waits until every member has stored the key "old" and has recorded which WALs its peers have.

@@ -8,14 +8,14 @@ import type { Node } from "../../../server/node/node.ts";
 import type { NodeConfig } from "../../../server/node/node-options.ts";
 import { startNode } from "../../../server/node/start-node.ts";
 import type { LogFields, Logger } from "../../../server/ports/logger.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import type { Circumstances } from "./circumstances.ts";
 import { processDisk } from "./process-disk.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess, type ClockSkew } from "./simulated-process.ts";
 import type { ValueFileLimits } from "../../../server/value-files/value-file-options.ts";
 import { openValueFileStore } from "../../../server/value-files/value-file-store.ts";
-import { diskRangeReader } from "../../support/disk-range-reader.ts";
+import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 

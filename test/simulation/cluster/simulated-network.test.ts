@@ -3,7 +3,7 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
 import type { Network } from "../../../server/ports/network.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
-import { message, N1, N2, N3, RecordingHandlers } from "../../support/peer-member.ts";
+import { message, N1, N2, N3, RecordingHandlers } from "../../support/network/peer-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess } from "./simulated-process.ts";
 import { VirtualTime } from "./virtual-time.ts";

@@ -9,7 +9,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../ser
 import type { Command } from "../../../server/replica/command.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { flushLimits } from "../../../server/replica/store/flush-limits.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { bytes } from "../../support/storage/test-machine.ts";
 import { randomCircumstances } from "./circumstances.ts";
 import { SimulatedMember } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";

@@ -11,9 +11,9 @@ import type { TokenClaims } from "../../../server/ports/token-signer.ts";
 import { WatchCreateRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { create } from "@bufbuild/protobuf";
 import type { CallContext } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 let member: TestMachine;
 let node: Node;

@@ -6,8 +6,8 @@ import { clientServices } from "../../../server/api/services.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { BoundMethod, CallContext } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 /**
  * Aborts a call as soon as the call waits for a consistency level, and records that level. A consistency level is what

@@ -3,7 +3,7 @@ import { requireLeader } from "../../../server/api/require-leader.ts";
 import type { LeaderSource } from "../../../server/api/leader-bound-call.ts";
 import { Leadership } from "../../../server/replica/leadership.ts";
 import type { BoundMethod, StreamCall } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const ELECTION_MS = 1000;
 

@@ -6,7 +6,7 @@ import type { Fetching } from "../../../server/mvcc/fetching.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { LeaseTimeToLiveRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import type { CallContext } from "../../../server/rpc/service.ts";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 test("a user who may not read a lease's keys is denied even while a large write that changes them is partly applied", async () => {
   const member = new TestMachine();

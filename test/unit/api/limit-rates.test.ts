@@ -16,8 +16,8 @@ import { KV, Lease, RangeRequestSchema, RangeResponseSchema } from "../../../ser
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import type { BoundMethod } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { bytes } from "../../support/storage/test-machine.ts";
 
 const BUDGET_BYTES = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { requireLeader } from "../../../server/api/require-leader.ts";
 import type { Node } from "../../../server/node/node.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import type { BoundMethod, CallContext } from "../../../server/rpc/service.ts";
 
 function methodsWith(leader: bigint) {

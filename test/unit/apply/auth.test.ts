@@ -9,7 +9,7 @@ import {
   AuthUserGetResponseSchema,
   AuthUserListResponseSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, TestMachine, type RequestInit } from "../../support/test-machine.ts";
+import { bytes, TestMachine, type RequestInit } from "../../support/storage/test-machine.ts";
 
 let member: TestMachine;
 

@@ -5,8 +5,8 @@ import {
   AlarmType,
   Compare_CompareTarget as Target,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
-import type { RequestInit } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+import type { RequestInit } from "../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
 const value = fc.string({ maxLength: 3 }).map(bytes);

@@ -8,8 +8,8 @@ import { TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { ApplyEffects } from "../../../server/replica/apply-effects.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
 import { loadStore } from "../../../server/data-dir/store/load-store.ts";
-import { MemoryStore } from "../../support/memory-store.ts";
-import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
+import { MemoryStore } from "../../support/storage/memory-store.ts";
+import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/storage/test-machine.ts";
 
 /** A small data memory limit. The key index and the leases may use a fixed share of it. */
 const SMALL_MEMORY = { dataMemoryBytes: 128 * 1024 };

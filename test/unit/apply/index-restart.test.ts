@@ -7,10 +7,10 @@ import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
 import { loadStore } from "../../../server/data-dir/store/load-store.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { MemoryStore } from "../../support/memory-store.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { MemoryStore } from "../../support/storage/memory-store.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/storage/test-machine.ts";
 
 type KeyPattern = (random: Random, n: number) => string;
 

@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { pause } from "../../../server/ports/pause.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { TestMachine } from "../../support/storage/test-machine.ts";
 
 /** Simulates the member catching up with the cluster's log, which it does before it raises the NOSPACE alarm. */
 type CatchUp = (clock: ManualClock) => Promise<void>;

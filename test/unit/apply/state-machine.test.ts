@@ -33,8 +33,8 @@ import { planRange } from "../../../server/mvcc/range-plan.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../../../server/proto/gen/raft_internal_pb.js";
 import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import { KEY_PREFIX } from "../../../server/backend/buckets.ts";
-import { bytes, TestMachine, text } from "../../support/test-machine.ts";
-import type { RequestInit } from "../../support/test-machine.ts";
+import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
+import type { RequestInit } from "../../support/storage/test-machine.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 type CompareInit = MessageInitShape<typeof CompareSchema>;

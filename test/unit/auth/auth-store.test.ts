@@ -15,8 +15,8 @@ import {
   AuthUserAddRequestSchema,
   AuthUserChangePasswordRequestSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { goldenFile } from "../../support/golden.ts";
-import { bytes, text } from "../../support/test-machine.ts";
+import { goldenFile } from "../../support/harness/golden.ts";
+import { bytes, text } from "../../support/storage/test-machine.ts";
 
 let buffer: WriteBuffer;
 let store: AuthStore;

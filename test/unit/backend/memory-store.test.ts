@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../support/memory-store.ts";
+import { MemoryStore } from "../../support/storage/memory-store.ts";
 import type { StoreOperation } from "../../../server/backend/store.ts";
 
 function operation(key: string, value: string | undefined): StoreOperation {

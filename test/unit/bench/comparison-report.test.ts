@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts";
-import { pooledPercentile, type Histogram } from "../../bench/production/histogram.ts";
-import { summarizeFigure, type Sample } from "../../bench/production/summary.ts";
-import { comparisonTable } from "../../bench/production/table.ts";
+import { pooledPercentile, type Histogram } from "../../bench/shared/histogram.ts";
+import { summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
+import { comparisonTable } from "../../bench/shared/table.ts";
 import { STEADY_LAYOUT } from "../../bench/steady/layout.ts";
 
 function steadySample(server: string, round: number, updateMedianMs: number, histogram: Histogram): Sample {

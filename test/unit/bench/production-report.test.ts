@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { STEPS } from "../../bench/production/steps.ts";
-import { summarizeFigure, type Sample } from "../../bench/production/summary.ts";
-import { resultTable } from "../../bench/production/table.ts";
+import { summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
+import { resultTable } from "../../bench/shared/table.ts";
 import { findTarget } from "../../bench/production/targets.ts";
 
 const SMALL_WORKLOAD = { keys: 100_000, valueBytes: 1024, seconds: 6 };

@@ -5,8 +5,8 @@ import type { CallOptions } from "../../../server/client/calls.ts";
 import { acquireWithLease } from "../../../server/client/acquire-with-lease.ts";
 import { LeaseGrantResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
-import { ManualTiming, settled } from "../../support/manual-timing.ts";
-import { ScriptedStream } from "../../support/scripted-stream.ts";
+import { ManualTiming, settled } from "../../support/time/manual-timing.ts";
+import { ScriptedStream } from "../../support/clients/scripted-stream.ts";
 
 const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "away");
 

@@ -4,10 +4,10 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { pause } from "../../../server/timers/pause.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { fakeEtcd } from "../../support/fake-etcd.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { timeLimit } from "../../support/time-limit.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { fakeEtcd } from "../../support/operator/fake-etcd.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { timeLimit } from "../../support/harness/time-limit.ts";
 
 vi.mock("../../../server/timers/pause.ts", { spy: true });
 

@@ -8,8 +8,8 @@ import {
   type LeaseKeepAliveResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
-import { ManualTiming, settled } from "../../support/manual-timing.ts";
-import { ScriptedStream } from "../../support/scripted-stream.ts";
+import { ManualTiming, settled } from "../../support/time/manual-timing.ts";
+import { ScriptedStream } from "../../support/clients/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof LeaseKeepAliveRequestSchema>, LeaseKeepAliveResponse>;
 

@@ -3,7 +3,7 @@ import { Client, Code, RpcError } from "../../../server/client/client.ts";
 import { CompactedError } from "../../../server/client/compacted-error.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
 import type { RangeRequest, TxnRequest } from "../../../server/proto/gen/rpc_pb.js";
-import { fakeEtcd } from "../../support/fake-etcd.ts";
+import { fakeEtcd } from "../../support/operator/fake-etcd.ts";
 
 async function createKeySpace(methods: Parameters<typeof fakeEtcd>[0], prefix = "app/"): Promise<KeySpace> {
   const { endpoint } = await fakeEtcd(methods);

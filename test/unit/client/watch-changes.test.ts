@@ -5,8 +5,8 @@ import { watchChanges, type WatchBatch, type WatchOptions } from "../../../serve
 import { WatchRefusedError } from "../../../server/client/watch-refused-error.ts";
 import { WatchResponseSchema, type WatchRequestSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
-import { ManualTiming, settled } from "../../support/manual-timing.ts";
-import { ScriptedStream } from "../../support/scripted-stream.ts";
+import { ManualTiming, settled } from "../../support/time/manual-timing.ts";
+import { ScriptedStream } from "../../support/clients/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof WatchRequestSchema>, WatchResponse>;
 

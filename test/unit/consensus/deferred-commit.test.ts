@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { DeferredCommit } from "../../../server/consensus/deferred-commit.ts";
 import { EntryType } from "../../../server/proto/raft-message.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** Appends and commits one entry at each of these times, and returns the times of the separate commit writes. */
 function separateWrites(appendTimesMs: readonly number[]): number[] {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { ForwardedProposals } from "../../../server/consensus/forwarded-proposals.ts";
 import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function proposal(text: string): Message {
   const entry = { type: EntryType.Normal, term: 0, index: 0, data: Buffer.from(text) };

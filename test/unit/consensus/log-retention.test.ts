@@ -6,8 +6,8 @@ import { LogRetention } from "../../../server/consensus/log-retention.ts";
 import { raftStorage } from "../../../server/consensus/raft-storage.ts";
 import { EntryType, type Entry } from "../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 const confState = { voters: [1n], learners: [2n], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const HOUR_MS = 3_600_000;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { PauseDetector } from "../../../server/consensus/pause-detector.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const TICK_MS = 100;
 const settle = (): Promise<unknown> => new Promise(setImmediate);

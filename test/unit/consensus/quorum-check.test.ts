@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { QuorumCheck } from "../../../server/consensus/quorum-check.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 test("confirms the leader with a read index request whose context differs from those of client reads", async () => {
   const requests: Uint8Array[] = [];

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { MAX_READERS, ReadBarrier } from "../../../server/consensus/read-barrier.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 

@@ -10,7 +10,7 @@ import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 import type { RawNode } from "../../../server/raft/raw-node.ts";
 import type { Ready } from "../../../server/raft/ready.ts";
 import type { Wal, WalAppend } from "../../../server/wal/wal.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const SELF = 1n;
 const OTHER = 2n;

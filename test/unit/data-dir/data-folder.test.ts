@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/data-dir/data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durable-file.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 describe("the data directory", () => {
   test("a new data directory and its parent directories survive a power cut", async () => {

@@ -10,7 +10,7 @@ import {
 } from "../../../server/proto/raft-message.ts";
 import { confChangeOfEntry, entryOfConfChange, leaveJointChange } from "../../../server/raft/conf-change.ts";
 import type { WalAppend } from "../../../server/wal/wal.ts";
-import { silentLogger } from "../../support/peer-member.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
 
 const SELF = 1n;
 const EMPTY: ConfState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };

@@ -12,8 +12,8 @@ import type { Recovered, RecoverOptions } from "../../../server/data-dir/recover
 import type { Logger } from "../../../server/ports/logger.ts";
 import type { PeerCalls } from "../../../server/ports/network.ts";
 import { walExists } from "../../../server/wal/wal.ts";
-import { MACHINE_OPTIONS } from "../../support/test-machine.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { MACHINE_OPTIONS } from "../../support/storage/test-machine.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import { processDisk } from "../../simulation/cluster/process-disk.ts";
 import { SimulatedProcess } from "../../simulation/cluster/simulated-process.ts";
 import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";

@@ -8,8 +8,8 @@ import {
   type V2Keys,
   type V2Node,
 } from "../../../server/discovery/v2-keys.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { silentLogger } from "../../support/peer-member.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
 
 const FOLDER = "/v2/keys/t";
 

@@ -22,7 +22,7 @@ import {
   type WatchResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { bindService, type BoundMethod, type CallContext, type StreamCall } from "../../../server/rpc/service.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
 import { framed } from "./framed.ts";
 
 vi.mock("../../../server/grpc/decompress.ts", { spy: true });

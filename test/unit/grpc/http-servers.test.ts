@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
 
 const HEADER_BYTES = 100_000;
 

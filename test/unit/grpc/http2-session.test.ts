@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
 import { TOTAL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
-import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
-import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
+import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/network/http2-connection.ts";
+import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/network/http2-frames.ts";
 
 const PING = frame(FRAME.ping, 0, 0, new Uint8Array(8));
 const request = (index: number) => frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * index + 1, callHeaders("/a"));

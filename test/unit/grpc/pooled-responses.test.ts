@@ -8,7 +8,7 @@ import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { KV, type RangeRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { bindService, type Implementation } from "../../../server/rpc/service.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
 import { framed } from "./framed.ts";
 
 const RESPONSE_BYTES = 70_000;

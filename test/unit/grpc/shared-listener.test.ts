@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { peekFirstBytes } from "../../../server/grpc/first-bytes.ts";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
 
 test.each([
   ["POST / HTTP/1.1\r\n", "http1"],

@@ -4,10 +4,10 @@ import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { ServerTls } from "../../../server/host/tls/tls-files.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** Records a ClientHello. Other clients can replay it without doing any cryptographic work. */
 async function recordedHello(): Promise<Buffer> {

@@ -2,8 +2,8 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { headerField } from "../../../server/http2/header-field.ts";
-import { ConnectionWithoutSocket, GREETING } from "../../support/http2-connection.ts";
-import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME, PREFACE } from "../../support/http2-frames.ts";
+import { ConnectionWithoutSocket, GREETING } from "../../support/network/http2-connection.ts";
+import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME, PREFACE } from "../../support/network/http2-frames.ts";
 
 const PADDED = 8;
 const PRIORITY = 0x20;

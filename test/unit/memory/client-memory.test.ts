@@ -4,7 +4,7 @@ import { CallAccount } from "../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
 import type { Timer } from "../../../server/ports/clock.ts";
 import type { BoundMethod } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const MB = 1_000_000;
 /**

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import * as fc from "fast-check";
 import type { ResponseConsumer } from "../../../server/memory/response-consumer.ts";
 import { ResponseBudget } from "../../../server/memory/response-budget.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** A client that reads its response when the test calls `finish`. */
 class Client implements ResponseConsumer {

@@ -6,7 +6,7 @@ import { fetchRecords, type Fetching } from "../../../server/mvcc/fetching.ts";
 import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { TestMachine } from "../../support/test-machine.ts";
+import { TestMachine } from "../../support/storage/test-machine.ts";
 
 const NO_CACHE = {
   record: () => undefined,

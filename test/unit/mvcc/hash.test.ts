@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { BUCKETS, bucketKey, type Bucket } from "../../../server/backend/buckets.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readDatabase } from "../../../server/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../support/golden.ts";
-import { gather } from "../../support/snapshot-rows.ts";
-import { TestMachine } from "../../support/test-machine.ts";
+import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
+import { gather } from "../../support/storage/snapshot-rows.ts";
+import { TestMachine } from "../../support/storage/test-machine.ts";
 
 interface Golden {
   readonly etcdHashKV: { readonly hash: number; readonly compact_revision: number; readonly hash_revision: number };

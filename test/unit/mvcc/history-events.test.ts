@@ -3,7 +3,7 @@ import { rowKey } from "../../../server/backend/revision.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../server/mvcc/history-events.ts";
 import { encodeRecord } from "../../../server/mvcc/record-codec.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { bytes } from "../../support/storage/test-machine.ts";
 
 test("an event does not keep the buffer in memory into which a scan has read its record", () => {
   const value = new Uint8Array(3000).fill(7);

@@ -7,9 +7,9 @@ import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import { bucketRange } from "../../../server/backend/buckets.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../server/mvcc/history-events.ts";
-import { KeyValueModel } from "../../support/key-value-model.ts";
-import type { ModelKey } from "../../support/key-value-model.ts";
-import { bytes, TestMachine, text } from "../../support/test-machine.ts";
+import { KeyValueModel } from "../../support/clients/key-value-model.ts";
+import type { ModelKey } from "../../support/clients/key-value-model.ts";
+import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c", "ca", "d", "e/1", "e/2", "f");
 const value = fc.string({ maxLength: 5 });

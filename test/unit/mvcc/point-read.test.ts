@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { readPoint } from "../../../server/mvcc/point-read.ts";
 import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c");
 const mostly = <T>(usual: T, other: fc.Arbitrary<T>): fc.Arbitrary<T> =>

@@ -10,7 +10,7 @@ import {
   RangeStreamResponseSchema,
   type RangeResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 type Init = MessageInitShape<typeof RangeRequestSchema>;
 

@@ -7,7 +7,7 @@ import {
   RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 /** Enough keys that a scan of the index takes several time slices. */

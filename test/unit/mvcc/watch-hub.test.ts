@@ -5,7 +5,7 @@ import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import type { KeyChange } from "../../../server/mvcc/events.ts";
 import { WatchHub } from "../../../server/mvcc/watch-hub.ts";
 import type { Watcher } from "../../../server/mvcc/watch-hub.ts";
-import { bytes, TestMachine, text } from "../../support/test-machine.ts";
+import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
 
 interface Recorder extends Watcher {
   readonly received: string[];

@@ -13,7 +13,7 @@ import { PutRequestSchema, TxnRequestSchema } from "../../../server/proto/gen/rp
 import { statusOf } from "../../../server/rpc/fault-status.ts";
 import type { CallContext } from "../../../server/rpc/service.ts";
 import { Code } from "../../../server/rpc/status.ts";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 /** Returns a put whose key and value count as `size` bytes. Each has two bytes of encoding. */
 const putOf = (key: string, size = 20) =>

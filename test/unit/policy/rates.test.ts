@@ -8,8 +8,8 @@ import { CountedWatch } from "../../../server/policy/rates/counted-watch.ts";
 import { simpleDemands, slicedDemands, type Operation } from "../../../server/policy/rates/demand.ts";
 import { RequestOpSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { statusOf } from "../../../server/rpc/fault-status.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes, TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
 

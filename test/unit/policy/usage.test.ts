@@ -8,7 +8,7 @@ import { ActivePolicy } from "../../../server/policy/active-policy.ts";
 import { committedBytes } from "../../../server/policy/committed-bytes.ts";
 import { parsePolicy } from "../../../server/policy/parse-policy.ts";
 import type { Policy } from "../../../server/policy/policy.ts";
-import { bytes, TestMachine, text, type RequestInit } from "../../support/test-machine.ts";
+import { bytes, TestMachine, text, type RequestInit } from "../../support/storage/test-machine.ts";
 
 const PREFIXES = ["", "/", "/a", "/a/", "/a/a/", "/a/b", "/b/", "/b/a/"];
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -19,8 +19,14 @@ import {
 import { WireReader, WireWriter } from "../../../server/proto/wire.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
-import { goldenHex, goldenPath } from "../../support/golden.ts";
-import { anyConfState, anyEntry, anyHardState, anyMessage, anySnapshot } from "../../support/raft-arbitraries.ts";
+import { goldenHex, goldenPath } from "../../support/harness/golden.ts";
+import {
+  anyConfState,
+  anyEntry,
+  anyHardState,
+  anyMessage,
+  anySnapshot,
+} from "../../support/storage/raft-arbitraries.ts";
 
 const n1 = 0x9ee4bcfe6709567fn;
 const n2 = 0xc1dda8f7168399ban;

@@ -17,8 +17,8 @@ import type { SessionLeases } from "../../../server/proxy/upstream/session-lease
 import type { UpstreamKv } from "../../../server/proxy/upstream/upstream-kv.ts";
 import type { OpenWatch } from "../../../server/proxy/watch/watch-ranges.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
-import { ManualTiming } from "../../support/manual-timing.ts";
-import { TestMachine, bytes } from "../../support/test-machine.ts";
+import { ManualTiming } from "../../support/time/manual-timing.ts";
+import { TestMachine, bytes } from "../../support/storage/test-machine.ts";
 import { ClusterWatch, type RevisionEvents } from "./cluster-watch.ts";
 
 /**

@@ -7,14 +7,14 @@ import { ApplyQueue } from "../../../server/replica/apply-queue.ts";
 import type { Proposals } from "../../../server/replica/proposals.ts";
 import type { StoreFlusher } from "../../../server/replica/store/store-flusher.ts";
 import type { StoreReader } from "../../../server/replica/store/store-reader.ts";
-import { MemoryStore } from "../../support/memory-store.ts";
+import { MemoryStore } from "../../support/storage/memory-store.ts";
 import { memberJson } from "../../../server/cluster/member-json.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { Compare_CompareTarget as CompareTarget } from "../../../server/proto/gen/rpc_pb.js";
 import { encodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
 import { ConfChangeType, EntryType, type Entry } from "../../../server/proto/raft-message.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes, TestMachine, type RequestInit } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { bytes, TestMachine, type RequestInit } from "../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -12,8 +12,8 @@ import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerCalls } from "../../../server/ports/network.ts";
 import { statusOf } from "../../../server/rpc/fault-status.ts";
 import { Code } from "../../../server/rpc/status.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { TestMachine } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { TestMachine } from "../../support/storage/test-machine.ts";
 
 const SELF = 1n;
 const OTHER = 2n;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Logins } from "../../../server/replica/logins.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const TTL_MS = 300_000;
 const TIMEOUT_MS = 7000;

@@ -7,7 +7,7 @@ import { NodeStats } from "../../../server/replica/node-stats.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 describe("ApplyStats", () => {
   test.each([

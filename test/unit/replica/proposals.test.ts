@@ -11,8 +11,8 @@ import {
 } from "../../../server/replica/proposals.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { encodeCommand } from "../../../server/replica/command.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { bytes } from "../../support/storage/test-machine.ts";
 
 const OUTCOME: Outcome = { index: 1, response: undefined, fault: undefined, changes: [], revision: 1, applyEvents: [] };
 

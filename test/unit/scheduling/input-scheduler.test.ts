@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { InputScheduler } from "../../../server/scheduling/input-scheduler.ts";
 import { TOTAL_INPUT_MS } from "../../../server/scheduling/limits.ts";
-import { SteppedLoop } from "../../support/stepped-loop.ts";
+import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 
 /** Creates a scheduler that has used up its time budget for reading input in the current event-loop iteration. */
 function exhaustedScheduler() {

@@ -4,7 +4,7 @@ import { MAX_RATE_WAIT_MS, MAX_RATE_WAITERS, MAX_RESUMED_RATE_WAITERS } from "..
 import { RateLimit } from "../../../server/scheduling/rate-limit.ts";
 import { RateWait, takeAvailable, type RateCharge } from "../../../server/scheduling/rate-wait.ts";
 import { WaitingMemory } from "../../../server/scheduling/waiting-memory.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 interface Request {
   readonly charges: readonly RateCharge[];

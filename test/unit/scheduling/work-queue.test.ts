@@ -8,7 +8,7 @@ import {
 } from "../../../server/scheduling/limits.ts";
 import { requestWork } from "../../../server/scheduling/request-work.ts";
 import { WorkQueue, type Cancellable } from "../../../server/scheduling/work-queue.ts";
-import { SteppedLoop } from "../../support/stepped-loop.ts";
+import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 
 function queueWith(limits: QueueLimits) {
   const loop = new SteppedLoop();

@@ -11,8 +11,8 @@ import {
   type PageAllocator,
 } from "../../../server/snapshot/bbolt-writer.ts";
 import { databaseBytes } from "../../../server/snapshot/database-stream.ts";
-import { gather } from "../../support/snapshot-rows.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { gather } from "../../support/storage/snapshot-rows.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 type Row = readonly [Uint8Array, Uint8Array];
 

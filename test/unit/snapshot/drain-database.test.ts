@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { drainDatabase } from "../../../server/snapshot/drain-database.ts";
 import { readDatabase, type SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
-import { goldenFile } from "../../support/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { writeDatabase } from "../../support/write-database.ts";
+import { goldenFile } from "../../support/harness/golden.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { writeDatabase } from "../../support/storage/write-database.ts";
 
 function sortRows(rows: readonly SnapshotRow[]): readonly SnapshotRow[] {
   return rows.toSorted((a, b) => a.bucket.localeCompare(b.bucket) || Buffer.compare(a.key, b.key));

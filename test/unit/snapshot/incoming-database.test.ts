@@ -6,9 +6,9 @@ import { decodeStreamLayout, PAGE_BYTES } from "../../../server/snapshot/bbolt-f
 import { layOutDatabase } from "../../../server/snapshot/database-stream.ts";
 import { incomingDatabase } from "../../../server/snapshot/incoming-database.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
-import { layOutByTotals, writeDatabase } from "../../support/write-database.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { layOutByTotals, writeDatabase } from "../../support/storage/write-database.ts";
 
 /** The layout of a release that does not mark its snapshots. */
 const layOutUnmarked: typeof layOutDatabase = async (...args) => ({

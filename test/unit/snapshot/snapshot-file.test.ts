@@ -4,10 +4,10 @@ import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { hasTrailer, readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../support/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, slicesOf } from "../../support/snapshot-rows.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { appendTrailer, writeDatabase } from "../../support/write-database.ts";
+import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
+import { ETCD_BUCKETS, gather, metaRows, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { appendTrailer, writeDatabase } from "../../support/storage/write-database.ts";
 
 const goldens = ["empty", "keys100", "compacted", "auth", "tree3"];
 

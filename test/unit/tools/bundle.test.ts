@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bundledPackages } from "../../../tools/bundle/bundled-packages.ts";
-import { thirdPartyLicenses } from "../../../tools/bundle/third-party-licenses.ts";
-import { unbundledImports } from "../../../tools/bundle/unbundled-imports.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { bundledPackages } from "../../../tools/build/bundled-packages.ts";
+import { thirdPartyLicenses } from "../../../tools/build/third-party-licenses.ts";
+import { unbundledImports } from "../../../tools/build/unbundled-imports.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** Writes a package below another one, and returns the path of its module. */
 function writePackage(manifest: object, files: Record<string, string> = {}): string {
@@ -38,7 +38,7 @@ test("a package without a license file gets its author, its copyright headers an
 test.each([
   [undefined, "@scope/inner@1.0.0 has no license"],
   ["UNLICENSED", "@scope/inner@1.0.0 has no license"],
-  ["Zlib", "add the license's text as tools/bundle/licenses/Zlib.txt"],
+  ["Zlib", "add the license's text as tools/build/licenses/Zlib.txt"],
 ])("a package with the license %s and no license file fails the build", (license, message) => {
   expect(() => licensesOf(writePackage({ license }))).toThrow(message);
 });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { rolldown } from "rolldown";
 import { expect, test } from "vitest";
-import { DECODED_DESCRIPTORS } from "../../../tools/decoded-descriptors.ts";
+import { DECODED_DESCRIPTORS } from "../../../tools/build/decoded-descriptors.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 const FOLDER = join(repositoryRoot, "server/proto/gen");

@@ -1,8 +1,13 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ETCD } from "../../../tools/etcd-binaries.ts";
-import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "../../../tools/launcher.ts";
-import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
+import { ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import {
+  directLauncher,
+  LAUNCHER_ENVIRONMENT,
+  NODE_FLAGS,
+  OPERATOR_NODE_FLAGS,
+} from "../../../tools/build/launcher.ts";
+import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/build/pinned-node.ts";
 import { parseBaseImage } from "../../../tools/release/pinned-base.ts";
 
 /** Linux before 5.1 reads only this many bytes of a script's first line. */

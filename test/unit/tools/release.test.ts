@@ -8,8 +8,8 @@ import { allCrds, checksums } from "../../../tools/release/release-files.ts";
 import { releaseNotes } from "../../../tools/release/release-notes.ts";
 import { validateRelease } from "../../../tools/release/release.ts";
 import { declaredVersions } from "../../../tools/release/declared-versions.ts";
-import type { Spdx } from "../../../tools/sbom.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import type { Spdx } from "../../../tools/release/sbom.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const REQUEST = { repository: "owner/name", image: "registry.example:5000/team/kvorum" };
 const CHANGELOG = `# Changelog

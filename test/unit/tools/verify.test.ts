@@ -6,7 +6,7 @@ import { resultsTable } from "../../../tools/verify/results-table.ts";
 import { selectSteps } from "../../../tools/verify/select-steps.ts";
 import { StepOutput } from "../../../tools/verify/step-output.ts";
 import { appendResult, countingResults, readResults } from "../../../tools/verify/step-results.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const result = (name, fields = {}) => ({
   name,
@@ -90,7 +90,7 @@ test.each([
   "a suite that misses a figure exits with $status if KVORUM_JUDGE_TIME is $judgeTime",
   ({ judgeTime, status, expected }) => {
     const script = `
-    import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/verdicts.ts"))};
+    import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/harness/verdicts.ts"))};
     const verdicts = new Verdicts();
     await verdicts.conclude(async () => {
       verdicts.checkFigure(true, "the start took 1 s");

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { CallLimiter, MAX_CALLS, MAX_WAITING_CALLS } from "../../../server/transport/call-limiter.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 

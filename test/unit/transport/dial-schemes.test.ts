@@ -4,12 +4,12 @@ import { clientTls, ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { PeerPort } from "../../../server/main/listeners/peer-port.ts";
 import type { PeerSecurity } from "../../../server/transport/dial-schemes.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { TestCA } from "../../support/certificates.ts";
-import { freePorts } from "../../support/free-ports.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { silentLogger } from "../../support/peer-member.ts";
-import { strictGuard } from "../../support/strict-guard.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { strictGuard } from "../../support/harness/strict-guard.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const SCHEMES = { plain: ["http"], both: ["http", "https"], secured: ["https"] } as const;
 

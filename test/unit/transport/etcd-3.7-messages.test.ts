@@ -3,8 +3,8 @@ import { hexId } from "../../../server/base/ids.ts";
 import { decodeMessage } from "../../../server/proto/raft-codec.ts";
 import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { MessageDecoder, MsgAppDecoder } from "../../../server/transport/message-codec.ts";
-import { goldenFile } from "../../support/golden.ts";
-import { text } from "../../support/test-machine.ts";
+import { goldenFile } from "../../support/harness/golden.ts";
+import { text } from "../../support/storage/test-machine.ts";
 
 const [LEADER, FOLLOWER] = [0x50b750077bf907ebn, 0x148f5c4ef6513c91n];
 

@@ -15,8 +15,8 @@ import {
   MsgAppDecoder,
   MsgAppEncoder,
 } from "../../../server/transport/message-codec.ts";
-import { goldenHex, goldenPath } from "../../support/golden.ts";
-import { anyMessage } from "../../support/raft-arbitraries.ts";
+import { goldenHex, goldenPath } from "../../support/harness/golden.ts";
+import { anyMessage } from "../../support/storage/raft-arbitraries.ts";
 
 const LEADER_ID = 0x9ee4bcfe6709567fn;
 const FOLLOWER_ID = 0xc1dda8f7168399ban;

@@ -8,8 +8,17 @@ import { encodeMessageFrame } from "../../../server/transport/message-codec.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
-import { goldenHex } from "../../support/golden.ts";
-import { CLUSTER, connectedPair, heartbeat, message, N1, N2, N3, TestMember } from "../../support/peer-member.ts";
+import { goldenHex } from "../../support/harness/golden.ts";
+import {
+  CLUSTER,
+  connectedPair,
+  heartbeat,
+  message,
+  N1,
+  N2,
+  N3,
+  TestMember,
+} from "../../support/network/peer-member.ts";
 
 interface HttpResponse {
   readonly status: number;

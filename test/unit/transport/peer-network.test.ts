@@ -5,7 +5,7 @@ import type { SnapshotBody } from "../../../server/ports/network.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
 import { MAX_RESPONSE_MS } from "../../../server/transport/proposal-withdrawal.ts";
 import { MAX_QUEUED_BYTES, type StreamKind } from "../../../server/transport/stream-writer.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 import {
   CLUSTER,
   connectedPair,
@@ -16,7 +16,7 @@ import {
   N3,
   TestMember,
   waitUntilConnected,
-} from "../../support/peer-member.ts";
+} from "../../support/network/peer-member.ts";
 
 const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };
 const commits = (messages: readonly Message[]) => messages.map(({ commit }) => commit);

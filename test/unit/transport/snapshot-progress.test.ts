@@ -3,8 +3,8 @@ import type { ClientRequest } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { connectedPair, message, N2 } from "../../support/peer-member.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { connectedPair, message, N2 } from "../../support/network/peer-member.ts";
 
 const confState = { voters: [N2], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -4,8 +4,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import { EncodedEntries } from "../../../server/transport/message-codec.ts";
 import { StreamWriter } from "../../../server/transport/stream-writer.ts";
-import { ManualClock } from "../../support/manual-clock.ts";
-import { message, N2 } from "../../support/peer-member.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+import { message, N2 } from "../../support/network/peer-member.ts";
 
 test("reports every byte as sent, including those that waited for a slow peer", async () => {
   const server = createServer().listen(0, "127.0.0.1");

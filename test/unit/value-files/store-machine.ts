@@ -6,8 +6,8 @@ import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
 import type { ValueFileLimits, ValueFileOptions } from "../../../server/value-files/value-file-options.ts";
 import { openValueFileStore } from "../../../server/value-files/value-file-store.ts";
 import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";
-import { diskRangeReader } from "../../support/disk-range-reader.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 export const FOLDER = "/store";
 export const RECORDS = bucketRange("key");

@@ -6,10 +6,10 @@ import { decodeEntryRequest } from "../../../server/proto/nested-requests.ts";
 import { EntryType } from "../../../server/proto/raft-message.ts";
 import { readWal, type WalItem } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
-import { goldenFile, goldenPath } from "../../support/golden.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { asGoContents, type GoContents, writeSampleLog } from "../../support/wal-sample.ts";
-import { readSnapshotMarkers } from "../../support/wal-markers.ts";
+import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { asGoContents, type GoContents, writeSampleLog } from "../../support/storage/wal-sample.ts";
+import { readSnapshotMarkers } from "../../support/storage/wal-markers.ts";
 
 function goldenJson(name: string): GoContents {
   return JSON.parse(new TextDecoder().decode(goldenFile(name)));

@@ -4,7 +4,7 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import type { Entry } from "../../../server/proto/raft-message.ts";
 import { WalError } from "../../../server/wal/wal-error.ts";
 import { Wal } from "../../../server/wal/wal.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 const folder = "/wal";
 const metadata = Uint8Array.of(1, 2, 3);

@@ -5,8 +5,8 @@ import type { Entry, HardState } from "../../../server/proto/raft-message.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { WalError } from "../../../server/wal/wal-error.ts";
 import { Wal, walExists } from "../../../server/wal/wal.ts";
-import { SimulatedDisk } from "../../support/simulated-disk.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const folder = "/data/member/wal";
 const metadata = Uint8Array.of(8, 1, 16, 2);

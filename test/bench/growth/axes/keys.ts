@@ -1,5 +1,5 @@
-import { FIXED_BYTES, storeBytes } from "../../production/disk.ts";
-import { checkKeyCount, measureLoad, measureRestart } from "../../production/measurements.ts";
+import { FIXED_BYTES, storeBytes } from "../../shared/disk.ts";
+import { checkKeyCount, measureLoad, measureRestart } from "../../shared/measurements.ts";
 import { memoryCurve, type Axis } from "../axis.ts";
 import { growStore, STORE_CURVES } from "../filled-store.ts";
 import { anonymousMib } from "../peak-memory.ts";

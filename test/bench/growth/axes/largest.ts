@@ -1,5 +1,5 @@
-import { FIXED_BYTES, freeBytes } from "../../production/disk.ts";
-import { checkKeyCount, measureMemory, measureRestart, sequence } from "../../production/measurements.ts";
+import { FIXED_BYTES, freeBytes } from "../../shared/disk.ts";
+import { checkKeyCount, measureMemory, measureRestart, sequence } from "../../shared/measurements.ts";
 import { memoryCurve, type Axis } from "../axis.ts";
 import { GB, growStore, largeValues, snapshot, SNAPSHOT_CURVES, STORE_CURVES } from "../filled-store.ts";
 

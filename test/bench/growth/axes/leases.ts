@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seriesValue } from "../../../../operator/types/metrics-text.ts";
 import { must } from "../../../../server/base/assert.ts";
-import type { ClusterMember } from "../../../support/cluster.ts";
-import { processCpuSeconds } from "../../../support/process-stats.ts";
-import { FIXED_BYTES } from "../../production/disk.ts";
-import type { Figures } from "../../production/driver.ts";
-import { measureLoad, measureMaintenance, measureMemory, sequence } from "../../production/measurements.ts";
+import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { processCpuSeconds } from "../../../support/processes/process-stats.ts";
+import { FIXED_BYTES } from "../../shared/disk.ts";
+import type { Figures } from "../../shared/driver.ts";
+import { measureLoad, measureMaintenance, measureMemory, sequence } from "../../shared/measurements.ts";
 import { loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { CLIENTS, type Trial } from "../trial.ts";
 

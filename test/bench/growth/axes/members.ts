@@ -1,5 +1,5 @@
-import { FIXED_BYTES } from "../../production/disk.ts";
-import { measureLoad } from "../../production/measurements.ts";
+import { FIXED_BYTES } from "../../shared/disk.ts";
+import { measureLoad } from "../../shared/measurements.ts";
 import { loadCurves, type Axis } from "../axis.ts";
 import { CLIENTS } from "../trial.ts";
 

@@ -1,7 +1,7 @@
 import { must } from "../../../../server/base/assert.ts";
-import { processCpuSeconds } from "../../../support/process-stats.ts";
-import { FIXED_BYTES } from "../../production/disk.ts";
-import type { Figures } from "../../production/driver.ts";
+import { processCpuSeconds } from "../../../support/processes/process-stats.ts";
+import { FIXED_BYTES } from "../../shared/disk.ts";
+import type { Figures } from "../../shared/driver.ts";
 import { asDetail, loadCurves, memoryCurve, type Axis } from "../axis.ts";
 import { anonymousMib } from "../peak-memory.ts";
 import { CLIENTS, type Trial } from "../trial.ts";

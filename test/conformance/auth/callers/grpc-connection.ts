@@ -3,7 +3,7 @@ import { fromBinary, toBinary, type DescMethod } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { Watch } from "../../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../../server/rpc/status.ts";
-import { rawExchange, type RawResult } from "../../../support/raw-exchange.ts";
+import { rawExchange, type RawResult } from "../../../support/clients/raw-exchange.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
 import { REFUSED } from "./outcome-table.ts";
 import type { ServerFixture } from "./server-fixture.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../../server/proto/gen/v3lock_pb.js";
-import { bytes } from "../../../support/etcd-client.ts";
+import { bytes } from "../../../support/clients/etcd-client.ts";
 import type { ServerFixture } from "./server-fixture.ts";
 
 /** Describes the request that each caller sends to a method. */

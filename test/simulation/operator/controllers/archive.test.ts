@@ -6,7 +6,7 @@ import {
   etcdBackupStore,
   etcdRestore,
   VOLUME,
-} from "../../../support/operator-objects.ts";
+} from "../../../support/operator/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";

@@ -11,7 +11,7 @@ import { clusterSample } from "../../../../operator/controllers/cluster/cluster-
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
-import { clusterSecrets } from "../../../support/secured-member.ts";
+import { clusterSecrets } from "../../../support/members/secured-member.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
 import { StatusError } from "../../../support/fake-kube/object-store.ts";
 import { BAD_IMAGE } from "./simulated-environment.ts";

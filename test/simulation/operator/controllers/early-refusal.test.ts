@@ -3,7 +3,7 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/template-fit.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
-import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

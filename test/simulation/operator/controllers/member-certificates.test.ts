@@ -6,7 +6,7 @@ import { clusterCertificates } from "../../../../operator/resources/tls/cluster-
 import { podTemplate } from "../../../../operator/resources/pod/pod-template.ts";
 import { podSecretLayout } from "../../../../operator/resources/tls/tls-mode.ts";
 import { must } from "../../../../server/base/assert.ts";
-import { PLATFORM } from "../../../support/operator-platform.ts";
+import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

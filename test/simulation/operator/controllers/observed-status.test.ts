@@ -5,7 +5,7 @@ import { findProblems } from "../../../../operator/plugin/status/problems.ts";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
-import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { BAD_CLASS, CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

@@ -12,10 +12,10 @@ import { OperatorMetrics } from "../../../../operator/observability/operator-met
 import { Registry } from "../../../../operator/observability/registry.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { permissionFor, requireChartRole } from "../../../support/chart-role.ts";
+import { permissionFor, requireChartRole } from "../../../support/kubernetes/chart-role.ts";
 import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
-import { PLATFORM } from "../../../support/operator-platform.ts";
+import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 import { SimulatedEnvironment } from "./simulated-environment.ts";
 import { SimulatedMembers } from "./simulated-members.ts";
 import { StoredObjects } from "./stored-objects.ts";

@@ -5,7 +5,7 @@ import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.t
 import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
 import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.ts";
-import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { collectEvents, restoredCopy, deleteWithCascade, recreateAll, type Cascade } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

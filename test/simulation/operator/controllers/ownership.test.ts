@@ -3,8 +3,8 @@ import { podDisruptionBudget } from "../../../../operator/resources/workload/pod
 import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
 import { statefulSet } from "../../../../operator/resources/workload/stateful-set.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator-platform.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE, type Resource } from "./stored-objects.ts";

@@ -4,7 +4,7 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { IMAGE_WITHOUT_POLICY } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";

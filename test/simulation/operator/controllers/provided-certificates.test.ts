@@ -7,8 +7,8 @@ import {
   providedTlsSecret,
   createCompanyCA,
   type CompanyCA,
-} from "../../../support/provided-secrets.ts";
-import { etcdCluster } from "../../../support/operator-objects.ts";
+} from "../../../support/operator/provided-secrets.ts";
+import { etcdCluster } from "../../../support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 

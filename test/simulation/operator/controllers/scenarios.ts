@@ -14,7 +14,7 @@ import {
   etcdRestore,
   etcdUser,
   PLAIN,
-} from "../../../support/operator-objects.ts";
+} from "../../../support/operator/operator-objects.ts";
 import type { Simulation } from "./simulation.ts";
 
 /** A user's request or a failure that the operator has to handle. */

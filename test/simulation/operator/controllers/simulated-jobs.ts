@@ -2,7 +2,7 @@ import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluste
 import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
-import { uploadResult } from "../../../support/upload-result.ts";
+import { uploadResult } from "../../../support/backup/upload-result.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 import type { StoredObjects } from "./stored-objects.ts";
 

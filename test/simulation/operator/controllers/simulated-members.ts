@@ -8,7 +8,7 @@ import { peerUrl } from "../../../../operator/types/names.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
-import { authHandlers } from "../../../support/auth-handlers.ts";
+import { authHandlers } from "../../../support/operator/auth-handlers.ts";
 
 /** The contents of a volume. */
 export interface Disk {

@@ -17,7 +17,7 @@ import { ClusterMetrics } from "../../../../operator/observability/cluster-metri
 import { operatorLogger } from "../../../../operator/observability/logger.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 import type { Platform } from "../../../../operator/resources/platform.ts";
-import type { ManualClock } from "../../../support/manual-clock.ts";
+import type { ManualClock } from "../../../support/time/manual-clock.ts";
 import type { Connection, MemoryKube } from "./memory-kube.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/source-certificates.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/tls/source-certificates.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { clientCA, finishAndStopSource, PEER_URL, peerCA, requestTlsTakeover } from "./tls-source.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { podUsesValueFiles } from "../../../../operator/resources/pod/value-files.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum, requestRecovery } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

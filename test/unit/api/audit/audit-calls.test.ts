@@ -14,7 +14,7 @@ import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../../server/proto/gen/v3lock_pb.js";
-import { bytes } from "../../../support/test-machine.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
 
 const METHODS = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Membership].flatMap(
   ({ methods }) => methods,

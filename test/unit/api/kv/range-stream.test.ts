@@ -11,8 +11,8 @@ import {
 } from "../../../../server/proto/gen/rpc_pb.js";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { Pins } from "../../../../server/base/pins.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `k${String(index + 10)}`);
 

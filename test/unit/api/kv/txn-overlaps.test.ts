@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { checkOverlaps } from "../../../../server/api/kv/txn-overlaps.ts";
 import { runToCompletion } from "../../../../server/base/slices.ts";
 import { RequestOpSchema, type RequestOp } from "../../../../server/proto/gen/rpc_pb.js";
-import { bytes, text } from "../../../support/test-machine.ts";
+import { bytes, text } from "../../../support/storage/test-machine.ts";
 
 type OpSpec =
   | { readonly put: string }

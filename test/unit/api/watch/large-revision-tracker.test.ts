@@ -7,7 +7,7 @@ import { runToCompletion } from "../../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../../server/mvcc/history-events.ts";
 import { encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
-import { bytes } from "../../../support/test-machine.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
 
 test("a revision that several streams share counts toward only one stream's backlog, and each copy counts separately", () => {
   const revision = Array.from({ length: 1000 }, () => create(EventSchema));

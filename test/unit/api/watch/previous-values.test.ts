@@ -7,7 +7,7 @@ import type { Node } from "../../../../server/node/node.ts";
 import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
-import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
 
 /** Puts each value to each key. With `isSlow`, a read ends asynchronously, as it does after a cache miss. */
 function memberWith(keys: readonly string[], values: readonly string[], { isSlow = false } = {}) {

@@ -5,7 +5,7 @@ import { toWatchEvent } from "../../../../server/mvcc/events.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../../support/test-machine.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
 
 test("encodes a large response in time slices to the same bytes as the generated codec, and encodes shared events only once", async () => {
   let pauses = 0;

@@ -4,7 +4,7 @@ import { WatchSender } from "../../../../server/api/watch/watch-sender.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { CallAccount } from "../../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../../server/memory/client-memory.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const responseOfSize = (bytes: number) =>
   create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });

@@ -15,10 +15,10 @@ import {
   type WatchResponse,
 } from "../../../../server/proto/gen/rpc_pb.js";
 import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { bytes, text } from "../../../support/test-machine.ts";
-import { cpuMsOf } from "../../../support/cpu-time.ts";
-import { timeLimit } from "../../../support/time-limit.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { bytes, text } from "../../../support/storage/test-machine.ts";
+import { cpuMsOf } from "../../../support/time/cpu-time.ts";
+import { timeLimit } from "../../../support/harness/time-limit.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });

@@ -4,7 +4,7 @@ import { ALIASES, aliasReplacement } from "../../../../server/config/flags/alias
 import { loadConfig } from "../../../../server/config/load-config.ts";
 import type { Option } from "../../../../server/config/flags/option.ts";
 import { ALL_FLAGS, findFlag } from "../../../../server/config/flags/options.ts";
-import type { FlagRow } from "../../../support/flag-row.ts";
+import type { FlagRow } from "../../../support/members/flag-row.ts";
 
 function load(release: string, flags: string, env: Record<string, string> = {}) {
   return loadConfig({ args: [`--compatibility=${release}`, ...flags.split(" ")], env, readFile: () => "" });

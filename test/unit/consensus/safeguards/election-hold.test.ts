@@ -2,8 +2,8 @@ import { expect, test, vi } from "vitest";
 import type { NodeId } from "../../../../server/base/ids.ts";
 import { ElectionHold } from "../../../../server/consensus/safeguards/election-hold.ts";
 import { MessageType } from "../../../../server/proto/raft-message.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
 
 /**
  * Creates the election hold of a member that has just started. While the hold is active, the member takes no part in

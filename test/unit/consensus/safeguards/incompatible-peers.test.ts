@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import type { NodeId } from "../../../../server/base/ids.ts";
 import { IncompatiblePeers } from "../../../../server/consensus/safeguards/incompatible-peers.ts";
 import type { DataMismatch } from "../../../../server/ports/peer-handlers.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
 import { RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 /**

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../../server/base/ids.ts";
 import { OlderCopyGuard } from "../../../../server/consensus/safeguards/older-copy-guard.ts";
 import { MessageType } from "../../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../../server/raft/make-message.ts";
-import { emptyLog, silentLogger } from "../../../support/peer-member.ts";
+import { emptyLog, silentLogger } from "../../../support/network/peer-member.ts";
 import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 const REPORTING_PEER = 9n;

@@ -3,8 +3,8 @@ import type { NodeId } from "../../../../server/base/ids.ts";
 import { RemovalReports } from "../../../../server/consensus/safeguards/removal-reports.ts";
 import type { RemovalDispute } from "../../../../server/ports/log.ts";
 import { RawNodeGroup } from "../../raft/raw-node-group.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
 
 /**
  * Sets up member 1, which collects reports from peers that it has been removed. A report is refuted if the cluster

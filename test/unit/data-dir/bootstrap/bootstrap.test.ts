@@ -7,7 +7,7 @@ import {
 import { sameUrlsByAddress, type SameUrls } from "../../../../server/data-dir/bootstrap/same-urls.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import type { PeerCalls, RemoteMember } from "../../../../server/ports/network.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unexpectedCall = (): Promise<never> => Promise.reject(new Error("unexpected call"));

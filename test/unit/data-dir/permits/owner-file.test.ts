@@ -5,7 +5,7 @@ import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "../../../../ser
 import { discardData, readVolume, writeOwnerFile } from "../../../../server/data-dir/permits/volume-files.ts";
 import type { VolumeContents } from "../../../../server/data-dir/permits/volume-verdict.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
-import { SimulatedDisk } from "../../../support/simulated-disk.ts";
+import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER } from "../permit-table.ts";
 
 const folder = dataFolder("/data", undefined);

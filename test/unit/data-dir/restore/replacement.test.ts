@@ -9,7 +9,7 @@ import {
   finishReplacement,
   replaceData,
 } from "../../../../server/data-dir/restore/replacement.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 function write(folder: string, names: readonly string[], content: string): void {
   for (const name of names) {

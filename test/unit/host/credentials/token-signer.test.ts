@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { JwtSigner, TokenKeyError, type SignedTokenOptions } from "../../../../server/host/credentials/token-signer.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const TTL_MS = 300_000;
 const CLAIMS = { username: "alice", revision: 7 };

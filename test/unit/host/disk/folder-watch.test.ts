@@ -2,8 +2,8 @@ import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { watchFolders } from "../../../../server/host/disk/folder-watch.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 test.each<[string, (folder: string) => void]>([
   ["removed", (folder) => rmSync(folder, { recursive: true })],

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { measuredDisk } from "../../../../server/host/disk/measured-disk.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 test("measures writes and syncs of WAL segments but not of other files", async () => {
   const folder = tempFolder();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 

@@ -7,7 +7,7 @@ import { RESERVED_BYTES, diskWithReserve, ReservedSpace } from "../../../../serv
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { DiskError, noSpaceError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

@@ -4,8 +4,8 @@ import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { rotateLogFile } from "../../../../server/host/disk/log-backups.ts";
 import { RotatingLogFile } from "../../../../server/host/disk/rotating-log-file.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 const KEEP_ALL = { maxAgeDays: 0, maxBackups: 0, isLocalTime: false, isCompressed: false };
 const ROTATED_FILE_NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { unsyncedDisk } from "../../../../server/host/disk/unsynced-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 test("an unsynced disk stores writes without ever calling sync", async () => {
   let syncs = 0;

@@ -8,7 +8,7 @@ import { must } from "../../../../server/base/assert.ts";
 import { compareBytes } from "../../../../server/base/bytes.ts";
 import { callLeveldown } from "../../../../server/host/leveldb/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NodeRangeReader } from "../../../../server/host/store/node-range-reader.ts";
 import { ReadThread } from "../../../../server/host/store/read-thread.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const CONTENT = Uint8Array.from({ length: 100_000 }, (_, index) => (index * 7) % 251);
 

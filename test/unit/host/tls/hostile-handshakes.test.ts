@@ -17,7 +17,7 @@ import {
   CA_EXTENSION,
   LOOPBACK_SAN_EXTENSION,
   customCurveKey,
-} from "../../../support/forged-certificates.ts";
+} from "../../../support/tls/forged-certificates.ts";
 import {
   BROKEN_PURPOSES,
   party,
@@ -25,11 +25,11 @@ import {
   RELATIVE_CRL,
   rsaKey,
   type Party,
-} from "../../../support/forged-certificates.ts";
-import { errorIgnoringPort } from "../../../support/error-ignoring-port.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
-import { requestOverTls, listenTls } from "../../../support/tls-port.ts";
+} from "../../../support/tls/forged-certificates.ts";
+import { errorIgnoringPort } from "../../../support/tls/error-ignoring-port.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { requestOverTls, listenTls } from "../../../support/tls/tls-port.ts";
 
 const [root, upperIntermediate, lowerIntermediate] = [party("authority"), party("upper"), party("lower")];
 const [member, attacker] = [party("member"), party("root")];

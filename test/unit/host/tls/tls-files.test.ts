@@ -5,10 +5,10 @@ import { connect } from "node:tls";
 import { expect, test } from "vitest";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
 import { TlsFileError } from "../../../../server/host/tls/tls-material.ts";
-import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { requestOverTls, listenTls } from "../../../support/tls-port.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { requestOverTls, listenTls } from "../../../support/tls/tls-port.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 async function createCertificates(): Promise<{ folder: string; ca: TestCA; server: CertificateFiles }> {
   const folder = tempFolder();

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { verifyCallerAddress, type NameService } from "../../../../server/host/x509/caller-address.ts";
 import { readCertificate } from "../../../../server/host/x509/certificate.ts";
-import { TestCA } from "../../../support/certificates.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA } from "../../../support/tls/certificates.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const nameService: NameService = {
   reverseLookup: async (address) =>

@@ -13,7 +13,7 @@ import {
   type CertificateCase,
   type Chain,
   type CertificateWithKey,
-} from "../../../support/certificate-cases.ts";
+} from "../../../support/tls/certificate-cases.ts";
 
 const read = ({ certificate }: CertificateWithKey): Certificate =>
   readCertificate(new X509Certificate(Buffer.from(certificate.rawData)));

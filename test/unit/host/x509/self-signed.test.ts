@@ -7,9 +7,9 @@ import { ensureSelfSignedCertificate } from "../../../../server/host/x509/self-s
 import { peerCalls } from "../../../../server/transport/peer-calls.ts";
 import { PeerClient } from "../../../../server/transport/peer-client.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
-import { serverOptions } from "../../../support/tls-port.ts";
-import { connectedPair, heartbeat, silentLogger } from "../../../support/peer-member.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { serverOptions } from "../../../support/tls/tls-port.ts";
+import { connectedPair, heartbeat, silentLogger } from "../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 function createCertificate(folder: string, validityYears = 1) {
   return ensureSelfSignedCertificate({

@@ -4,9 +4,9 @@ import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { readSystemCAs } from "../../../../server/host/x509/system-cas.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
-import { TestCA } from "../../../support/certificates.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA } from "../../../support/tls/certificates.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const pem = ({ caFile }: TestCA): string => readFileSync(caFile, "latin1").trim();
 

@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from "vitest";
 import { PeerPort } from "../../../../server/main/listeners/peer-port.ts";
 import { parseServerUrl } from "../../../../server/config/values/server-url.ts";
-import { freePorts } from "../../../support/free-ports.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { strictGuard } from "../../../support/strict-guard.ts";
+import { freePorts } from "../../../support/network/free-ports.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { strictGuard } from "../../../support/harness/strict-guard.ts";
 
 let openPort: PeerPort | undefined;
 afterEach(() => {

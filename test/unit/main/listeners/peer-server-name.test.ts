@@ -6,10 +6,10 @@ import { peerServerName, withServerName } from "../../../../server/main/listener
 import { parseInitialCluster } from "../../../../server/config/cluster/initial-cluster.ts";
 import { clientTls } from "../../../../server/host/tls/tls-files.ts";
 import { PeerClient } from "../../../../server/transport/peer-client.ts";
-import { TestCA } from "../../../support/certificates.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA } from "../../../support/tls/certificates.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { loadValid } from "../../config/load.ts";
 
 const DNS = "--discovery-srv example.org";

@@ -9,7 +9,7 @@ import {
 import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
 import { permitJson, type Permit } from "../../../../server/data-dir/permits/permit.ts";
-import { strictGuard } from "../../../support/strict-guard.ts";
+import { strictGuard } from "../../../support/harness/strict-guard.ts";
 import { NEW_PERMIT, TARGET_POD } from "../../data-dir/permit-table.ts";
 
 const { podName, podUid, clusterUid } = TARGET_POD;

@@ -2,8 +2,8 @@ import { mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { backupVerify } from "../../../../operator/backup/backup-verify-command.ts";
-import { goldenFile } from "../../../support/golden.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { goldenFile } from "../../../support/harness/golden.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 test("the group can read the copy that is kept for a restore, and other users cannot", async () => {
   const [root, keepFolder, workFolder, key] = [tempFolder(), tempFolder(), tempFolder(), "ns/x/a.db"];

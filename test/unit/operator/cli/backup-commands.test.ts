@@ -17,12 +17,12 @@ import { restoreJob } from "../../../../operator/resources/restore/restore-job.t
 import { storeAccess, type StoreAccess } from "../../../../operator/resources/jobs/store-access.ts";
 import type { EtcdBackupStore } from "../../../../operator/types/store/etcd-backup-store.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { fakeEtcd } from "../../../support/fake-etcd.ts";
-import { fakeS3, type FakeS3 } from "../../../support/fake-s3.ts";
-import { goldenFile } from "../../../support/golden.ts";
-import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator-platform.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
+import { fakeS3, type FakeS3 } from "../../../support/backup/fake-s3.ts";
+import { goldenFile } from "../../../support/harness/golden.ts";
+import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../support/operator/operator-platform.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 /**
  * These tests take the commands that the resource builders generate for Jobs and init containers, and run them through

@@ -10,7 +10,7 @@ import { OPTIONS } from "../../../../operator/config/options.ts";
 import { OPERATOR_VERSION } from "../../../../operator/config/version.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { target } from "../../../support/fake-kube/kube-harness.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 /** Runs `kvorum-operator run` in a child process. */
 class OperatorProcess {

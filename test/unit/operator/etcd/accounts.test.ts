@@ -6,8 +6,8 @@ import type { AccountChange } from "../../../../operator/types/user/user-account
 import { AuthStore } from "../../../../server/auth/auth-store.ts";
 import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
 import { Client } from "../../../../server/client/client.ts";
-import { authHandlers } from "../../../support/auth-handlers.ts";
-import { fakeEtcd } from "../../../support/fake-etcd.ts";
+import { authHandlers } from "../../../support/operator/auth-handlers.ts";
+import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
 
 const NAMES = { user: "client of x", role: "kvorum.io/etcduser/shop" };
 const SHOP_KEYS = { access: "ReadWrite", prefix: "/shop/" } as const;

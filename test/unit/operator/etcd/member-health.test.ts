@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { memberHealth } from "../../../../operator/etcd/member-health.ts";
 import { Client } from "../../../../server/client/client.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
 
 const status = {
   header: { clusterId: 0xc1n, memberId: 0xa0n, revision: 41n, raftTerm: 3n },

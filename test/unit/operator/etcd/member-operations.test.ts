@@ -13,7 +13,7 @@ import { Client } from "../../../../server/client/client.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { faultStatus } from "../../../../server/rpc/fault-status.ts";
 import type { Fault } from "../../../../server/base/domain-error.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
 
 const URL_0 = "http://x-0.x-peers.ns.svc:2380";
 const URL_1 = "http://x-1.x-peers.ns.svc:2380";

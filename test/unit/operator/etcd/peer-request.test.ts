@@ -3,8 +3,8 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
-import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 function readKeyPair({ certFile, keyFile }: CertificateFiles) {
   return { cert: readFileSync(certFile), key: readFileSync(keyFile) };

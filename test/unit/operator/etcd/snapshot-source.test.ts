@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { findSnapshotSources, readSnapshot, type SourcePreference } from "../../../../operator/etcd/snapshot-source.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/fake-etcd.ts";
+import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
 
 const CLOSED_PORT_URL = "http://127.0.0.1:1";
 

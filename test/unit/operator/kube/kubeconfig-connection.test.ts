@@ -10,7 +10,7 @@ import { systemClock } from "../../../../operator/kube/clock.ts";
 import { podKind } from "../../../../operator/kube/kinds.ts";
 import { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import { kubeconfigConnection } from "../../../../operator/kube/kubeconfig-connection.ts";
-import { TestCA, type CertificateFiles } from "../../../support/certificates.ts";
+import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
 
 let folder: string;
 let ca: TestCA;

@@ -9,15 +9,15 @@ import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { RESOURCES, StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
-import { allowsIngress } from "../../../support/network-policy.ts";
+import { allowsIngress } from "../../../support/kubernetes/network-policy.ts";
 import {
   BUCKET,
   etcdBackup,
   etcdBackupSchedule,
   etcdBackupStore,
   etcdCluster,
-} from "../../../support/operator-objects.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+} from "../../../support/operator/operator-objects.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const READY = { type: "Ready", status: "True", reason: "ClusterAvailable", message: "serves" };
 const member = (name, role, raftIndex) => ({

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ownMemberSettings } from "../../../../operator/cli/own-member-settings.ts";
 import { withoutOverriddenVariables } from "../../../../operator/etcd/etcdctl-settings.ts";
-import { TestCA } from "../../../support/certificates.ts";
-import { tempFolder } from "../../../support/temp-folder.ts";
+import { TestCA } from "../../../support/tls/certificates.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
 

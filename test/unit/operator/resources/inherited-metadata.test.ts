@@ -7,8 +7,8 @@ import {
 import { clientService } from "../../../../operator/resources/network/client-service.ts";
 import { statefulSet } from "../../../../operator/resources/workload/stateful-set.ts";
 import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator-platform.ts";
+import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 
 const RECORD = ANNOTATIONS.inheritedMetadata;
 const labeled = (labels) => inheritedFrom({ inheritedMetadata: { labels } });

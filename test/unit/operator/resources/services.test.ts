@@ -3,7 +3,7 @@ import { clientService } from "../../../../operator/resources/network/client-ser
 import { headlessService } from "../../../../operator/resources/network/headless-service.ts";
 import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
 import { memberSelector } from "../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../support/operator/operator-objects.ts";
 
 test("members find each other by name before they are ready", () => {
   const { metadata, spec } = headlessService(etcdCluster());

@@ -8,8 +8,8 @@ import { wait } from "../../../../operator/plan/cluster/make-decision.ts";
 import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
 import { RUNBOOKS } from "../../../../operator/types/cluster/runbook.ts";
 import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { etcdCluster } from "../../../support/operator-objects.ts";
-import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/runbook-pages.ts";
+import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/docs/runbook-pages.ts";
 import { observed } from "../plan/observed.ts";
 
 test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { KeyValueSchema } from "../../../../server/proto/gen/kv_pb.js";
 import { PutRequestSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { LeasedKeys } from "../../../../server/proxy/leasing/leased-keys.ts";
-import { bytes, text } from "../../../support/test-machine.ts";
+import { bytes, text } from "../../../support/storage/test-machine.ts";
 
 const KEY = bytes("k");
 

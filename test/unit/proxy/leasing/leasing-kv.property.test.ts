@@ -13,7 +13,7 @@ import {
 import { NO_ORIGIN } from "../../../../server/proxy/upstream/upstream.ts";
 import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.ts";
 import { RpcError } from "../../../../server/rpc/status.ts";
-import { bytes, text } from "../../../support/test-machine.ts";
+import { bytes, text } from "../../../support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { putOp, readOp } from "../leasing-fixtures.ts";
 

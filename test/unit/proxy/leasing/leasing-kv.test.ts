@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { PutRequestSchema, RangeRequestSchema, TxnRequestSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { NO_ORIGIN, originWith } from "../../../../server/proxy/upstream/upstream.ts";
 import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.ts";
-import { settled } from "../../../support/manual-timing.ts";
-import { bytes, text } from "../../../support/test-machine.ts";
+import { settled } from "../../../support/time/manual-timing.ts";
+import { bytes, text } from "../../../support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import {
   deleteOp,

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { LeasingSession } from "../../../../server/proxy/leasing/leasing-session.ts";
 import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
-import { ManualTiming, settled } from "../../../support/manual-timing.ts";
+import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
 
 /**
  * Creates a session against a fake cluster that the test controls. A session holds the lease under which a proxy owns

@@ -10,7 +10,7 @@ import {
 } from "../../../../server/proto/gen/rpc_pb.js";
 import { NO_ORIGIN, originWith } from "../../../../server/proxy/upstream/upstream.ts";
 import type { UpstreamKv } from "../../../../server/proxy/upstream/upstream-kv.ts";
-import { bytes } from "../../../support/test-machine.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leasing-fixtures.ts";
 

@@ -4,9 +4,9 @@ import { seededRandom } from "../../../../server/base/prng.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import type { Remote } from "../../../../server/proxy/tcp/remote-picker.ts";
 import { TcpGateway } from "../../../../server/proxy/tcp/tcp-gateway.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { recordingGuard } from "../../../support/strict-guard.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { recordingGuard } from "../../../support/harness/strict-guard.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 /**
  * Starts a fake member. When a client half-closes, the member responds with its own name and the data that it received.

@@ -8,7 +8,7 @@ import {
 import { LeaseRenewals } from "../../../../server/proxy/upstream/lease-renewals.ts";
 import type { Upstream } from "../../../../server/proxy/upstream/upstream.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 interface FakeStream {
   readonly sent: bigint[];

@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { KV, PutRequestSchema, RangeRequestSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { Upstream } from "../../../../server/proxy/upstream/upstream.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { fakeEtcd } from "../../../support/fake-etcd.ts";
-import { waitUntil } from "../../../support/wait-until.ts";
+import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 const { range, put } = KV.method;
 const RANGE = create(RangeRequestSchema, { key: Uint8Array.of(1) });

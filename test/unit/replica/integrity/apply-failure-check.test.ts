@@ -3,8 +3,8 @@ import { DivergenceError, ApplyFailureCheck } from "../../../../server/replica/i
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import type { EntryOutcome, PeerCalls } from "../../../../server/ports/network.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

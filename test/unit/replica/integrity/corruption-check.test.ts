@@ -12,7 +12,7 @@ import type { Logger } from "../../../../server/ports/logger.ts";
 import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
 import type { PeerCalls, PeerHashKv } from "../../../../server/ports/network.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const SELF = 1n;
 const INTERVAL_MS = 60_000;

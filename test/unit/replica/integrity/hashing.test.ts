@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
 import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
@@ -8,8 +8,8 @@ import { Pins } from "../../../../server/base/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 import { StoreMachine } from "../../value-files/store-machine.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Leadership } from "../../../../server/replica/leadership.ts";
 import { LeaderTransfer } from "../../../../server/replica/members/leader-transfer.ts";
 import type { Member } from "../../../../server/cluster/member.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const SELF = 1n;
 

@@ -1,13 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";
 import { MemberChanges, type MemberChangesOptions } from "../../../../server/replica/members/member-changes.ts";
 import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
 import type { MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
 import { ConfChangeType } from "../../../../server/proto/raft-message.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";
@@ -11,8 +11,8 @@ import type { PeerCalls, PeerVersion } from "../../../../server/ports/network.ts
 import { InternalRaftRequestSchema } from "../../../../server/proto/gen/raft_internal_pb.js";
 import { ConfChangeType, EntryType } from "../../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../../server/raft/memory-storage.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

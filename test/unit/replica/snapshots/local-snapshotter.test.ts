@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { AppliedIndex } from "../../../../server/replica/applied-index.ts";
 import { LogCompactor } from "../../../../server/consensus/log-compactor.ts";
 import { LocalSnapshotter } from "../../../../server/replica/snapshots/local-snapshotter.ts";
@@ -7,8 +7,8 @@ import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts"
 import { EntryType } from "../../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../../server/raft/memory-storage.ts";
 import type { Wal, WalAppend } from "../../../../server/wal/wal.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

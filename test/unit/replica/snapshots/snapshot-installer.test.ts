@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import type { Store } from "../../../../server/backend/store.ts";
 import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { Pins } from "../../../../server/base/pins.ts";
@@ -11,9 +11,9 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { SimulatedDisk } from "../../../support/simulated-disk.ts";
-import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
+import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

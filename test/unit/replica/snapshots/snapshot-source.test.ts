@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { rowKey } from "../../../../server/backend/revision.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";
@@ -11,10 +11,10 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { readDatabase } from "../../../../server/snapshot/snapshot-file.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { SimulatedDisk } from "../../../support/simulated-disk.ts";
-import { gather } from "../../../support/snapshot-rows.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
+import { gather } from "../../../support/storage/snapshot-rows.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;

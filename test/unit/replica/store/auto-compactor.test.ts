@@ -4,7 +4,7 @@ import { Leadership } from "../../../../server/replica/leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const MINUTE_MS = 60_000;
 const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

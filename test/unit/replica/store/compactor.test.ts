@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

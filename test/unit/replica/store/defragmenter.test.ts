@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { Defragmenter } from "../../../../server/replica/store/defragmenter.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const STORE_CLOSED_ERROR = new DiskError("compact", "store", new Error("the store is closed"));
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { seededRandom, type Random } from "../../../../server/base/prng.ts";
 import { StateMachine } from "../../../../server/apply/state-machine.ts";
@@ -13,9 +13,9 @@ import {
   usableSavedIndex,
   type SavedIndexHeader,
 } from "../../../../server/data-dir/store/saved-index.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { silentLogger } from "../../../support/peer-member.ts";
-import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import type { StoreOperation } from "../../../../server/backend/store.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { storeLimits } from "../../../../server/memory/limits.ts";
 import { flushLimits } from "../../../../server/replica/store/flush-limits.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestMachine } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

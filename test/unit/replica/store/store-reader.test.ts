@@ -6,7 +6,7 @@ import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const BUDGET = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());
 

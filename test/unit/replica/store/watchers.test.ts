@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../support/memory-store.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
 import { Pins } from "../../../../server/base/pins.ts";
@@ -9,8 +9,8 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { Watchers, type WatchSink } from "../../../../server/replica/store/watchers.ts";
 import type { Event } from "../../../../server/proto/gen/kv_pb.js";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
 
 const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

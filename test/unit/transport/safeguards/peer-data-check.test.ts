@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { NodeId } from "../../../../server/base/ids.ts";
 import type { DataMismatch } from "../../../../server/ports/peer-handlers.ts";
 import { PeerDataCheck, type PeerDataCheckOptions } from "../../../../server/transport/safeguards/peer-data-check.ts";
-import { emptyLog } from "../../../support/peer-member.ts";
+import { emptyLog } from "../../../support/network/peer-member.ts";
 
 const MEMBER_1 = 1n;
 const MEMBER_2 = 2n;

@@ -12,10 +12,10 @@ import { verifyBackup } from "../../../../../operator/backup/operations/verify-b
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
-import { goldenFile, goldenPath } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { snapshotMember } from "../../../../support/snapshot-member.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { snapshotMember } from "../../../../support/backup/snapshot-member.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
 const key = snapshotKey(location);

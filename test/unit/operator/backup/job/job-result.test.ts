@@ -9,7 +9,7 @@ import { SnapshotSourceError } from "../../../../../operator/etcd/snapshot-sourc
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { DiskError } from "../../../../../server/ports/disk-error.ts";
 import { SnapshotError } from "../../../../../server/snapshot/snapshot-error.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const storeError = (fault: StoreFault): Error => new StoreError(fault, "a sentence");
 const diskError = (code: string): Error => new DiskError("write", "/f", Object.assign(new Error("no"), { code }));

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { StallWatchdog } from "../../../../../operator/backup/job/stall-watchdog.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { ManualClock } from "../../../../support/manual-clock.ts";
-import { MemoryStore } from "../../../../support/memory-store.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { MemoryStore } from "../../../../support/storage/memory-store.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 test("reports a stall only after more than 15 minutes without disk or store activity", async () => {
   const clock = new ManualClock();

@@ -7,8 +7,8 @@ import { VolumeStore } from "../../../../../operator/backup/store/volume-store.t
 import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { formatManifest } from "../../../../../operator/types/backup/manifest.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
-import { uploadResult } from "../../../../support/upload-result.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { uploadResult } from "../../../../support/backup/upload-result.ts";
 
 const CLUSTER = { namespace: "ns", cluster: "x" };
 

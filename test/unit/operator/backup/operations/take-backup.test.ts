@@ -10,10 +10,10 @@ import { takeBackup } from "../../../../../operator/backup/operations/take-backu
 import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
-import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { snapshotMember as member } from "../../../../support/snapshot-member.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { goldenFile } from "../../../../support/harness/golden.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { snapshotMember as member } from "../../../../support/backup/snapshot-member.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };

@@ -14,9 +14,9 @@ import { permittedMember } from "../../../../../server/data-dir/permits/permitte
 import { replaceData } from "../../../../../server/data-dir/restore/replacement.ts";
 import { readVolume, writeOwnerFile } from "../../../../../server/data-dir/permits/volume-files.ts";
 import { decideVolumeAction } from "../../../../../server/data-dir/permits/volume-verdict.ts";
-import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { goldenFile } from "../../../../support/harness/golden.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const KEY = "snapshot.db";
 /** The ID of the cluster's next incarnation, which is its data after an in-place restore. */

@@ -14,9 +14,9 @@ import { decideVolumeAction } from "../../../../../server/data-dir/permits/volum
 import { readVolume } from "../../../../../server/data-dir/permits/volume-files.ts";
 import type { Disk, DiskFile } from "../../../../../server/ports/disk.ts";
 import { fileMethods } from "../../../../../server/ports/file-methods.ts";
-import { goldenFile } from "../../../../support/golden.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { goldenFile } from "../../../../support/harness/golden.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const key = "ns/x/uid/nightly/snapshot.db";

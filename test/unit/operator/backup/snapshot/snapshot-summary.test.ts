@@ -8,10 +8,10 @@ import { HashKv, KeepSet } from "../../../../../server/mvcc/hash.ts";
 import { encodeRecord, encodeTombstone } from "../../../../../server/mvcc/record-codec.ts";
 import { encodeRevision } from "../../../../../server/backend/revision.ts";
 import type { SnapshotRow } from "../../../../../server/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../../../support/golden.ts";
-import { ETCD_BUCKETS, metaRows, slicesOf } from "../../../../support/snapshot-rows.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
-import { writeDatabase } from "../../../../support/write-database.ts";
+import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
+import { ETCD_BUCKETS, metaRows, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { writeDatabase } from "../../../../support/storage/write-database.ts";
 
 interface GoldenMetadata {
   readonly etcdHashKV: { readonly hash: number; readonly compact_revision: number; readonly hash_revision: number };

@@ -6,10 +6,10 @@ import { backupCommand, DATA_FOLDER } from "../../../../../operator/resources/jo
 import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { parseJobResult, type JobResult } from "../../../../../operator/types/jobs/job-result.ts";
 import { Compare_CompareTarget, KV } from "../../../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../../../support/cluster.ts";
-import { bytes } from "../../../../support/etcd-client.ts";
-import { serverBinary } from "../../../../support/server-binary.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { Cluster } from "../../../../support/members/cluster.ts";
+import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const STORE = "member/store-0000000000000000";
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup: "b" });

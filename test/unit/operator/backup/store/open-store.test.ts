@@ -4,10 +4,10 @@ import { expect, test } from "vitest";
 import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
 import { openStore, objectUri } from "../../../../../operator/backup/store/open-store.ts";
 import { readMountedCredentials } from "../../../../../operator/backup/store/s3/s3-credentials.ts";
-import { TestCA } from "../../../../support/certificates.ts";
-import { fakeS3 } from "../../../../support/fake-s3.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { TestCA } from "../../../../support/tls/certificates.ts";
+import { fakeS3 } from "../../../../support/backup/fake-s3.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const describeStore = async (flags: Parameters<typeof openStore>[0]) =>
   (await openStore(flags, testJobDependencies())).description;

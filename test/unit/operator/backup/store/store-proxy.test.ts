@@ -6,11 +6,11 @@ import { pipeline } from "node:stream";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
 import { openStore, type StoreFlags } from "../../../../../operator/backup/store/open-store.ts";
-import { TestCA } from "../../../../support/certificates.ts";
-import { fakeS3 } from "../../../../support/fake-s3.ts";
-import { fakeSts } from "../../../../support/fake-sts.ts";
-import { testJobDependencies } from "../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { TestCA } from "../../../../support/tls/certificates.ts";
+import { fakeS3 } from "../../../../support/backup/fake-s3.ts";
+import { fakeSts } from "../../../../support/backup/fake-sts.ts";
+import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 /** A host name that only the proxy can resolve, so a request that bypasses the proxy fails. */
 const PROXY_ONLY_HOST = "behind-the-proxy.invalid";

@@ -11,7 +11,7 @@ import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../../server/ports/disk-error.ts";
 import { fileMethods } from "../../../../../server/ports/file-methods.ts";
-import { tempFolder } from "../../../../support/temp-folder.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -7,7 +7,7 @@ import {
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator-objects.ts";
+} from "../../../../support/operator/operator-objects.ts";
 import { ControllerFixture } from "./controller-fixture.ts";
 
 let fixture: ControllerFixture;

@@ -13,10 +13,10 @@ import { isFault } from "../../../../../operator/kube/kube-error.ts";
 import type { WorkResult } from "../../../../../operator/kube/work-queue.ts";
 import { FIELD_MANAGER, LABELS } from "../../../../../operator/types/names.ts";
 import type { JsonObject, StoredObject } from "../../../../support/fake-kube/json-object.ts";
-import { permissionFor, requireChartRole } from "../../../../support/chart-role.ts";
+import { permissionFor, requireChartRole } from "../../../../support/kubernetes/chart-role.ts";
 import { KubeHarness, target } from "../../../../support/fake-kube/kube-harness.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
-import { uploadResult } from "../../../../support/upload-result.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { uploadResult } from "../../../../support/backup/upload-result.ts";
 
 /** The resource names, in the fake API server, of the kinds that the controllers under test use. */
 export const KINDS = {

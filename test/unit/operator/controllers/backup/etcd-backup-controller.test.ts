@@ -3,7 +3,7 @@ import { EtcdBackupController } from "../../../../../operator/controllers/backup
 import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { JobError } from "../../../../../operator/backup/job/job-error.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator-objects.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
 

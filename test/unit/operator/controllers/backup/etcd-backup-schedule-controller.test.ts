@@ -11,7 +11,7 @@ import {
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator-objects.ts";
+} from "../../../../support/operator/operator-objects.ts";
 import { ControllerFixture, healthyStatus } from "./controller-fixture.ts";
 
 const MINUTE = 60_000;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { hasDefaultNetworkPolicy } from "../../../../../operator/controllers/cluster/has-default-network-policy.ts";
 import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 /**
  * Dependencies whose cache holds no NetworkPolicy. A cluster is restricted if its members get a NetworkPolicy by

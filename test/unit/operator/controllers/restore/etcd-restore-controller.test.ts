@@ -5,7 +5,13 @@ import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
 import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
+import {
+  BUCKET,
+  etcdBackup,
+  etcdBackupStore,
+  etcdCluster,
+  etcdRestore,
+} from "../../../../support/operator/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 

@@ -7,11 +7,16 @@ import { enableAuth } from "../../../../../operator/etcd/authentication.ts";
 import { certificateSecretName, clusterLabels, type CertificatePurpose } from "../../../../../operator/types/names.ts";
 import { userRole } from "../../../../../operator/types/user/user-names.ts";
 import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/etcd-client.ts";
+import { bytes } from "../../../../support/clients/etcd-client.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
-import { atEnd } from "../../../../support/lifetime.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
-import { clientWith, clusterSecrets, securedMember, type SecuredMember } from "../../../../support/secured-member.ts";
+import { atEnd } from "../../../../support/harness/lifetime.ts";
+import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import {
+  clientWith,
+  clusterSecrets,
+  securedMember,
+  type SecuredMember,
+} from "../../../../support/members/secured-member.ts";
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const ROLE = userRole("shop");

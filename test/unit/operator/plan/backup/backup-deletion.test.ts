@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { deletionStep, type DeletionObservation } from "../../../../../operator/plan/backup/backup-deletion.ts";
 import { FINALIZERS } from "../../../../../operator/types/names.ts";
-import { etcdBackup } from "../../../../support/operator-objects.ts";
+import { etcdBackup } from "../../../../support/operator/operator-objects.ts";
 
 const DELETED_MS = Date.parse("2026-01-02T03:04:05Z");
 

@@ -3,7 +3,7 @@ import { backupStep, type BackupObservation } from "../../../../../operator/plan
 import type { JobOutcome } from "../../../../../operator/plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../../../../operator/plan/backup/volume-source.ts";
 import type { EtcdBackup } from "../../../../../operator/types/backup/etcd-backup.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const cluster = { ...etcdCluster(), status: { clusterID: "c0de" } };
 const backup = {

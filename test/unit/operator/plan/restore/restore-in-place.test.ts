@@ -4,7 +4,7 @@ import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../../../../operator/types/restore/etcd-restore.ts";
-import { etcdCluster, etcdRestore } from "../../../../support/operator-objects.ts";
+import { etcdCluster, etcdRestore } from "../../../../support/operator/operator-objects.ts";
 
 /** Returns an in-place restore from a snapshot of one of the cluster's own members, with or without a quorum. */
 function observation(hasQuorum: boolean): RestoreObservation {

@@ -7,7 +7,7 @@ import { userStep, type UserObservation } from "../../../../../operator/plan/use
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../../../../operator/types/user/etcd-user.ts";
 import type { AccountChange, KeyPermission, UserAccount } from "../../../../../operator/types/user/user-account.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator-objects.ts";
+import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
 import { NOW_MS } from "../observed.ts";
 
 const ROLE = "kvorum.io/etcduser/shop";

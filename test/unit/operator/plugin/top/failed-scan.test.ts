@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { expect, test, vi } from "vitest";
 import { addTop } from "../../../../../operator/plugin/commands/top.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 vi.mock("../../../../../operator/plugin/members/member-metrics.ts", () => ({
   scrapeMembers: async () => ({

@@ -3,8 +3,14 @@ import { JobExit } from "../../../../../operator/backup/job/job-result.ts";
 import { backupJob } from "../../../../../operator/resources/backup/backup-job.ts";
 import type { BackupTask } from "../../../../../operator/resources/jobs/backup-commands.ts";
 import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import {
+  BUCKET,
+  etcdBackup,
+  etcdBackupStore,
+  etcdCluster,
+  VOLUME,
+} from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const UPLOAD: BackupTask = {
   purpose: "upload",

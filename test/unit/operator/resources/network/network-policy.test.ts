@@ -5,9 +5,9 @@ import { networkPolicy } from "../../../../../operator/resources/network/network
 import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { must } from "../../../../../server/base/assert.ts";
-import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
-import { allowsIngress, type Caller } from "../../../../support/network-policy.ts";
+import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { allowsIngress, type Caller } from "../../../../support/kubernetes/network-policy.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 

@@ -6,8 +6,8 @@ import { podTemplate } from "../../../../../operator/resources/pod/pod-template.
 import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
 import { templateChange } from "../../../../../operator/resources/workload/template-change.ts";
 import { ENV } from "../../../../../operator/types/cluster-spec/env-schema.ts";
-import { LAUNCHER_ENVIRONMENT } from "../../../../../tools/launcher.ts";
-import { everyJob } from "../../../../support/operator-jobs.ts";
+import { LAUNCHER_ENVIRONMENT } from "../../../../../tools/build/launcher.ts";
+import { everyJob } from "../../../../support/operator/operator-jobs.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -15,8 +15,8 @@ import {
   etcdBackupStore,
   etcdCluster,
   VOLUME,
-} from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+} from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution";

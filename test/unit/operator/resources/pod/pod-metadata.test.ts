@@ -4,9 +4,9 @@ import { statefulSet } from "../../../../../operator/resources/workload/stateful
 import { templateChange } from "../../../../../operator/resources/workload/template-change.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { ANNOTATIONS, LABELS } from "../../../../../operator/types/names.ts";
-import { everyJob } from "../../../../support/operator-jobs.ts";
-import { BUCKET, etcdCluster } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { everyJob } from "../../../../support/operator/operator-jobs.ts";
+import { BUCKET, etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const podMetadata = { labels: { team: "shop" }, annotations: { "linkerd.io/inject": "disabled" } };
 const nodeAffinity = {

@@ -3,8 +3,8 @@ import { belongsToCluster, podTemplate } from "../../../../../operator/resources
 import { isFromTemplate } from "../../../../../operator/resources/workload/template-hash.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const templateOf = (spec: EtcdClusterSpecInput = {}) => podTemplate(etcdCluster(spec), PLATFORM);
 const hashOf = (spec: EtcdClusterSpecInput = {}): string | undefined =>

@@ -5,8 +5,8 @@ import { podUsesValueFiles } from "../../../../../operator/resources/pod/value-f
 import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
-import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const SNAPSHOT = { store: etcdBackupStore(BUCKET), key: "team/a.db", sha256: "0".repeat(64) };
 const jobOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => restoreJob(etcdCluster(spec), source, PLATFORM);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { claimGrowth } from "../../../../../operator/resources/storage/claim-growth.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const claimOf = (storage: string) => ({ spec: { resources: { requests: { storage } } } });
 

@@ -10,8 +10,8 @@ import { podTemplate } from "../../../../../operator/resources/pod/pod-template.
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
 import type { TlsMode } from "../../../../../operator/types/cluster-spec/tls-schema.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
 

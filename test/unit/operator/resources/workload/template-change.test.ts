@@ -6,8 +6,8 @@ import {
   templateChange,
 } from "../../../../../operator/resources/workload/template-change.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator-platform.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 
 const GiB = 2 ** 30;
 const UPGRADED_PLATFORM = { ...PLATFORM, image: "localhost/kvorum:new" };

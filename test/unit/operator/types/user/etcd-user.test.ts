@@ -4,7 +4,7 @@ import { ORDINALS } from "../../../../../operator/resources/tls/member-secrets.t
 import { ETCD_USER } from "../../../../../operator/types/user/etcd-user.ts";
 import { issuedCAName } from "../../../../../operator/types/names.ts";
 import { must } from "../../../../../server/base/assert.ts";
-import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
 const reservedSuffixes = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));

@@ -6,8 +6,8 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { AzureStore } from "../../../../../../operator/backup/store/azure/azure-store.ts";
 import { bytesSource } from "../../../../../../operator/backup/store/object-store.ts";
 import { openStore } from "../../../../../../operator/backup/store/open-store.ts";
-import { testJobDependencies } from "../../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../../support/temp-folder.ts";
+import { testJobDependencies } from "../../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
 
 // The tests in test/stores run the store against the Azurite emulator. These tests cover responses that Azurite never
 // sends.

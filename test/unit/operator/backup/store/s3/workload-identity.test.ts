@@ -7,11 +7,11 @@ import { openStore, type StoreFlags } from "../../../../../../operator/backup/st
 import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
 import { tokenCredentials } from "../../../../../../operator/backup/store/s3/token-credentials.ts";
 import { nodeDisk } from "../../../../../../server/host/disk/node-disk.ts";
-import { TestCA } from "../../../../../support/certificates.ts";
-import { fakeS3 } from "../../../../../support/fake-s3.ts";
-import { fakeSts } from "../../../../../support/fake-sts.ts";
-import { testJobDependencies } from "../../../../../support/test-job-dependencies.ts";
-import { tempFolder } from "../../../../../support/temp-folder.ts";
+import { TestCA } from "../../../../../support/tls/certificates.ts";
+import { fakeS3 } from "../../../../../support/backup/fake-s3.ts";
+import { fakeSts } from "../../../../../support/backup/fake-sts.ts";
+import { testJobDependencies } from "../../../../../support/backup/test-job-dependencies.ts";
+import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
 
 afterEach(() => {
   vi.unstubAllEnvs();

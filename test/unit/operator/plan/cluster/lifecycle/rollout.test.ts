@@ -4,7 +4,7 @@ import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
 import type { MemberStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
 import { NOW_MS, observed, pod } from "../../observed.ts";
 
 const minutesAgo = (minutes: number): number => NOW_MS - minutes * 60_000;

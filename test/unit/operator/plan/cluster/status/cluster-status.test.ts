@@ -6,7 +6,7 @@ import type { Decision } from "../../../../../../operator/plan/cluster/decision.
 import type { Member, Observation, Pod, Process } from "../../../../../../operator/plan/cluster/observation.ts";
 import { findCondition } from "../../../../../../operator/types/condition.ts";
 import type { EtcdClusterStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../../support/operator-objects.ts";
+import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
 
 const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 const CLUSTER_ID = "cafe";

@@ -1,0 +1,75 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Cluster, type ClusterOptions } from "../../support/members/cluster.ts";
+import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
+
+/** A server that the benchmark compares with others, together with its extra flags. It is one column of the report. */
+export interface Contender {
+  readonly label: string;
+  readonly binary: ServerBinary;
+  readonly flags: readonly string[];
+  /** The memory limit for each of the server's processes. */
+  readonly memoryLimitMib: number | undefined;
+}
+
+/** The folders to remove if the run is interrupted. The exit handler of `Cluster` has killed the members by then. */
+const folders = new Set<string>();
+process.on("exit", () => {
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+/**
+ * Parses a server's name or path, followed by its flags. The name or path ends at the first flag, so a path may contain
+ * spaces.
+ */
+export function parseContender(label: string, text: string, memoryLimitMib?: number): Contender {
+  const [name = ""] = text.trim().split(/ +(?=--)/);
+  const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
+  // If this machine cannot set the memory limit, fail before anything is measured.
+  if (memoryLimitMib !== undefined) new MemoryCgroup(memoryLimitMib)[Symbol.dispose]();
+  return { label, binary: serverBinary(name), flags, memoryLimitMib };
+}
+
+export interface Layout extends Pick<ClusterOptions, "size" | "tls" | "advertisedPeerPort"> {
+  readonly quotaBytes: number;
+  readonly wrapper?: readonly string[];
+}
+
+/** Starts a cluster that is removed with `cleanUp`, or when this process exits. */
+export async function startCluster(
+  server: Contender,
+  { quotaBytes, wrapper = [], ...layout }: Layout,
+  cleanUp: AsyncDisposableStack,
+): Promise<Cluster> {
+  const cgroups = cleanUp.use(new DisposableStack());
+  const cluster = await Cluster.create({
+    ...layout,
+    binary: server.binary,
+    flags: [`--quota-backend-bytes=${String(quotaBytes)}`, ...server.flags],
+    wrapper: () => [...limitWrapper(server, cgroups), ...wrapper],
+  });
+  folders.add(cluster.folder);
+  cleanUp.defer(() => cluster.destroy());
+  await cluster.start();
+  return cluster;
+}
+
+/** Creates a temporary folder that is removed with `cleanUp`, or when this process exits. */
+export function scratchFolder(cleanUp: AsyncDisposableStack): string {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
+  folders.add(folder);
+  cleanUp.defer(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+/** Returns the command prefix that applies the server's memory limit, if it has one. */
+export function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): readonly string[] {
+  return memoryLimitMib === undefined ? [] : cleanUp.use(new MemoryCgroup(memoryLimitMib)).wrapper;
+}
+
+/** Returns the flags that give etcd's HTTP API another port. Under TLS, etcd then serves gRPC much faster. */
+export function separateHttpPortFlags({ isKvorum }: ServerBinary): readonly string[] {
+  return isKvorum ? [] : ["--listen-client-http-urls=https://127.0.0.1:0"];
+}

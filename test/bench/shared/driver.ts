@@ -1,0 +1,71 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { must } from "../../../server/base/assert.ts";
+import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import { goBinary } from "../../../tools/programs/go-binaries.ts";
+import { runProgram } from "./run-program.ts";
+
+const NAME = "bench-driver";
+const SOURCES = join(import.meta.dirname, "driver");
+
+/** The size of the store, and the length of a timed step. */
+export interface Workload {
+  readonly keys: number;
+  readonly valueBytes: number;
+  readonly seconds: number;
+}
+
+/** The measured values of one benchmark step, by name. */
+export type Figures = Readonly<Record<string, number>>;
+
+/**
+ * Runs one step of the Go load generator `driver/main.go` against a client URL. Rejects if a request fails or returns a
+ * wrong result.
+ */
+export type Driver = (endpoint: string, step: string, clients: number) => Promise<Figures>;
+
+/** Options that only some steps need. */
+export interface DriverOptions {
+  /** Additional flags for `driver/main.go`. */
+  readonly flags?: Readonly<Record<string, string | number>>;
+  /** Called at the end of each phase of a step. */
+  readonly onPhase?: (figures: Figures) => void;
+  readonly signal?: AbortSignal;
+}
+
+/** Builds the Go program if its sources have changed, and returns its path. */
+export function buildDriver(): string {
+  const module = {
+    name: NAME,
+    require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`],
+    sources: readdirSync(SOURCES).map((file) => join(SOURCES, file)),
+    builds: [{ name: NAME, path: ".", seconds: 30 }],
+  };
+  return goBinary([module], NAME);
+}
+
+/** Binds the built program to a workload. */
+export function driverFor(
+  program: string,
+  { keys, valueBytes, seconds }: Workload,
+  options: DriverOptions = {},
+): Driver {
+  return async (endpoint, step, clients) => {
+    const flags = {
+      endpoint,
+      keys,
+      "value-bytes": valueBytes,
+      duration: `${String(seconds)}s`,
+      clients,
+      ...options.flags,
+    };
+    const args = Object.entries(flags).map(([name, value]) => `-${name}=${String(value)}`);
+    const running = runProgram([program, ...args, step], options.signal);
+    createInterface(must(running.child.stdout ?? undefined)).on("line", (line) =>
+      options.onPhase?.(JSON.parse(line) as Figures),
+    );
+    const { stdout } = await running;
+    return JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as Figures;
+  };
+}

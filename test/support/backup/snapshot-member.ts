@@ -1,0 +1,31 @@
+import { Code, RpcError } from "../../../server/rpc/status.ts";
+import { fakeEtcd } from "../operator/fake-etcd.ts";
+import { goldenFile } from "../harness/golden.ts";
+
+/**
+ * Starts a fake follower that serves `bytes` as its snapshot. With `failsAtEnd`, the stream fails after those bytes.
+ */
+export async function snapshotMember(
+  bytes = Buffer.from(goldenFile("snapshots/keys100.db")),
+  failsAtEnd = false,
+  id = 2n,
+) {
+  const fake = await fakeEtcd({
+    maintenance: {
+      status: () => ({
+        header: { clusterId: 9n, memberId: id },
+        leader: 1n,
+        raftIndex: 10n + id,
+        version: "3.6.16",
+        dbSize: 4096n,
+      }),
+      async *snapshot() {
+        for (let offset = 0; offset < bytes.length; offset += 5000)
+          yield { blob: bytes.subarray(offset, offset + 5000) };
+        if (failsAtEnd) throw new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
+      },
+    },
+    kv: { range: () => ({}) },
+  });
+  return { ...fake, source: { endpoint: fake.endpoint, peerUrl: "http://127.0.0.1:1" } };
+}

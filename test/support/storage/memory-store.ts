@@ -1,0 +1,67 @@
+import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
+import { SortedMap } from "../../../server/base/sorted-map.ts";
+import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../server/backend/store.ts";
+
+/**
+ * An in-memory store for tests and simulations. Writes are visible immediately. A scan sees the rows that existed when
+ * it was opened.
+ */
+export class MemoryStore implements Store {
+  readonly #rows = new SortedMap<Uint8Array>();
+
+  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    return Promise.resolve(keys.map((key) => this.#rows.get(byteString(key))));
+  }
+
+  write(operations: readonly StoreOperation[], _options: { readonly sync: boolean }): Promise<void> {
+    for (const { key, value } of operations) {
+      if (value) this.#rows.set(byteString(key), value);
+      else this.#rows.delete(byteString(key));
+    }
+    return Promise.resolve();
+  }
+
+  scan(range: StoreRange): StoreScan {
+    const rows: StoreRow[] = [];
+    const to = range.to && byteString(range.to);
+    this.#rows.scan(byteString(range.from), to, Infinity, (key, value) => rows.push([bytesOf(key), value]));
+    let position = 0;
+    return {
+      next: (byteLimit) => {
+        const from = position;
+        for (let bytes = 0; position < rows.length && bytes < byteLimit; position++) bytes += rowBytes(rows[position]);
+        return Promise.resolve(rows.slice(from, position));
+      },
+      rewind: (from) => {
+        position = from ? rows.filter(([key]) => Buffer.compare(key, from) < 0).length : 0;
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+
+  hasFreeSpace(_bytes: number): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  reclaim(_bytes: number): Promise<void> {
+    return Promise.resolve();
+  }
+
+  compact(_range: StoreRange): Promise<void> {
+    return Promise.resolve();
+  }
+
+  sizeOnDisk(): Promise<number> {
+    let bytes = 0;
+    this.#rows.scan("", undefined, Infinity, (key, value) => (bytes += key.length + value.length));
+    return Promise.resolve(bytes);
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+}
+
+function rowBytes(row: StoreRow | undefined): number {
+  return row ? row[0].length + row[1].length : 0;
+}

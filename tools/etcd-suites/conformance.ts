@@ -1,0 +1,151 @@
+import { spawnSync } from "node:child_process";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { cacheFolder } from "../cache-folder.ts";
+import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "../programs/etcd-binaries.ts";
+import { repositoryRoot } from "../repository-root.ts";
+import { parseSkipList, skipRegex, skipsWithoutReason, type Skipped } from "./skip-list.ts";
+import { parseSuiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
+import { writeAsEtcd36 } from "./suite-server.ts";
+
+/**
+ * `npm run suite -- conformance`: runs etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. Three
+ * files in test/conformance control a run:
+ *
+ * - etcd-SUITE.txt lists the cases that must pass. The run fails if one of them fails or is missing.
+ * - etcd-SUITE-skip.txt excludes the cases that only etcd's own binary can pass, each with a reason.
+ * - etcd-SUITE-self-skip.txt lists the cases that the suite skips by itself, each with a reason. Any other skip fails
+ *   the run.
+ */
+const SUITES = ["common", "e2e", "common-3.7", "e2e-3.7"] as const;
+type Suite = (typeof SUITES)[number];
+
+const { values: options } = parseArgs({
+  options: {
+    suite: { type: "string", default: "common" },
+    run: { type: "string", default: "." },
+    record: { type: "boolean", default: false },
+    bin: { type: "string", default: join(repositoryRoot, "dist/bin") },
+    help: { type: "boolean", default: false },
+  },
+});
+const selectedSuite = SUITES.find((name) => name === options.suite);
+
+if (options.help) {
+  console.log(`npm run suite -- conformance [--suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
+
+Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
+--run     only the tests that match; the results are then not compared with the list
+--record  writes the list of the cases that passed, unless one has failed or was skipped without a listed reason`);
+} else if (selectedSuite === undefined) {
+  console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
+  process.exitCode = 2;
+} else {
+  process.exitCode = run(selectedSuite);
+}
+
+function run(suite: Suite): number {
+  if (!existsSync(join(options.bin, "etcd"))) {
+    console.error(`no ${join(options.bin, "etcd")}: run "npm run build" first`);
+    return 2;
+  }
+  const skipped = skipList(`${suite}-skip`);
+  const folder = createBinFolder(suite);
+  const workFolder = join(cacheFolder(), "etcd-suite");
+  mkdirSync(workFolder, { recursive: true });
+  if (suite.startsWith("e2e")) prepareE2eSources(workFolder);
+  const log = join(workFolder, `${suite}.jsonl`);
+  const skip = skipRegex(skipped);
+  const { status } = spawnSync(join(repositoryRoot, "tools/etcd-suites/run-etcd-suite.sh"), [folder, options.run], {
+    stdio: "inherit",
+    env: {
+      ...process.env,
+      ...(suite.endsWith("-3.7") ? { SUITE: suite.replace("-3.7", ""), VERSION: NEWER_ETCD } : { SUITE: suite }),
+      WORK: workFolder,
+      LOG: log,
+      ...(skip !== undefined && { SKIP: skip }),
+    },
+  });
+  rmSync(folder, { recursive: true });
+  // The suite could not run, so the log may be from an earlier run.
+  if (status === 2) return 2;
+  for (const { pattern, reason } of skipped) console.log(`left out ${pattern}: ${reason}`);
+  return checkOutcomes(suite, parseSuiteOutcomes(readFileSync(log, "utf8")));
+}
+
+function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] {
+  const file = join(repositoryRoot, `test/conformance/etcd-${name}.txt`);
+  return existsSync(file) ? parseSkipList(readFileSync(file, "utf8")) : [];
+}
+
+/**
+ * Creates a temporary folder with Kvorum's server, Kvorum's etcdutl (which reads the data directories) and etcd's
+ * etcdctl. For the e2e suites, it also contains the previous etcd release.
+ */
+function createBinFolder(suite: Suite): string {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-suite-"));
+  const reference = etcdBinaries();
+  const etcdutlFolder = existsSync(join(options.bin, "etcdutl")) ? options.bin : reference;
+  if (suite.endsWith("-3.7")) {
+    symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
+    symlinkSync(etcd37("etcdctl"), join(folder, "etcdctl"));
+  } else {
+    writeAsEtcd36(join(folder, "etcd"), join(options.bin, "etcd"));
+    symlinkSync(join(reference, "etcdctl"), join(folder, "etcdctl"));
+  }
+  symlinkSync(join(etcdutlFolder, "etcdutl"), join(folder, "etcdutl"));
+  if (suite === "e2e") symlinkSync(etcdWithV2(), join(folder, "etcd-last-release"));
+  if (suite === "e2e-3.7") symlinkSync(join(reference, "etcd"), join(folder, "etcd-last-release"));
+  return folder;
+}
+
+/**
+ * Prepares for the e2e test that starts etcd with its sample configuration file. That file is not in the tests' Go
+ * module, so this copies it. The test leaves a data directory among the sources, so this removes the one from an
+ * earlier run.
+ */
+function prepareE2eSources(workFolder: string): void {
+  copyFileSync(join(etcdSource(), "etcd.conf.yml.sample"), join(workFolder, "etcd.conf.yml.sample"));
+  for (const version of readdirSync(workFolder).filter((name) => name.startsWith("tests-"))) {
+    rmSync(join(workFolder, version, "e2e/default.etcd"), { recursive: true, force: true });
+  }
+}
+
+function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
+  const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
+  const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
+  const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
+  // A failed case leaks goroutines, which makes the suite skip most of the later cases.
+  const unexplained = skipsWithoutReason({ leaves }, skipList(`${suite}-self-skip`));
+  if (options.record && failed.length + unexplained.length > 0) {
+    console.log(
+      `the list was not updated, because these cases did not pass: ${[...failed, ...unexplained].join(", ")}`,
+    );
+    return 1;
+  }
+  if (options.record) writeFileSync(list, `${passed.join("\n")}\n`);
+  const expected =
+    options.run === "."
+      ? readFileSync(list, "utf8").trim().split("\n")
+      : [...leaves.keys()].filter((name) => leaves.get(name) !== "skip");
+  const notPassed = expected.filter((name) => leaves.get(name) !== "pass");
+  for (const name of notPassed) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
+  const isUnlisted = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
+  for (const name of leaves.keys()) if (isUnlisted(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
+  for (const name of unexplained)
+    console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt lists no reason for this skip`);
+  console.log(`${String(expected.length - notPassed.length)} passed, ${String(notPassed.length)} failed`);
+  return notPassed.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
+}

@@ -1,0 +1,108 @@
+import { spawnSync } from "node:child_process";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { cacheFolder } from "../cache-folder.ts";
+import { etcdBinaries } from "../programs/etcd-binaries.ts";
+import { repositoryRoot } from "../repository-root.ts";
+import { writeAsEtcd36 } from "./suite-server.ts";
+
+/**
+ * `npm run suite -- robustness`: runs etcd's robustness suite against dist/bin/etcd. Clients write while members are
+ * killed, partitioned and slowed down. Porcupine then checks linearizability, and a model checks every watch event.
+ */
+const SCENARIO_COUNT = 8;
+/** The maximum number of retries for a scenario that was too slow to give a result. */
+const MAX_RETRIES = 4;
+/**
+ * Matches the errors of a scenario that was too slow. Either the clients wrote too little, or the fault was not
+ * triggered within a minute. The latter happens when a partially partitioned follower keeps up with the few writes and
+ * never needs a snapshot.
+ */
+const TOO_SLOW_PATTERN =
+  /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
+
+const { values: options } = parseArgs({
+  options: {
+    rounds: { type: "string", default: "3" },
+    run: { type: "string", default: "TestRobustnessExploratory" },
+    help: { type: "boolean", default: false },
+  },
+});
+
+if (options.help) {
+  console.log(`npm run suite -- robustness [--rounds N] [--run REGEX]
+
+Runs the ${String(SCENARIO_COUNT)} scenarios of etcd's robustness suite N times (default 3) against dist/bin/etcd.`);
+} else {
+  process.exitCode = run();
+}
+
+function run(): number {
+  const etcd = join(repositoryRoot, "dist/bin/etcd");
+  if (!existsSync(etcd)) {
+    console.error(`no ${etcd}: run "npm run build" first`);
+    return 2;
+  }
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-robustness-"));
+  writeAsEtcd36(join(folder, "etcd"), etcd);
+  for (const name of ["etcdctl", "etcdutl"]) symlinkSync(join(etcdBinaries(), name), join(folder, name));
+  // The suite calls this script with the data directory as its only argument.
+  const dump = join(folder, "dump-log");
+  writeFileSync(dump, `#!/bin/sh\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
+  chmodSync(dump, 0o755);
+  const workFolder = join(cacheFolder(), "etcd-robustness");
+  const suite = (rounds: string, tests: string): readonly Scenario[] => {
+    spawnSync(join(repositoryRoot, "tools/etcd-suites/run-robustness.sh"), [folder, rounds, tests], {
+      stdio: "inherit",
+      env: { ...process.env, WORK: workFolder, ROBUSTNESS_DUMP_CMD: dump },
+    });
+    return parseScenarios(readFileSync(join(workFolder, "last.log"), "utf8"));
+  };
+  const all = suite(options.rounds, options.run).map((scenario) =>
+    retryWhileTooSlow(scenario, (name) => suite("1", name)[0]),
+  );
+  const passed = all.filter(({ verdict }) => verdict === "passed").length;
+  const expectedCount =
+    options.run === "TestRobustnessExploratory" ? SCENARIO_COUNT * Number(options.rounds) : all.length;
+  const failed = Math.max(all.length - passed, expectedCount - passed);
+  console.log(`${String(passed)} passed, ${String(failed)} failed`);
+  return failed === 0 && passed > 0 ? 0 : 1;
+}
+
+/** One scenario of a run. Other load on the machine can make it too slow for the suite to give a result. */
+interface Scenario {
+  readonly name: string;
+  readonly verdict: "passed" | "failed" | "too slow";
+}
+
+/**
+ * Reruns a scenario while it is too slow, up to `MAX_RETRIES` times, and returns its last result. Real failures are not
+ * retried.
+ */
+function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario | undefined): Scenario {
+  let last = scenario;
+  for (let retriesLeft = MAX_RETRIES; last.verdict === "too slow" && retriesLeft > 0; retriesLeft--) {
+    console.log(`${last.name}: retrying, because it was too slow to give a result`);
+    last = rerun(last.name) ?? { ...last, verdict: "failed" };
+  }
+  return last;
+}
+
+function parseScenarios(log: string): readonly Scenario[] {
+  return Array.from(log.matchAll(/^ {4}--- (PASS|FAIL): (\S+)/gm), ([, verdict, name = ""]) => {
+    if (verdict === "PASS") return { name, verdict: "passed" };
+    const failureLines = findFailureLines(log, name);
+    const isSlow = failureLines.length > 0 && failureLines.every((line) => TOO_SLOW_PATTERN.test(line));
+    return { name, verdict: isSlow ? "too slow" : "failed" };
+  });
+}
+
+/** Returns the messages of a scenario, except for its log output and its reports of network faults. */
+function findFailureLines(log: string, name: string): readonly string[] {
+  const sections = log.split(/^=== (?:RUN|NAME) +/m).filter((section) => section.startsWith(name));
+  return sections.flatMap((section) =>
+    section.split("\n").filter((line) => /^ +(?!logger|network)\w+\.go:\d+: /.test(line)),
+  );
+}

@@ -1,0 +1,89 @@
+import { join } from "node:path";
+import { hostArchitecture, type Architecture } from "../release/architecture.ts";
+import { etcdRelease } from "../downloads/released-file.ts";
+import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
+
+/** The etcd release that Kvorum is compared with, and the release whose load generator the benchmarks use. */
+export const ETCD = "v3.6.16";
+const BENCHMARK = "v3.6.8";
+/** The etcd release that `--compatibility=3.7` is compared with. */
+export const NEWER_ETCD = "v3.7.4";
+/** The last release that serves etcd's v2 API. */
+const ETCD_WITH_V2 = "v3.5.35";
+
+const MODULES: readonly GoModule[] = [
+  {
+    name: "etcd",
+    require: ["server", "etcdctl", "etcdutl"].map((part) => `go.etcd.io/etcd/${part}/v3@${ETCD}`),
+    releaseLayout: etcdRelease(ETCD),
+    builds: [
+      { name: "etcd", path: "go.etcd.io/etcd/server/v3", seconds: 40 },
+      { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
+      { name: "etcdutl", path: "go.etcd.io/etcd/etcdutl/v3", seconds: 6 },
+    ],
+  },
+  {
+    name: "benchmark",
+    require: [`go.etcd.io/etcd/v3@${BENCHMARK}`],
+    builds: [{ name: "benchmark", path: "go.etcd.io/etcd/v3/tools/benchmark", seconds: 30 }],
+  },
+];
+
+const ETCD_WITH_V2_MODULE: GoModule = {
+  name: "etcd-3.5",
+  require: [`go.etcd.io/etcd/server/v3@${ETCD_WITH_V2}`],
+  releaseLayout: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
+  builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3", seconds: 60 }],
+};
+
+/**
+ * Returns the folder with etcd, etcdctl, etcdutl and benchmark. Missing programs are downloaded or built, and then
+ * cached.
+ */
+export function etcdBinaries(): string {
+  return goBinaries(MODULES);
+}
+
+/**
+ * Like `etcdBinaries`, but omits the load generator, which is not part of any release and must be built from source.
+ */
+export function releasedEtcdBinaries(): string {
+  return goBinaries(MODULES.filter(({ releaseLayout }) => releaseLayout !== undefined));
+}
+
+/** Returns the path of etcdctl for an architecture, without fetching the other programs. */
+export function etcdctlBinary(architecture: Architecture | undefined = hostArchitecture): string {
+  if (architecture === undefined || architecture === hostArchitecture) return goBinary(MODULES, "etcdctl");
+  const crossModules = MODULES.map((module) => ({
+    ...module,
+    name: `${module.name}-${architecture}`,
+    hasOwnFolder: true,
+    architecture,
+  }));
+  return goBinary(crossModules, "etcdctl");
+}
+
+/** Returns the path of etcd 3.5, which can act as a v2 discovery service with --enable-v2. */
+export function etcdWithV2(): string {
+  return join(goBinaries([ETCD_WITH_V2_MODULE]), "etcd-3.5");
+}
+
+const ETCD_3_7: GoModule = {
+  name: "etcd-3.7",
+  require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@${NEWER_ETCD}`),
+  releaseLayout: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
+  builds: [
+    { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3", seconds: 50 },
+    { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
+  ],
+};
+
+/** Returns the path of a program of etcd 3.7. */
+export function etcd37(name: "etcd" | "etcdctl"): string {
+  return goBinary([ETCD_3_7], `${name}-3.7`);
+}
+
+/** Returns the source folder of etcd's root module, which contains the sample configuration file. */
+export function etcdSource(): string {
+  return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);
+}

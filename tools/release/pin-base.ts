@@ -1,0 +1,13 @@
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseBaseImage, pinBaseImage } from "./pinned-base.ts";
+import { repositoryRoot } from "../repository-root.ts";
+
+/** `npm run suite -- pin-base`: writes the base image's current digest into the Dockerfile. Needs skopeo and the registry. */
+const file = process.argv[2] ?? join(repositoryRoot, "Dockerfile");
+const pinned = pinBaseImage(readFileSync(file, "utf8"), (image) =>
+  execFileSync("skopeo", ["inspect", "--raw", `docker://${image}`]),
+);
+writeFileSync(file, pinned);
+console.log(parseBaseImage(pinned));

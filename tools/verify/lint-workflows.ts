@@ -1,0 +1,44 @@
+import { spawnSync } from "node:child_process";
+import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { withCondaPrograms } from "../programs/conda-programs.ts";
+import { binFolder, goBinary, type GoModule } from "../programs/go-binaries.ts";
+import { repositoryRoot } from "../repository-root.ts";
+
+const ACTIONLINT_VERSION = "1.7.12";
+const SHELLCHECK_VERSION = "0.11.0";
+
+const ACTIONLINT: GoModule = {
+  name: "actionlint",
+  require: [`github.com/rhysd/actionlint@v${ACTIONLINT_VERSION}`],
+  conda: [`actionlint=${ACTIONLINT_VERSION}`],
+  builds: [{ name: "actionlint", path: "github.com/rhysd/actionlint/cmd/actionlint", seconds: 20 }],
+};
+
+/** `npm run suite -- workflows [ARGS]`: lints the GitHub workflows with actionlint, and their scripts with shellcheck. */
+const actionlint = goBinary([ACTIONLINT], "actionlint");
+const shellcheck = findShellcheck();
+if (shellcheck === "") console.warn("the workflows' scripts are not checked: install shellcheck or micromamba");
+const { status, error } = spawnSync(actionlint, [`-shellcheck=${shellcheck}`, ...process.argv.slice(2)], {
+  cwd: repositoryRoot,
+  stdio: "inherit",
+});
+if (error !== undefined) throw error;
+if (status === 0) console.log("actionlint found no problems");
+process.exitCode = status ?? 1;
+
+/**
+ * Returns the pinned shellcheck from conda-forge, or else the one on the PATH. Go cannot build it. Returns an empty
+ * string if there is none, which makes actionlint skip the scripts.
+ */
+function findShellcheck(): string {
+  const pinned = join(binFolder(), `shellcheck-${SHELLCHECK_VERSION}`);
+  const install = (folder: string): void => {
+    const tempPath = `${pinned}.${String(process.pid)}.new`;
+    copyFileSync(join(folder, "shellcheck"), tempPath);
+    renameSync(tempPath, pinned);
+  };
+  mkdirSync(binFolder(), { recursive: true });
+  if (!existsSync(pinned)) withCondaPrograms([`shellcheck=${SHELLCHECK_VERSION}`], install);
+  return [pinned, "shellcheck"].find((program) => spawnSync(program, ["--version"]).status === 0) ?? "";
+}

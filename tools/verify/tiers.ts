@@ -1,0 +1,155 @@
+import { randomInt } from "node:crypto";
+import { join } from "node:path";
+import { cacheFolder } from "../cache-folder.ts";
+import type { Step } from "./steps.ts";
+import { suite, testFiles } from "./suites.ts";
+
+const build: Step = { name: "build", command: ["node", "tools/set-up.js", "--build"], isSetUp: true };
+const programs: Step = { name: "programs", command: ["node", "tools/programs/fetch-programs.ts"], isSetUp: true };
+
+const withEnv = (setting: string, command: readonly string[]): readonly string[] => ["env", setting, ...command];
+
+/**
+ * Returns the command with a new random seed. The seed is part of the command line, so the step's heading shows how to
+ * repeat the run.
+ */
+const withRandomSeed = (command: readonly string[]): readonly string[] =>
+  withEnv(`KVORUM_SEED=${String(randomInt(2, 1_000_000))}`, command);
+
+/** Returns a benchmark's command. It saves its results in the cache, because a pass counts only in a clean tree. */
+const bench = (...args: readonly string[]): readonly string[] => [
+  "node",
+  "test/bench/bench.ts",
+  ...args,
+  `--out=${join(cacheFolder(), "bench-results")}`,
+];
+
+/** The integration tier. It needs Linux and a few common programs, but no root and no Go. */
+const integration: readonly Step[] = [
+  build,
+  { name: "long-simulations", command: testFiles("test/simulation/") },
+  // A test that needs etcd's programs must fail here even if another tier has fetched them.
+  { name: "processes", command: withEnv("KVORUM_ETCD_BIN=/nonexistent", testFiles("test/integration/")) },
+  { name: "package", command: testFiles("test/package/tarball") },
+  { name: "permits", command: suite("permits") },
+  { name: "crash-short", command: suite("crash", "--kills", "12") },
+  { name: "membership", command: suite("membership") },
+  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0") },
+  { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
+];
+
+/** The compatibility tier. It tests against real etcd and real API servers, which it downloads or builds. */
+const compat: readonly Step[] = [
+  build,
+  programs,
+  { name: "beside-etcd", command: testFiles("test/conformance/") },
+  { name: "crd-validation", command: suite("crd-validation") },
+  { name: "chart", command: suite("every-kubernetes") },
+  { name: "alert-rules", command: suite("alerts", "--rules-only") },
+  { name: "workflows", command: suite("workflows") },
+  { name: "etcd-common", command: suite("conformance") },
+];
+
+/** The end-to-end tier. It needs Linux and root for a throwaway Kubernetes. */
+const e2e: readonly Step[] = [
+  build,
+  programs,
+  { name: "kubernetes-smoke", command: suite("kubernetes-smoke") },
+  { name: "scenarios-short", command: suite("e2e") },
+  {
+    name: "control-plane-short",
+    command: suite("control-plane", "--minutes", "2", "--deployments", "10", "--rounds", "4"),
+  },
+];
+
+/**
+ * The unit tests, the static checks and the three tiers above. None of these steps makes assertions about wall-clock
+ * time, so none is retried.
+ */
+const timingIndependentSteps: readonly Step[] = [
+  { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
+  { name: "check", command: ["npm", "run", "--silent", "check"] },
+  ...new Set([...integration, ...compat, ...e2e]),
+];
+
+/** The steps that CI skips. Together they take half an hour on two slow cores. */
+const TOO_SLOW_FOR_CI = new Set(["package", "membership", "etcd-common", "control-plane-short"]);
+
+/** The steps that `.ci/run` runs. */
+const ci = timingIndependentSteps.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
+
+/**
+ * The full verification. It adds the long form of every suite, and every test that makes assertions about wall-clock
+ * time.
+ */
+const verify: readonly Step[] = [
+  ...timingIndependentSteps,
+  { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
+  {
+    name: "timed-unit",
+    command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
+  },
+  { name: "random-seeds", command: withRandomSeed(["vitest", "run", "--reporter=default", "test/unit/"]) },
+  { name: "package-libraries", command: testFiles("test/package/bundled-libraries") },
+  { name: "package-installs", command: testFiles("test/package/other-installs") },
+  { name: "sim", command: suite("sim", "--seeds", "2000") },
+  { name: "robustness", command: suite("robustness", "--rounds", "3") },
+  { name: "crash", command: withRandomSeed(suite("crash", "--kills", "200")) },
+  {
+    name: "crash-large-values",
+    command: withRandomSeed(suite("crash", "--kills", "60", "--rate", "200", "--large-values")),
+  },
+  { name: "standstills", command: withRandomSeed(suite("standstills")) },
+  { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
+  { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
+  { name: "event-loop", command: suite("event-loop") },
+  { name: "heartbeats", command: suite("heartbeats") },
+  { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
+  { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },
+  { name: "etcd-e2e-3.7", command: suite("conformance", "--suite", "e2e-3.7") },
+  { name: "clients", command: suite("clients") },
+  { name: "mixin", command: suite("mixin") },
+  { name: "alerts", command: suite("alerts") },
+  { name: "fuzz", command: suite("fuzz") },
+  { name: "hang-ups", command: withEnv("KVORUM_HANG_UPS=all", testFiles("hang-ups")) },
+  { name: "same-history", command: withEnv("KVORUM_HISTORY=all", testFiles("same-history")) },
+  { name: "client-examples", command: withEnv("KVORUM_EXAMPLES=all", testFiles("client-package")) },
+  { name: "applications-1.34", command: withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")) },
+  { name: "every-kubernetes", command: suite("every-kubernetes", "--all") },
+  { name: "chart-upgrade", command: suite("chart-upgrade") },
+  { name: "cost", command: suite("cost") },
+  { name: "control-plane", command: withRandomSeed(suite("control-plane")) },
+  { name: "shared-control-planes", command: suite("shared-control-planes") },
+  { name: "login-time", command: suite("login-time") },
+  { name: "promises", command: testFiles("test/integration/promises/", "test/package/release") },
+  { name: "list-times", command: suite("list-times") },
+  { name: "backup", command: suite("backup") },
+  { name: "archive", command: suite("archive") },
+  { name: "archive-seeds", command: withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")) },
+  {
+    name: "archive-windows",
+    command: withRandomSeed(withEnv("KVORUM_ARCHIVE_SEEDS=50", ["vitest", "run", "archive-windows"])),
+  },
+  { name: "object-stores", command: testFiles("test/stores/") },
+  { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
+  { name: "takeover-killed", command: withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")) },
+  { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
+  { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
+  {
+    name: "recovery-explored",
+    command: suite("explore", "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
+  },
+  { name: "operator-idle", command: suite("operator-idle") },
+  { name: "scenarios", command: suite("e2e"), parts: { flag: "--scenario" } },
+  { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
+  { name: "quickstart", command: testFiles("test/package/quickstart") },
+  { name: "demo", command: testFiles("test/package/demo") },
+  { name: "memory-limit", command: suite("memory-limit") },
+  { name: "full-disk", command: suite("full-disk") },
+  { name: "bench", command: bench() },
+  { name: "bench-production", command: bench("production") },
+  { name: "bench-growth", command: bench("growth") },
+];
+
+/** The steps of each tier. A tier is a named list of test steps that `tools/tier.ts` runs. */
+export const TIERS: Readonly<Record<string, readonly Step[]>> = { integration, compat, e2e, ci, verify };
