@@ -2,7 +2,6 @@ import { parseArgs } from "node:util";
 import { errorChainMessages } from "../../tools/error-chain-messages.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
-import { enforcesTimeLimits } from "../support/harness/time-limit.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { collectDiagnostics } from "./harness/collect-diagnostics.ts";
 import { KubeReader } from "./harness/kube-reader.ts";
@@ -32,7 +31,7 @@ const { values } = parseArgs({
     all: { type: "boolean", default: false },
     scenario: { type: "string", multiple: true, default: [] },
     plain: { type: "boolean", default: false },
-    "judge-time": { type: "boolean", default: enforcesTimeLimits },
+    "judge-time": { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
     installed: { type: "boolean", default: false },
     "image-from": { type: "string" },
@@ -45,6 +44,7 @@ if (values.help || values.list) {
   process.exit(0);
 }
 
+if (values["judge-time"]) process.env["KVORUM_JUDGE_TIME"] = "1";
 const wasClusterRunning = runningStore() !== undefined;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
@@ -54,7 +54,7 @@ await verdicts.conclude(async () => {
     for (const { id, title } of selected) verdicts.check(false, `${id}: ${title} did not run`);
     throw error;
   });
-  for (const scenario of selected) await runScenario(environment, scenario);
+  for (const scenario of selected) await verdicts.part(scenario.id, (part) => runScenario(environment, scenario, part));
   environment.reader.close();
   if (!wasClusterRunning && !values.keep) await down();
 });
@@ -76,7 +76,7 @@ async function prepare(): Promise<TestEnvironment> {
   const operator = new OperatorDeployment(reader);
   const image = values.installed ? KVORUM_IMAGE : await install(operator);
   console.log(`the cluster runs and the operator is installed (${secondsSince(startMs)} s)`);
-  return { reader, operator, verdicts, image, isPlain: values.plain, enforcesTimeLimits: values["judge-time"] };
+  return { reader, operator, image, isPlain: values.plain };
 }
 
 async function install(operator: OperatorDeployment): Promise<string> {
@@ -86,11 +86,13 @@ async function install(operator: OperatorDeployment): Promise<string> {
   return image;
 }
 
-async function runScenario(environment: TestEnvironment, { id, title, needsS3 = false, run }: Scenario): Promise<void> {
+async function runScenario(
+  environment: TestEnvironment,
+  { id, title, needsS3 = false, run }: Scenario,
+  part: Verdicts,
+): Promise<void> {
   console.log(`\n${id}: ${title}`);
-  const startMs = performance.now();
-  const before = verdicts.counts;
-  const test = new TestCase(environment, `e2e-${id}`);
+  const test = new TestCase(environment, `e2e-${id}`, part);
   try {
     await test.open();
     if (needsS3) await test.startS3();
@@ -101,16 +103,13 @@ async function runScenario(environment: TestEnvironment, { id, title, needsS3 = 
   } catch (error) {
     test.check(false, `the scenario ran to completion: ${formatError(error)}`);
   }
-  if (test.hasFailed) console.log(await collectDiagnostics(test.namespace, environment.operator).catch(String));
+  if (part.hasFailed) console.log(await collectDiagnostics(test.namespace, environment.operator).catch(String));
   // The collected observations are still informative if the scenario failed partway.
   await test
     .checkAllInvariants()
     .catch((error: unknown) => test.check(false, `the observer checked the invariants: ${formatError(error)}`));
   await test.close();
   if (!values.keep) await test.remove();
-  const [passed, failed] = [verdicts.counts.passed - before.passed, verdicts.counts.failed - before.failed];
-  // `npm run verify` records the scenario's result from this line.
-  console.log(`${failed > 0 ? "FAIL" : "ok  "} ${id}: ${passed} passed, ${failed} failed (${secondsSince(startMs)} s)`);
 }
 
 function secondsSince(sinceMs: number): string {

@@ -166,7 +166,7 @@ async function checkCatchUp(
   verdicts.check(isSameLeader, "the leader did not change");
   const memoryText = `the leader's RssAnon grew by ${mebibytes(growth)} (${mebibytes(baseline)} → ${mebibytes(peak)}), limit ${mebibytes(MEMORY_GROWTH_MAX)}`;
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
-  else console.log(`     ${memoryText}`);
+  else verdicts.report(memoryText);
   if (binary.isKvorum) verdicts.checkFigure(loopDelay.isWithinLimits, `the leader's event loop was ${loopDelay.text}`);
   const { acknowledged, lost, wrong } = await load.verify(leader.client);
   verdicts.check(

@@ -108,7 +108,7 @@ async function testControlPlane(cluster: Cluster, plane: ControlPlane): Promise<
     verifyNoRestart(verdicts, program);
     await program.stop();
   }
-  printStats(run);
+  printStats(verdicts, run);
   await verifyRun(verdicts, run);
   verifyNoRestart(verdicts, plane.apiServer);
   await Promise.all(run.watchers.map((watcher) => watcher.stop()));

@@ -91,7 +91,7 @@ async function measure(member: ClusterMember, monitor: EventLoopMonitor): Promis
     await measureDuring("snapshot", async () => {
       let size = 0;
       for await (const { blob } of client.maintenance.snapshot({})) size += blob.length;
-      console.log(`     snapshot of ${mebibytes(size)}`);
+      verdicts.report(`snapshot of ${mebibytes(size)}`);
     });
     await measureDuring("RangeStream of all keys", () => streamAll(member));
     const { header } = await member.client.status();
@@ -158,7 +158,7 @@ async function readRanges(member: ClusterMember): Promise<void> {
     client.close();
   };
   await Promise.all(Array.from({ length: READERS }, (_, position) => reader(position)));
-  console.log(`     ${String(count)} ranges, ${mebibytes(received / Math.max(1, count))} each`);
+  verdicts.report(`${String(count)} ranges, ${mebibytes(received / Math.max(1, count))} each`);
 }
 
 /** Runs a workload and checks the member's event-loop delay during it. */

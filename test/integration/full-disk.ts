@@ -80,7 +80,7 @@ async function checkFullDisk(label: string, size: number): Promise<void> {
     checkExit(victim, label);
     if (size > 1) {
       await load.progress(STEP_TIMEOUT_MS);
-      verdicts.check(true, `${label}: the other members keep accepting writes`);
+      verdicts.report(`${label}: the other members keep accepting writes`);
     }
     await load.stop(2000);
     await checkRestartNeedsFreeSpace(victim, label);
@@ -100,7 +100,7 @@ async function checkOversizedSnapshot(): Promise<void> {
     while (load.acknowledged * VALUE_BYTES < 2 * SMALL_DISK_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
     victim.start();
     await victim.logged("not enough disk space for the leader's snapshot", FULL_TIMEOUT_MS);
-    verdicts.check(true, `${label}: the member logs the problem`);
+    verdicts.report(`${label}: the member logs the problem`);
     await load.progress(STEP_TIMEOUT_MS);
     resize(victim, LARGE_DISK_MIB);
     await victim.logged("applied snapshot", FULL_TIMEOUT_MS);
@@ -130,7 +130,7 @@ async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string):
   resize(member, LARGE_DISK_MIB);
   member.start();
   await member.ready();
-  verdicts.check(true, `${label}: the member serves once there is free space`);
+  verdicts.report(`${label}: the member serves once there is free space`);
 }
 
 async function checkData(cluster: Cluster, load: WriteLoad, label: string): Promise<void> {

@@ -40,6 +40,8 @@ interface Backend {
   readonly timesMs: number[];
   /** Samples of the store's anonymous memory during the list requests, in bytes. */
   readonly memory: number[];
+  /** The number of objects in each list. */
+  readonly lengths: number[];
   cpuSeconds: number;
 }
 
@@ -49,8 +51,12 @@ await verdicts.conclude(async () => {
   await sleep(SETTLE_MS);
   for (let round = 0; round < Number(values.rounds); round++)
     for (const backend of round % 2 === 0 ? [tested, etcd] : [etcd, tested]) await list(backend);
-  for (const { name, timesMs, cpuSeconds, api, log } of [tested, etcd]) {
-    console.log(
+  for (const { name, timesMs, lengths, cpuSeconds, api, log } of [tested, etcd]) {
+    verdicts.check(
+      String([...new Set(lengths)]) === String(objects),
+      `${name}: the lists had ${lengths.join(", ")} objects`,
+    );
+    verdicts.report(
       `${name}: ${timesMs.join(", ")} ms; the store's CPU ${(cpuSeconds / timesMs.length).toFixed(2)} s a list`,
     );
     await verifyStreaming(verdicts, api, log());
@@ -85,6 +91,7 @@ async function prepare(server: ServerBinary, cleanup: AsyncDisposableStack): Pro
     log: () => apiServer.log,
     timesMs: [],
     memory: [],
+    lengths: [],
     cpuSeconds: 0,
   };
 }
@@ -109,8 +116,7 @@ async function list(backend: Backend): Promise<void> {
   const text = await backend.api.text("GET", PATH, { timeoutMs: 60_000 }).finally(() => clearInterval(sampling));
   backend.timesMs.push(Math.round(performance.now() - startMs));
   backend.cpuSeconds += processCpuSeconds(backend.pid) - cpuBefore;
-  const { length } = (JSON.parse(text) as KubeList).items;
-  if (length !== objects) throw new Error(`${backend.name} listed ${String(length)} objects`);
+  backend.lengths.push((JSON.parse(text) as KubeList).items.length);
 }
 
 function medianMs({ timesMs }: Backend): number {

@@ -27,15 +27,18 @@ await verdicts.conclude(async () => {
     spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
   );
   try {
-    const times: number[][] = [[], []];
-    for (let login = 0; login < LOGINS; login++) {
-      for (const [index, cluster] of clusters.entries()) times[index]?.push(await loginMs(cluster));
+    const logins: Login[][] = [[], []];
+    for (let round = 0; round < LOGINS; round++) {
+      for (const [index, cluster] of clusters.entries()) logins[index]?.push(await logIn(cluster));
     }
+    const tokens = new Set(logins[0]?.map(({ token }) => token).filter((token) => token !== ""));
+    verdicts.check(tokens.size === LOGINS, `${String(LOGINS)} logins returned ${String(tokens.size)} different tokens`);
+    const times = logins.map((samples) => samples.map(({ tookMs }) => tookMs));
     const [medianMs = NaN, etcdMedianMs = NaN] = times.map(
       (samples) => samples.toSorted((a, b) => a - b)[(LOGINS - 1) / 2],
     );
     const ratio = medianMs / etcdMedianMs;
-    console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
+    verdicts.report(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
     verdicts.checkFigure(
       ratio <= MAX_RATIO,
       `median login: ${binary.name} ${medianMs.toFixed(0)} ms, etcd ${etcdMedianMs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
@@ -56,8 +59,13 @@ async function startWithAuth(server: ServerBinary): Promise<Cluster> {
   return cluster;
 }
 
-async function loginMs(cluster: Cluster): Promise<number> {
+interface Login {
+  readonly token: string;
+  readonly tookMs: number;
+}
+
+async function logIn(cluster: Cluster): Promise<Login> {
   const startMs = performance.now();
-  await cluster.member(0).client.call(Auth.method.authenticate, ROOT, TIMEOUT_MS);
-  return performance.now() - startMs;
+  const { token } = await cluster.member(0).client.call(Auth.method.authenticate, ROOT, TIMEOUT_MS);
+  return { token, tookMs: performance.now() - startMs };
 }

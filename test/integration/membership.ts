@@ -197,7 +197,7 @@ class Steps {
     const gapMs = this.#load.takeLongestGapMs();
     const text = `${name}: longest gap ${gapMs.toFixed(0)} ms, took ${(tookMs / 1000).toFixed(1)} s`;
     if (binary.isKvorum) verdicts.checkFigure(gapMs <= Number(values["gap-ms"]), text);
-    else console.log(`     ${text}`);
+    else verdicts.report(text);
   }
 }
 

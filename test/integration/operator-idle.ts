@@ -87,10 +87,7 @@ async function waitForBootstrap(): Promise<void> {
   });
   const writes = kube.writes.filter(isNonLeaseWrite).length;
   const time = ((performance.now() - startMs) / 1000).toFixed(1);
-  verdicts.check(
-    true,
-    `${String(clusters)} clusters of three are bootstrapped in ${time} s, with ${String(writes)} writes`,
-  );
+  verdicts.report(`${String(clusters)} clusters of three are bootstrapped in ${time} s, with ${String(writes)} writes`);
 }
 
 async function measureIdleCost(child: ChildProcess): Promise<void> {

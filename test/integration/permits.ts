@@ -270,7 +270,7 @@ async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
   verdicts.check(leader.server.exit === 0, `SIGTERM stops a leader with status ${String(leader.server.exit)}`);
   verdicts.check(hasTransferredLeadership(leader, before.memberId), "another leader was elected before it exited");
   await waitForLeader(testCluster);
-  console.log(`     stop and a new leader: ${(performance.now() - startMs).toFixed(0)} ms`);
+  verdicts.report(`stop and a new leader: ${(performance.now() - startMs).toFixed(0)} ms`);
   const next = testCluster.put(leader.recreated({ uid: `${leader.name}-uid-2` }));
   await next.start();
   const after = await next.reaches("Running");
@@ -499,7 +499,7 @@ async function checkAdoption(testCluster: TestCluster): Promise<void> {
   await first.server.kill();
   await first.start();
   await first.reaches("Running");
-  verdicts.check(true, "after kill -9 it needs no permit");
+  verdicts.report("after kill -9 it needs no permit");
   await first.server.stop();
   const formerPod = await first.recreated({ cluster: testCluster.cluster }).start();
   verdicts.check(

@@ -38,6 +38,10 @@ test("no file has a to-do marker, and no test is skipped", () => {
   expect(found).toEqual([]);
 });
 
+test("no check has a constant for its condition", () => {
+  expect(files.filter((path) => /\bcheck(?:Figure)?\(\s*true\b/.test(readFileSync(path, "utf8")))).toEqual([]);
+});
+
 test("every source file with exports has a doc comment on at least one of them", () => {
   const undocumented = sourceFiles.filter((path) => {
     const lines = readFileSync(path, "utf8").split("\n");

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { down, kubectl, kubectlWithInput, loadImage, pollUntil, up, volumesFolder } from "./cluster.ts";
 import { linkExists } from "./down.ts";
 import { linkName, stateFolder } from "./layout.ts";
@@ -43,21 +44,20 @@ const STEPS: readonly (readonly [description: string, action: () => Promise<void
   ...(wasAlreadyRunning ? [] : [["nothing of the cluster is left", takeDown] as const]),
 ];
 
-let passed = 0;
-for (const [description, action] of STEPS) {
-  const startMs = performance.now();
-  try {
-    await action();
-    passed++;
-    console.log(`ok   ${description} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
-  } catch (error) {
-    // Each step depends on the previous one, so the remaining steps count as failed.
-    console.error(`FAIL ${description}:`, error);
-    break;
+const verdicts = new Verdicts();
+await verdicts.conclude(async () => {
+  for (const [description, action] of STEPS) {
+    const startMs = performance.now();
+    // Each step depends on the previous one, so the steps after a failure count as failed without running.
+    const isDone =
+      !verdicts.hasFailed &&
+      (await action().then(
+        () => true,
+        (error: unknown) => console.error(error),
+      ));
+    verdicts.check(isDone === true, `${description} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
   }
-}
-console.log(`${String(passed)} passed, ${String(STEPS.length - passed)} failed`);
-process.exitCode = passed === STEPS.length ? 0 : 1;
+});
 
 async function runPod(): Promise<void> {
   await kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found", "--timeout=120s");

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { withCondaPrograms } from "../programs/conda-programs.ts";
 import { binFolder, goBinary, type GoModule } from "../programs/go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
@@ -24,8 +25,8 @@ const { status, error } = spawnSync(actionlint, [`-shellcheck=${shellcheck}`, ..
   stdio: "inherit",
 });
 if (error !== undefined) throw error;
-if (status === 0) console.log("actionlint found no problems");
-process.exitCode = status ?? 1;
+const verdicts = new Verdicts();
+await verdicts.conclude(() => void verdicts.check(status === 0, "actionlint found no problems"));
 
 /**
  * Returns the pinned shellcheck from conda-forge, or else the one on the PATH. Go cannot build it. Returns an empty

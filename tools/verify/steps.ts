@@ -6,10 +6,7 @@ import { repositoryRoot } from "../repository-root.ts";
 import { StepOutput } from "./step-output.ts";
 import type { Outcome } from "./step-results.ts";
 
-/**
- * One command of a test run. Its test counts are parsed from its summary lines. A step without a summary counts as one
- * test.
- */
+/** One command of a test run. Its test counts are parsed from its summary lines. A step that reports no test fails. */
 export interface Step {
   readonly name: string;
   readonly command: readonly string[];
@@ -40,8 +37,10 @@ export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outc
     const { code, output } = await runStep(step, (part) => {
       if (step.parts) report({ ...part, name: `${step.name}/${part.name}` });
     });
-    const failed = code !== 0 && output.failed === 0 ? 1 : output.failed;
-    const passed = output.passed + failed === 0 && step.isSetUp !== true ? 1 : output.passed;
+    const { passed } = output;
+    const isEmpty = passed + output.failed === 0 && step.isSetUp !== true;
+    if (isEmpty) console.log(`${step.name} reported no test, so it counts as failed`);
+    const failed = Math.max(output.failed, code !== 0 || isEmpty ? 1 : 0);
     sum.passed += passed;
     sum.failed += failed;
     const seconds = Math.round((performance.now() - startMs) / 1000);

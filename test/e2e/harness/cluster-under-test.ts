@@ -105,7 +105,7 @@ export class ClusterUnderTest {
   checkWriteRate(writesPerSecond: number): void {
     const rate = this.observer.writer.perSecond;
     this.#test.check(rate > 0, "writes were acknowledged");
-    this.#test.checkTime(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
+    this.#test.checkFigure(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
   }
 
   /** Waits until the EtcdCluster satisfies the predicate. On a timeout, the error includes the last observed status. */

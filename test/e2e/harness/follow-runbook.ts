@@ -46,5 +46,5 @@ export async function runCommands(
 export async function waitForReason(test: TestCase, type: string, reason: string): Promise<void> {
   const path = `{.status.conditions[?(@.type=="${type}")].reason}`;
   await test.kubectl("wait", "etcdcluster/x", `--for=jsonpath=${path}=${reason}`, "--timeout=110s");
-  test.check(true, `${type} has the reason ${reason}`);
+  test.report(`${type} has the reason ${reason}`);
 }

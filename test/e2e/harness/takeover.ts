@@ -69,7 +69,7 @@ export class Application {
       (await this.clients[0].kv.range({ key: LEASED_KEY })).count === 1n,
       "the lease was kept alive throughout",
     );
-    test.checkTime(
+    test.checkFigure(
       this.writer.longestGapMs() < 5000,
       `the longest write gap was ${Math.round(this.writer.longestGapMs())} ms`,
     );

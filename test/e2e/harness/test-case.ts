@@ -18,12 +18,9 @@ const DEFAULT_WRITES_PER_SECOND = 40;
 export interface TestEnvironment {
   readonly reader: KubeReader;
   readonly operator: OperatorDeployment;
-  readonly verdicts: Verdicts;
   readonly image: string;
   /** Whether clusters run without TLS and authentication unless the scenario configures them. */
   readonly isPlain: boolean;
-  /** Whether exceeding a wall-clock limit fails the scenario. This requires an otherwise idle machine. */
-  readonly enforcesTimeLimits?: boolean;
 }
 
 /** One run of one scenario, in its own namespace. */
@@ -33,10 +30,11 @@ export class TestCase {
   readonly operator: OperatorDeployment;
   readonly #environment: TestEnvironment;
   readonly #observers = new Map<ClusterUnderTest, Observer>();
-  #failureCount = 0;
+  readonly #verdicts: Verdicts;
 
-  constructor(environment: TestEnvironment, namespace: string) {
+  constructor(environment: TestEnvironment, namespace: string, verdicts: Verdicts) {
     this.namespace = namespace;
+    this.#verdicts = verdicts;
     this.#environment = environment;
     this.operator = environment.operator;
     this.objects = new NamespaceObjects(environment.reader, namespace);
@@ -52,22 +50,16 @@ export class TestCase {
     return this.#environment.isPlain;
   }
 
-  get hasFailed(): boolean {
-    return this.#failureCount > 0;
-  }
-
   check(isPassed: boolean, message: string): boolean {
-    if (!isPassed) this.#failureCount++;
-    return this.#environment.verdicts.check(isPassed, `  ${message}`);
+    return this.#verdicts.check(isPassed, `  ${message}`);
   }
 
-  /**
-   * Checks a wall-clock limit. Exceeding the limit fails the scenario only with `--judge-time`. Otherwise it is only
-   * reported.
-   */
-  checkTime(isMet: boolean, message: string): void {
-    if (isMet || this.#environment.enforcesTimeLimits === true) this.check(isMet, message);
-    else console.log(`slow   ${message}`);
+  checkFigure(isMet: boolean, message: string): void {
+    this.#verdicts.checkFigure(isMet, `  ${message}`);
+  }
+
+  report(message: string): void {
+    this.#verdicts.report(`  ${message}`);
   }
 
   /** Runs kubectl in the scenario's namespace, as a user would. */
@@ -165,7 +157,7 @@ export class TestCase {
     this.#observers.delete(cluster);
     const findings: readonly Finding[] = (await observer?.finish(options)) ?? [];
     for (const { isSatisfied, message, isTimed } of findings) {
-      if (isTimed === true) this.checkTime(isSatisfied, message);
+      if (isTimed === true) this.checkFigure(isSatisfied, message);
       else this.check(isSatisfied, message);
     }
   }

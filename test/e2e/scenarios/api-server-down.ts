@@ -39,7 +39,7 @@ export const apiServerDown: Scenario = {
 
     await cluster.scale(5);
     const time = await cluster.waitUntilSettled(5);
-    test.check(true, `the operator resumes: 3 → 5 after ${time}`);
+    test.report(`the operator resumes: 3 → 5 after ${time}`);
     const originalPods = (await cluster.pods()).slice(0, 3).map(describePod);
     test.check(originalPods.join() === podsBefore.join(), "the first three pods are unchanged");
   },

@@ -24,7 +24,7 @@ export const autoscale: Scenario = {
     for (const size of [5, 3]) {
       const patch = JSON.stringify({ spec: { minReplicas: size, maxReplicas: size } });
       await test.kubectl("patch", "hpa", "x", "--type=merge", `--patch=${patch}`);
-      test.check(true, `${String(size)} members after ${await cluster.waitUntilSettled(size)}`);
+      test.report(`${String(size)} members after ${await cluster.waitUntilSettled(size)}`);
     }
     test.check(cluster.observer.allMemberIds().size === 5, "five members joined in total");
 

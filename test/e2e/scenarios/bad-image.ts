@@ -26,7 +26,7 @@ export const badImage: Scenario = {
     await waitUntil("RolloutStalled is reported", async () => (await cluster.events("RolloutStalled"))[0]);
     await cluster.patch({ image: { repository: null } });
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `the previous image repairs the cluster in ${time}`);
+    test.report(`the previous image repairs the cluster in ${time}`);
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

@@ -12,12 +12,12 @@ export const createThree: Scenario = {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=240s");
     const availableMs = performance.now() - startMs;
-    test.checkTime(
+    test.checkFigure(
       availableMs <= AVAILABLE_MAX_MS,
       `Available within two minutes: ${(availableMs / 1000).toFixed(1)} s`,
     );
     await cluster.waitUntilSettled(3);
-    test.check(true, `the cluster has three voters after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+    test.report(`the cluster has three voters after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const memberAddedEvents = await waitUntil("MemberAdded is reported three times", async () => {
       const events = await cluster.events("MemberAdded");
       return events.length >= 3 ? events : undefined;

@@ -23,17 +23,17 @@ export const deleteCluster: Scenario = {
     const retainedClaims = await retainCluster.claims();
     for (const cluster of [retainCluster, deletePolicyCluster, snapshotCluster]) await test.checkInvariants(cluster);
 
-    test.check(true, `Retain: deleted in ${await deleteAndWait(test, "keep")}`);
+    test.report(`Retain: deleted in ${await deleteAndWait(test, "keep")}`);
     const remainingUids = new Set((await test.objects.claims("keep")).map(({ metadata }) => metadata.uid));
     test.check(
       [...retainedClaims.values()].every((uid) => remainingUids.has(uid)),
       `its ${String(remainingUids.size)} claims are kept`,
     );
 
-    test.check(true, `Delete: deleted in ${await deleteAndWait(test, "drop")}`);
+    test.report(`Delete: deleted in ${await deleteAndWait(test, "drop")}`);
     test.check(await waitForClaimDeletion(test, "drop"), "its claim is deleted");
 
-    test.check(true, `SnapshotThenDelete: deleted in ${await deleteAndWait(test, "save")}`);
+    test.report(`SnapshotThenDelete: deleted in ${await deleteAndWait(test, "save")}`);
     const [backup] = (await test.objects.backups()).filter(({ spec }) => spec.clusterRef.name === "save");
     const phase = backup?.status?.phase ?? "none";
     test.check(
@@ -49,7 +49,7 @@ export const deleteCluster: Scenario = {
       storage: { size: "1Gi" },
     });
     await waitUntil("its first pod is created", async () => (await test.objects.pods("dead"))[0]);
-    test.check(true, `a cluster that never ran: deleted in ${await deleteAndWait(test, "dead")}`);
+    test.report(`a cluster that never ran: deleted in ${await deleteAndWait(test, "dead")}`);
     test.check(await waitForClaimDeletion(test, "dead"), "its claims are deleted");
   },
 };

@@ -24,7 +24,7 @@ export const evictOneOfTwo: Scenario = {
           ),
         { timeoutMs: 60_000, everyMs: 1000 },
       );
-      test.check(true, `${name} is evicted`);
+      test.report(`${name} is evicted`);
       await cluster.waitUntilRecovered(2, [metadata.uid]);
     }
     test.check(cluster.observer.allMemberIds().size === 2, "the members are the same");

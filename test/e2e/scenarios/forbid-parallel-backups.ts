@@ -38,8 +38,7 @@ export const forbidParallelBackups: Scenario = {
       },
       { timeoutMs: 200_000, everyMs: 1000 },
     );
-    test.check(
-      true,
+    test.report(
       `${String(status.skippedRuns)} runs were skipped while ${status.active?.map(({ name }) => name).join(", ") ?? "none"} ran`,
     );
     test.check(maxBackups === 1, `at most one backup existed at any time (${String(maxBackups)})`);
@@ -50,7 +49,7 @@ export const forbidParallelBackups: Scenario = {
       async () => (await test.objects.backups()).find((candidate) => candidate.status?.phase === "Verified"),
       { timeoutMs: 200_000, everyMs: 1000 },
     );
-    test.check(true, `without the quota, the backup is Verified at revision ${String(backup.status?.revision)}`);
+    test.report(`without the quota, the backup is Verified at revision ${String(backup.status?.revision)}`);
     const available = await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=5s");
     test.check(available.includes("condition met"), "the cluster is still Available");
   },

@@ -19,12 +19,12 @@ export const killedDuringBackup: Scenario = {
       await test.operator.setFailpoint(FAILPOINT);
       await test.applyKvorum("EtcdBackup", "first", spec);
       const restarts = await test.operator.waitUntilKilled();
-      test.check(true, `the operator was killed ${FAILPOINT} (restarts: ${String(restarts)})`);
+      test.report(`the operator was killed ${FAILPOINT} (restarts: ${String(restarts)})`);
     } finally {
       await test.operator.setFailpoint(undefined);
     }
     const backup = await waitForVerifiedBackup(test, "first", 180_000);
-    test.check(true, `I8 the backup is still Verified, at revision ${String(backup.revision)}`);
+    test.report(`I8 the backup is still Verified, at revision ${String(backup.revision)}`);
     const events = await test.objects.events("first");
     const uploads = events.filter(({ reason }) => reason === "BackupCompleted").length;
     test.check(uploads === 1, `it was stored once (BackupCompleted: ${String(uploads)})`);

@@ -43,6 +43,6 @@ export const loseDisk: Scenario = {
       "MemberReplaced is reported",
       async () => (await cluster.events("MemberReplaced"))[0],
     );
-    test.check(true, `MemberReplaced: ${event.note ?? ""}`);
+    test.report(`MemberReplaced: ${event.note ?? ""}`);
   },
 };

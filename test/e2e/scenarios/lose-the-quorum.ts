@@ -50,7 +50,7 @@ export const loseTheQuorum: Scenario = {
     );
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");
     await recoveredCluster.waitUntilSettled(3);
-    test.check(true, `three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+    test.report(`three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 
     const [firstMember] = await recoveredCluster.servingMembers();
     const storedKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();

@@ -26,7 +26,7 @@ export const noPodStarts: Scenario = {
     test.check(findCondition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
     await cluster.patch({ image: { repository: null } });
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `with the previous image, the cluster recovers in ${time}`);
+    test.report(`with the previous image, the cluster recovers in ${time}`);
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

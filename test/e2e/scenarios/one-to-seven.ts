@@ -9,7 +9,7 @@ export const oneToSeven: Scenario = {
     await cluster.waitUntilSettled(1);
     await cluster.scale(7);
     const time = await cluster.waitUntilSettled(7);
-    test.check(true, `the cluster has seven voters after ${time}`);
+    test.report(`the cluster has seven voters after ${time}`);
     const memberIdCount = cluster.observer.allMemberIds().size;
     test.check(
       memberIdCount === 7,

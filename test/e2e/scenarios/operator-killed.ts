@@ -38,7 +38,7 @@ function operatorKilled(interruption: Interruption): Scenario {
         await test.operator.setFailpoint(failpoint);
         await startOperation(test, cluster);
         const restarts = await test.operator.waitUntilKilled();
-        test.check(true, `the operator was killed ${failpoint} (restarts: ${String(restarts)})`);
+        test.report(`the operator was killed ${failpoint} (restarts: ${String(restarts)})`);
       } finally {
         await test.operator.setFailpoint(undefined);
       }

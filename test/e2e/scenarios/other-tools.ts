@@ -159,13 +159,13 @@ async function deleteClusterAndWait(test: TestCase, cascade: string): Promise<vo
   const startMs = performance.now();
   await test.kubectl("delete", "etcdcluster", "x", `--cascade=${cascade}`, "--wait=false");
   await waitUntil("the deletion finishes", async () => !(await test.objects.cluster("x")) || undefined, WAIT_OPTIONS);
-  test.check(true, `--cascade=${cascade} finishes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+  test.report(`--cascade=${cascade} finishes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 }
 
 async function adoptVolumes(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {
   await waitForReason(test, "Degraded", "ForeignVolume");
   await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
-  test.check(true, `adopted after ${await cluster.waitUntilSettled(3)}`);
+  test.report(`adopted after ${await cluster.waitUntilSettled(3)}`);
 }
 
 interface ExportedObject {

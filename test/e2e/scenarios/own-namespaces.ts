@@ -16,12 +16,11 @@ export const ownNamespaces: Scenario = {
       const cluster = await test.createCluster("x", { replicas: 3 });
       await cluster.waitUntilSettled(3);
       await test.applyKvorum("EtcdBackup", "b", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
-      test.check(
-        true,
+      test.report(
         `the operator creates a cluster and a backup of revision ${String((await waitForVerifiedBackup(test, "b")).revision)}`,
       );
       await cluster.scale(2);
-      test.check(true, `the operator removes a member in ${await cluster.waitUntilSettled(2)}`);
+      test.report(`the operator removes a member in ${await cluster.waitUntilSettled(2)}`);
       await test.checkAllInvariants();
       await stopWatchingNamespace(test);
     } finally {

@@ -29,8 +29,7 @@ export const pause: Scenario = {
         members.every(({ healthy }) => healthy)
       );
     });
-    test.check(
-      true,
+    test.report(
       `the status is still updated: ${String(status?.readyReplicas)} ready, generation ${String(status?.observedGeneration)} seen`,
     );
     const statefulSetAfter = await test.objects.statefulSet("x");
@@ -42,6 +41,6 @@ export const pause: Scenario = {
     test.check(status?.voters === 3 && cluster.observer.allMemberIds().size === 3, "no member was added or removed");
     await cluster.patch({ paused: false });
     const time = await cluster.waitUntilSettled(5);
-    test.check(true, `after the pause the edit is applied, in ${time}`);
+    test.report(`after the pause the edit is applied, in ${time}`);
   },
 };

@@ -163,5 +163,5 @@ async function restore(test: TestCase): Promise<void> {
   await test.checkInvariants(copy);
   await copy.patch({ podSecurityContext: null });
   await copy.waitUntilRecovered(1, [uid]);
-  test.check(true, "the restored cluster returns to the default IDs with its data");
+  test.report("the restored cluster returns to the default IDs with its data");
 }

@@ -21,10 +21,10 @@ export const podQuota: Scenario = {
       120_000,
     );
     const quotaCondition = status?.conditions?.find(({ message }) => message.includes("exceeded quota"));
-    test.check(true, `${quotaCondition?.type ?? ""}: ${quotaCondition?.message ?? ""}`);
+    test.report(`${quotaCondition?.type ?? ""}: ${quotaCondition?.message ?? ""}`);
     test.check(findCondition(status?.conditions, "Ready")?.status === "False", "it is not Ready");
     await test.apply(quota("10"));
     await cluster.waitUntilSettled(3);
-    test.check(true, "with a larger quota, all three members start");
+    test.report("with a larger quota, all three members start");
   },
 };

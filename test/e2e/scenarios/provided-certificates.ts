@@ -21,7 +21,7 @@ export const providedCertificates: Scenario = {
     test.check((await test.objects.secret("x-kvorum-authority")) === undefined, "the operator has not created a CA");
     await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
     const { revision } = await waitForVerifiedBackup(test, "first");
-    test.check(true, `a Job with its own certificate has backed up revision ${String(revision)}`);
+    test.report(`a Job with its own certificate has backed up revision ${String(revision)}`);
     await test.checkInvariants(cluster);
   },
 };

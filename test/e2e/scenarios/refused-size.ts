@@ -23,14 +23,14 @@ export const refusedSize: Scenario = {
       REPORT_LIMIT_MS,
     );
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    test.check(true, `reported after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
+    test.report(`reported after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
     const [event] = await waitUntil("ObjectRefused is reported", async () => {
       const events = await cluster.events("ObjectRefused");
       return events.length > 0 ? events : undefined;
     });
     test.check(event?.type === "Warning", `a warning event reports it too: ${event?.note ?? ""}`);
     await cluster.waitFor("the cluster has five voters", (object) => object.status?.voters === 5);
-    test.check(true, "the cluster has five voters");
+    test.report("the cluster has five voters");
     const refusal = await test.refusal(
       "patch",
       "etcdcluster",

@@ -49,7 +49,7 @@ export const rehearseRestores: Scenario = {
         timeoutMs: 180_000,
         everyMs: 1000,
       });
-      test.check(true, `${reason}: ${message}`);
+      test.report(`${reason}: ${message}`);
     };
     // The cluster is paused, so its members keep their resources and the change affects only the rehearsal's Job.
     await cluster.patch({ paused: true, resources: { requests: { cpu: "900" } } });

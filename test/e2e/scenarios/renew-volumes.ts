@@ -29,7 +29,7 @@ export const renewVolumes: Scenario = {
       const { dbSizeQuota } = await client.maintenance.status({});
       test.check(Number(dbSizeQuota) === 2 ** 28, `${name} has a quota of ${String(dbSizeQuota)}`);
     }
-    test.check(true, `the longest write gap was ${cluster.observer.writer.longestGapMs().toFixed(0)} ms`);
+    test.report(`the longest write gap was ${cluster.observer.writer.longestGapMs().toFixed(0)} ms`);
   },
 };
 
@@ -46,7 +46,7 @@ export const revertRenewal: Scenario = {
         object.status?.voters === 2 && /unbound/.test(findCondition(object.status.conditions, "Ready")?.message ?? "")
       );
     });
-    test.check(true, `the renewal waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
+    test.report(`the renewal waits: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`);
     await cluster.patch({ storage: { renewal: null, storageClassName: null } });
     await cluster.waitUntilSettled(3);
     const unchangedClaims = [...(await cluster.claims())].filter(([name, uid]) => claimsBefore.get(name) === uid);
@@ -58,6 +58,6 @@ export const revertRenewal: Scenario = {
     await cluster.patch({ storage: { renewal: "Automatic", size: "2Gi" } });
     await cluster.waitFor("the volumes have grown", (object) => object.status?.volumeSize === "2Gi", RENEWAL_LIMIT_MS);
     await cluster.waitUntilSettled(3);
-    test.check(true, `a renewal grows volumes whose StorageClass cannot expand: ${await describeVolumes(test)}`);
+    test.report(`a renewal grows volumes whose StorageClass cannot expand: ${await describeVolumes(test)}`);
   },
 };

@@ -33,7 +33,7 @@ export const restoreInPlace: Scenario = {
     const createdRestore = await followRunbook(test, "no-survivor.md#restore-the-newest-backup", { STORE: "s3" });
     await waitForCompletedRestore(test, createdRestore.slice(createdRestore.indexOf("/") + 1));
     await restoredCluster.waitUntilSettled(3);
-    test.check(true, `restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+    test.report(`restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const servingMembers = await restoredCluster.servingMembers();
     const [firstMember] = servingMembers;
     const restoredKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();
@@ -70,8 +70,7 @@ export const restoreInPlace: Scenario = {
     await test.kubectl("delete", "secret/s3-credentials", "etcdbackupstore/s3");
     const uids = (await restoredCluster.pods()).map(({ metadata }) => metadata.uid);
     await restoredCluster.deletePods(0, 1, 2);
-    test.check(
-      true,
+    test.report(
       `without the store and its Secret all pods are back after ${await restoredCluster.waitUntilRecovered(3, uids)}`,
     );
     await test.checkInvariants(restoredCluster, { except: ["I3", "I4"] });

@@ -1,6 +1,8 @@
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
+const MAX_WRITE_GAP_MS = 2000;
+
 /** After a flag changes, the followers restart first and the leader last. */
 export const rollOut: Scenario = {
   id: "rollout",
@@ -33,14 +35,11 @@ export const rollOut: Scenario = {
     const termIncrease = (await cluster.raftTerm()) - term;
     test.check(termIncrease <= 1, `the term grew by ${String(termIncrease)}`);
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-    test.check(true, `longest write gap ${gapMs.toFixed(0)} ms`);
+    test.checkFigure(gapMs <= MAX_WRITE_GAP_MS, `longest write gap ${gapMs.toFixed(0)} ms`);
 
     const restartedUids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
     await test.kubectl("rollout", "restart", "statefulset", "x");
-    test.check(
-      true,
-      `kubectl rollout restart replaces all pods in ${await cluster.waitUntilRecovered(3, restartedUids)}`,
-    );
+    test.report(`kubectl rollout restart replaces all pods in ${await cluster.waitUntilRecovered(3, restartedUids)}`);
     test.check(cluster.observer.allMemberIds().size === 3, "the members are the same");
   },
 };

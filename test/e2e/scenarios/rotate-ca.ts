@@ -87,7 +87,7 @@ export const rotateCA: Scenario = {
       });
     });
     await cluster.waitUntilSettled(3);
-    test.check(true, "aging certificates are renewed, and the old CA is removed");
+    test.report("aging certificates are renewed, and the old CA is removed");
     cluster.checkWriteRate(WRITES_PER_SECOND);
     await checkPerMemberCertificates(test, cluster, await waitForCertificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);

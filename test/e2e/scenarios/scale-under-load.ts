@@ -17,7 +17,7 @@ export const scaleUnderLoad: Scenario = {
       await cluster.scale(size);
       const time = await cluster.waitUntilSettled(size);
       const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-      test.checkTime(
+      test.checkFigure(
         gapMs <= MAX_WRITE_GAP_MS,
         `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`,
       );
@@ -31,6 +31,6 @@ export const scaleUnderLoad: Scenario = {
     });
     const gapMs = cluster.observer.writer.longestGapMs();
     cluster.checkWriteRate(WRITES_PER_SECOND);
-    test.checkTime(gapMs <= MAX_WRITE_GAP_MS, `longest write gap overall: ${gapMs.toFixed(0)} ms`);
+    test.checkFigure(gapMs <= MAX_WRITE_GAP_MS, `longest write gap overall: ${gapMs.toFixed(0)} ms`);
   },
 };

@@ -18,7 +18,7 @@ export const targetChangedMidway: Scenario = {
     );
     await cluster.scale(3);
     const time = await cluster.waitUntilSettled(3);
-    test.check(true, `the cluster has three members again after ${time}`);
+    test.report(`the cluster has three members again after ${time}`);
     const finalMembers = await cluster.memberIds();
     test.check(
       [...originalMembers].every(([name, id]) => finalMembers.get(name) === id) && finalMembers.size === 3,

@@ -36,7 +36,7 @@ export const tenants: Scenario = {
     await cluster.deletePods(2);
     await cluster.waitUntilRecovered(3, uids.slice(2));
     await waitForPolicy(cluster, "PolicyLoaded");
-    test.check(true, "a pod starts after the ConfigMap has been deleted");
+    test.report("a pod starts after the ConfigMap has been deleted");
   },
 };
 

@@ -31,7 +31,7 @@ export const turnAuthenticationOn: Scenario = {
           ? status?.conditions
           : undefined;
       });
-      test.check(true, findCondition(conditions, "Degraded")?.message ?? "");
+      test.report(findCondition(conditions, "Degraded")?.message ?? "");
       const availabilityStatuses = ["Available", "QuorumHealthy"].map(
         (type) => findCondition(conditions, type)?.status,
       );
@@ -44,7 +44,7 @@ export const turnAuthenticationOn: Scenario = {
         const { status } = (await test.objects.cluster("x")) ?? {};
         return findCondition(status?.conditions, "Progressing")?.reason === "AsWanted" || undefined;
       });
-      test.check(true, "with authentication off, the operator resumes");
+      test.report("with authentication off, the operator resumes");
     } finally {
       anonymous.close();
       root.close();

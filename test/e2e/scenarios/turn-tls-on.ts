@@ -154,7 +154,7 @@ async function checkWithAuthentication(test: TestCase, cluster: ClusterUnderTest
     test.check(isHealthy, `with authentication on the operator still manages the cluster (${degraded?.reason ?? ""})`);
     await test.applyKvorum("EtcdBackup", "secure", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
     const { revision } = await waitForVerifiedBackup(test, "secure");
-    test.check(true, `a backup also succeeds, at revision ${String(revision)}`);
+    test.report(`a backup also succeeds, at revision ${String(revision)}`);
     await root.auth.authDisable({});
     await root.auth.userDelete({ name: ROOT.name });
   });

@@ -83,11 +83,11 @@ export async function checkScraped(
   const stopped = [cluster.member(1), cluster.member(2)];
   for (const member of stopped) await member.kill();
   await waitForAlerts("KvorumNoLeader", "firing", 1);
-  verdicts.check(true, "stopping two members fires KvorumNoLeader");
+  verdicts.report("stopping two members fires KvorumNoLeader");
   verdicts.check((await countAlerts("KvorumMemberDown", "pending")) === 2, "KvorumMemberDown is pending for both");
   for (const member of stopped) member.start();
   await waitUntil("no alert is left", async () => (await prometheus.count("ALERTS")) === 0 || undefined, WAIT_OPTIONS);
-  verdicts.check(true, "the alerts resolve when the members return");
+  verdicts.report("the alerts resolve when the members return");
 }
 
 async function startOperator(simulated: SimulatedKubernetes, metricsPort: number): Promise<void> {

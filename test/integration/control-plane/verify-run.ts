@@ -68,16 +68,16 @@ export async function stopAndVerifyKills(verdicts: Verdicts, { killer, options }
 }
 
 /** Prints counts and latencies. They are informational and do not affect the result. */
-export function printStats({ times, churn, watchers, nodes }: Run): void {
+export function printStats(verdicts: Verdicts, { times, churn, watchers, nodes }: Run): void {
   const events = watchers.map(({ resource, state }) => `${resource.name} ${String(state.events)}`).join(", ");
-  console.log(
-    `     writes through the API: ${String(times.count)}, p50 ${milliseconds(times.percentile(0.5))}, ` +
+  verdicts.report(
+    `writes through the API: ${String(times.count)}, p50 ${milliseconds(times.percentile(0.5))}, ` +
       `p99 ${milliseconds(times.percentile(0.99))}, longest gap between two ${milliseconds(times.longestGapMs)}, ` +
       `${String(churn.unanswered)} unanswered`,
   );
-  console.log(`     events seen: ${events}`);
-  console.log(
-    `     pods that ran: ${String(nodes.ledger.started)}, deleted again: ${String(nodes.ledger.deletedCount)}`,
+  verdicts.report(`events seen: ${events}`);
+  verdicts.report(
+    `pods that ran: ${String(nodes.ledger.started)}, deleted again: ${String(nodes.ledger.deletedCount)}`,
   );
 }
 
@@ -139,8 +139,8 @@ async function verifyWatchCaches(verdicts: Verdicts, { plane, cachesAtStart, opt
   const [success, failure] = [metricSum(checks, 'status="success"'), metricSum(checks, 'status="failure"')];
   const reads = metricValues(page, "apiserver_watch_cache_consistent_read_total");
   const terminated = metricSum(metricValues(page, "apiserver_terminated_watchers_total"));
-  console.log(
-    `     consistent lists from the cache: ${String(metricSum(reads, 'success="true"'))}, not in time: ` +
+  verdicts.report(
+    `consistent lists from the cache: ${String(metricSum(reads, 'success="true"'))}, not in time: ` +
       `${String(metricSum(reads, 'success="false"'))}; watchers terminated as too slow: ${String(terminated)}`,
   );
   const refilled = formatSample(refills.map(([labels]) => labels));
@@ -169,8 +169,8 @@ async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): 
 }
 
 function verifyLog(verdicts: Verdicts, log: string): void {
-  console.log("     the API server's log, lines:");
-  for (const [kind, count] of Object.entries(logCounts(log))) console.log(`     ${String(count).padStart(7)} ${kind}`);
+  verdicts.report("the API server's log, lines:");
+  for (const [kind, count] of Object.entries(logCounts(log))) verdicts.report(`${String(count).padStart(7)} ${kind}`);
   const fatal = (["panic", "cache inconsistent", "watch cache terminated its watchers"] as const).flatMap((kind) =>
     matchingLines(log, kind),
   );

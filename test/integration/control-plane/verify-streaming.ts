@@ -6,7 +6,7 @@ import { metricSum, metricValues } from "./metric-values.ts";
 
 /** Checks that the API server reads through KV/RangeStream. A fallback to paginated reads would cause no error. */
 export async function verifyStreaming(verdicts: Verdicts, api: KubeApi, log: string): Promise<void> {
-  if (KUBERNETES_MINOR === "1.34") return console.log("     Kubernetes 1.34 does not stream");
+  if (KUBERNETES_MINOR === "1.34") return verdicts.report("Kubernetes 1.34 does not stream");
   const requests = metricValues(await api.text("GET", "/metrics"), "etcd_requests_total");
   const streams = metricSum(requests, 'operation="listStream"');
   const { length } = matchingLines(log, "fell back to pages", Infinity);

@@ -46,10 +46,8 @@ export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdi
     () => (freeMib(leader) > freeMibBefore - 2 ? true : undefined),
     {},
   );
-  verdicts.check(
-    true,
-    `${label}: ${String(exitCodes.filter((exitCode) => exitCode !== 0).length)} clients disconnected and leaked no disk space`,
-  );
+  const disconnected = exitCodes.filter((exitCode) => exitCode !== 0).length;
+  verdicts.check(disconnected > 0, `${label}: ${String(disconnected)} clients disconnected and leaked no disk space`);
   verdicts.check(
     cluster.members.every(({ isRunning }) => isRunning),
     `${label}: no member exits`,

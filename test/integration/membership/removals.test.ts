@@ -5,13 +5,13 @@ import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
-import { timeLimit } from "../../support/harness/time-limit.ts";
+import { checkFigure } from "../../support/harness/check-figure.ts";
 
 /**
  * The latency above which a write counts as slow. For comparison, an election takes at least one second, and a lost
  * request times out after seven.
  */
-const MAX_LATENCY_MS = timeLimit(2000);
+const MAX_LATENCY_MS = 2000;
 const CALL_TIMEOUT_MS = 12_000;
 /**
  * How long a member must be connected before it counts as healthy when a removal is validated (etcd's HealthInterval).
@@ -36,22 +36,21 @@ function remove(member: ClusterMember, id: bigint): Promise<unknown> {
   return member.client.call(memberRemove, { ID: id }, CALL_TIMEOUT_MS);
 }
 
-/**
- * Writes continuously through the remaining members while `run` executes. Returns the writes that failed or were slow.
- */
-async function findSlowWrites(
+/** Writes through the remaining members while `run` executes. Reports the slowest write, and returns the failed ones. */
+async function findFailedWrites(
   remaining: readonly ClusterMember[],
   run: () => Promise<unknown>,
 ): Promise<readonly string[]> {
-  const slowWrites: string[] = [];
+  const failedWrites: string[] = [];
+  let longestMs = 0;
   const stopWriters = new AbortController();
   const write = async ({ name, client }: ClusterMember): Promise<void> => {
     while (!stopWriters.signal.aborted) {
       const startMs = performance.now();
       const failure = await client.put(name, "", CALL_TIMEOUT_MS).then(() => "", details);
       const durationMs = performance.now() - startMs;
-      if (failure !== "" || durationMs > MAX_LATENCY_MS)
-        slowWrites.push(`${name}: ${durationMs.toFixed()} ms ${failure}`);
+      longestMs = Math.max(longestMs, durationMs);
+      if (failure !== "") failedWrites.push(`${name}: ${durationMs.toFixed()} ms ${failure}`);
       await sleep(5);
     }
   };
@@ -63,7 +62,8 @@ async function findSlowWrites(
     stopWriters.abort();
     await Promise.all(writers);
   }
-  return slowWrites;
+  checkFigure(longestMs <= MAX_LATENCY_MS, `the slowest write during a removal took ${longestMs.toFixed()} ms`);
+  return failedWrites;
 }
 
 async function expectExitAndForget(member: ClusterMember): Promise<void> {
@@ -78,11 +78,12 @@ test("removing a leader and a follower concurrently finishes quickly, and no wri
   if (!follower || !remaining[0]) throw new Error("there are five members");
   const [leaderId, followerId] = [await driver.idOf(leader), await driver.idOf(follower)];
   const startMs = performance.now();
-  const slowWrites = await findSlowWrites(remaining, () =>
+  const failedWrites = await findFailedWrites(remaining, () =>
     Promise.all([remove(leader, leaderId), remove(remaining[0] as ClusterMember, followerId)]),
   );
-  expect(performance.now() - startMs).toBeLessThan(2 * MAX_LATENCY_MS);
-  expect(slowWrites).toEqual([]);
+  const tookMs = performance.now() - startMs;
+  checkFigure(tookMs < 2 * MAX_LATENCY_MS, `two concurrent removals took ${tookMs.toFixed()} ms`);
+  expect(failedWrites).toEqual([]);
   expect(await driver.list()).toHaveLength(3);
   await Promise.all([expectExitAndForget(leader), expectExitAndForget(follower)]);
 });
@@ -91,12 +92,12 @@ test("a leader can be removed while an administrator transfers its leadership", 
   const leader = await cluster.leader();
   const remaining = cluster.members.filter((member) => member !== leader);
   const [leaderId, targetID] = [await driver.idOf(leader), await driver.idOf(remaining[1] as ClusterMember)];
-  const slowWrites = await findSlowWrites(remaining, () =>
+  const failedWrites = await findFailedWrites(remaining, () =>
     Promise.all([
       leader.client.call(Maintenance.method.moveLeader, { targetID }, CALL_TIMEOUT_MS),
       remove(leader, leaderId),
     ]),
   );
-  expect(slowWrites).toEqual([]);
+  expect(failedWrites).toEqual([]);
   expect(await driver.list()).toHaveLength(2);
 });

@@ -6,7 +6,7 @@ import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { enforcesTimeLimits, timeLimit } from "../../support/harness/time-limit.ts";
+import { checkFigure } from "../../support/harness/check-figure.ts";
 
 async function startCluster(
   electionTimeoutMs: number,
@@ -52,17 +52,18 @@ test("the other members accept writes while a leader pauses for longer than an e
   process.kill(leader.pid, "SIGUSR2");
   const startMs = performance.now();
   await expect.poll(() => existsSync(holdFile)).toBe(true);
-  await expect
-    .poll(
-      () =>
-        other?.client.put("others", "", enforcesTimeLimits ? 200 : 1000).then(
-          () => true,
-          () => false,
-        ),
-      { timeout: 60_000 },
-    )
-    .toBe(true);
-  expect(performance.now() - startMs).toBeLessThan(timeLimit(1900));
+  // A put that was forwarded to the paused leader hangs, so each attempt starts without waiting for the earlier ones.
+  let isAccepted = false;
+  const attempt = () => {
+    other?.client.put("others", "", 1000).then(
+      () => (isAccepted = true),
+      () => undefined,
+    );
+    return isAccepted;
+  };
+  await expect.poll(attempt, { timeout: 60_000 }).toBe(true);
+  const tookMs = performance.now() - startMs;
+  checkFigure(tookMs < 1900, `writes resumed ${tookMs.toFixed()} ms after the leader paused`);
   rmSync(holdFile);
   await leader.client.put("back", "", 10_000);
 });

@@ -1,18 +1,17 @@
-import { enforcesTimeLimits } from "./time-limit.ts";
+import { inspect } from "node:util";
+import { checkFigure } from "./check-figure.ts";
 
-/** Collects the checks of a long run. It prints each result immediately, and the totals at the end. */
+/**
+ * Counts the checks of a suite, a scenario or a benchmark. It prints each result immediately, and the totals at the
+ * end. Figures are printed too, but never count as passed checks.
+ */
 export class Verdicts {
   #passed = 0;
   #failed = 0;
-  #missed = 0;
 
   /** Whether a check has failed so far. */
   get hasFailed(): boolean {
     return this.#failed > 0;
-  }
-
-  get counts(): { readonly passed: number; readonly failed: number } {
-    return { passed: this.#passed, failed: this.#failed };
   }
 
   check(isPassed: boolean, description: string): boolean {
@@ -22,34 +21,43 @@ export class Verdicts {
     return isPassed;
   }
 
-  /**
-   * Checks a measured figure that depends on the machine's speed. A miss is reported, and `npm run verify -- --status`
-   * lists it. It fails the run only with `KVORUM_JUDGE_TIME=1`.
-   */
+  /** Reports a figure that has a target. See `checkFigure`. */
   checkFigure(isMet: boolean, description: string): void {
-    if (isMet || enforcesTimeLimits) this.check(isMet, description);
-    else {
-      this.#missed++;
-      console.log(`slow ${description}`);
-    }
+    checkFigure(isMet, description, () => this.check(false, description));
   }
 
-  /**
-   * Runs a harness's main function, prints the totals and exits. An exception counts as one more failure. The exit code
-   * is 0 only if at least one check ran and none failed.
-   */
-  async conclude(run: () => Promise<void>): Promise<never> {
+  /** Reports a figure that has no target, or a step that was reached. */
+  report(description: string): void {
+    console.log(`     ${description}`);
+  }
+
+  /** Runs a part whose result `npm run verify` records by itself, and adds its counts to the totals. */
+  async part(name: string, run: (verdicts: Verdicts) => Promise<void>): Promise<void> {
+    const startMs = performance.now();
+    const part = new Verdicts();
+    const totals = await part.#run(() => run(part));
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(0);
+    console.log(`${part.hasFailed ? "FAIL" : "ok  "} ${name}: ${totals} (${seconds} s)`);
+    this.#passed += part.#passed;
+    this.#failed += part.#failed;
+  }
+
+  /** Runs a program's main function, prints the totals and exits. The exit code is 0 only if nothing failed. */
+  async conclude(run: () => Promise<void> | void): Promise<never> {
+    const totals = await this.#run(run);
+    // An exit would drop the output that a pipe has not taken yet.
+    await new Promise((resolve) => process.stdout.write(`${totals}\n`, resolve));
+    process.exit(this.hasFailed ? 1 : 0);
+  }
+
+  /** Returns the totals after a run. An exception counts as a failure, and so does a run that checked nothing. */
+  async #run(run: () => Promise<void> | void): Promise<string> {
     try {
       await run();
     } catch (error) {
       this.check(false, `the run completed without an exception: ${inspect(error)}`);
     }
-    console.log(`${String(this.#passed)} passed, ${String(this.#failed)} failed`);
-    process.exit(this.#failed === 0 && this.#passed + this.#missed > 0 ? 0 : 1);
+    if (this.#passed + this.#failed === 0) this.check(false, "the run made at least one check");
+    return `${String(this.#passed)} passed, ${String(this.#failed)} failed`;
   }
-}
-
-function inspect(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return `${error.stack ?? error.message}${error.cause === undefined ? "" : `\n  because: ${inspect(error.cause)}`}`;
 }

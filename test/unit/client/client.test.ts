@@ -7,7 +7,7 @@ import { pause } from "../../../server/timers/pause.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { fakeEtcd } from "../../support/operator/fake-etcd.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { timeLimit } from "../../support/harness/time-limit.ts";
+import { checkFigure } from "../../support/harness/check-figure.ts";
 
 vi.mock("../../../server/timers/pause.ts", { spy: true });
 
@@ -132,7 +132,8 @@ test("a call fails with UNAVAILABLE at its deadline if no endpoint is reachable"
   const response = client.kv.range({}, { timeoutMs: 400 });
   await expect(response).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // With the default deadline, the call would have failed after five seconds.
-  expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
+  const tookMs = performance.now() - startMs;
+  checkFigure(tookMs < 4500, `the call failed after ${tookMs.toFixed()} ms`);
   // A slow machine leaves less time for pauses, never more, so this bound holds on any machine.
   const pausedMs = vi.mocked(pause).mock.calls.reduce((sum, [ms]) => sum + ms, 0);
   expect(pausedMs).toBeLessThanOrEqual(400);

@@ -83,24 +83,41 @@ test("the table shows each step's latest result, and the steps that have not run
   ]);
 });
 
+const CHECK = 'verdicts.check(1 < 2, "no write is lost");';
+const MET = 'verdicts.checkFigure(1 < 2, "the start took 1 s");';
+const MISSED = 'verdicts.checkFigure(6 < 2, "the gap was 6 s");';
+
 test.each([
-  { judgeTime: "", status: 0, expected: { passed: 1, failed: 0, missed: ["the gap was 6 s"] } },
-  { judgeTime: "1", status: 1, expected: { passed: 1, failed: 1, missed: [] } },
-])(
-  "a suite that misses a figure exits with $status if KVORUM_JUDGE_TIME is $judgeTime",
-  ({ judgeTime, status, expected }) => {
-    const script = `
+  ["reports a missed figure", CHECK + MET + MISSED, "", { passed: 1, failed: 0, missed: ["the gap was 6 s"] }],
+  ["fails on a missed figure if times are judged", CHECK + MET + MISSED, "1", { passed: 1, failed: 1, missed: [] }],
+  ["fails if it has only figures", `${MET} verdicts.report("3 members");`, "", { passed: 0, failed: 1 }],
+  ["fails on an exception", `${CHECK} throw new Error("lost");`, "", { passed: 1, failed: 1 }],
+  ["fails if a part checks nothing", `${CHECK} await verdicts.part("a", async () => {});`, "", { failed: 1 }],
+])("a suite %s", (_, body, judgeTime, expected) => {
+  const script = `
     import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/harness/verdicts.ts"))};
     const verdicts = new Verdicts();
-    await verdicts.conclude(async () => {
-      verdicts.checkFigure(true, "the start took 1 s");
-      verdicts.checkFigure(false, "the gap was 6 s");
-    });`;
-    const env = { ...process.env, KVORUM_JUDGE_TIME: judgeTime };
-    const run = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8", env });
-    const output = new StepOutput();
-    for (const line of run.stdout.split("\n")) output.read(line);
-    expect(output).toMatchObject(expected);
-    expect(run.status).toBe(status);
-  },
-);
+    await verdicts.conclude(async () => { ${body} });`;
+  const run = runScript(script, { KVORUM_JUDGE_TIME: judgeTime });
+  const output = new StepOutput();
+  for (const line of run.stdout.split("\n")) output.read(line);
+  expect(output).toMatchObject(expected);
+  expect(run.status).toBe(expected.failed);
+});
+
+test.each([
+  ["passes with its tests", { prints: "2 passed, 0 failed" }, "2 passed, 0 failed"],
+  ["fails if it reports no test", { prints: "done" }, "0 passed, 1 failed"],
+  ["that only prepares others needs no test", { prints: "done", isSetUp: true }, "0 passed, 0 failed"],
+])("a step %s", (_, { prints, ...fields }, totals) => {
+  const step = { name: "a", command: [process.execPath, "-p", JSON.stringify(prints)], ...fields };
+  const script = `
+    import { runSteps } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/steps.ts"))};
+    await runSteps([${JSON.stringify(step)}], () => {});`;
+  expect(runScript(script).stdout.trimEnd().split("\n").at(-1)).toBe(totals);
+});
+
+function runScript(script, env = {}) {
+  const options = { encoding: "utf8", env: { ...process.env, ...env } };
+  return spawnSync(process.execPath, ["--input-type=module", "-e", script], options);
+}

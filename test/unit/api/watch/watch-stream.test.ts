@@ -18,7 +18,7 @@ import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { bytes, text } from "../../../support/storage/test-machine.ts";
 import { cpuMsOf } from "../../../support/time/cpu-time.ts";
-import { timeLimit } from "../../../support/harness/time-limit.ts";
+import { checkFigure } from "../../../support/harness/check-figure.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -156,7 +156,7 @@ test("canceling thousands of watchers with thousands of unread events does not b
     for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
   });
   // Scanning the whole queue for each watcher would take ten seconds.
-  expect(tookMs).toBeLessThan(timeLimit(500));
+  checkFigure(tookMs < 500, `canceling the watchers took ${tookMs.toFixed()} ms of CPU time`);
   expect(reads.count).toBeLessThan(100 * WATCHERS);
   expect(watchStats.pendingEvents).toBe(25);
   read();
