@@ -1,7 +1,7 @@
-import { parseArgs } from "node:util";
 import { errorChainMessages } from "../../tools/error-chain-messages.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
+import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { collectDiagnostics } from "./harness/collect-diagnostics.ts";
 import { KubeReader } from "./harness/kube-reader.ts";
@@ -10,41 +10,32 @@ import type { Scenario } from "./harness/scenario.ts";
 import { TestCase, type TestEnvironment } from "./harness/test-case.ts";
 import { ALL_SCENARIOS, MAIN_SCENARIOS } from "./scenarios.ts";
 
-const HELP = `node test/e2e/run.ts [options]
-
-Tests the operator on a local throwaway Kubernetes (requires root and Linux). Each scenario runs in its own namespace,
+const values = suiteCommand(
+  "e2e",
+  `Tests the operator on a local throwaway Kubernetes (requires root and Linux). Each scenario runs in its own namespace,
 while a background observer writes, watches and polls the members, and checks the invariants I1 to I7 at the end.
-Kubernetes is shut down afterward, unless it was already running.
+Kubernetes is shut down afterward, unless it was already running.`,
+)
+  .option("--all", `every scenario; otherwise the main ones (${MAIN_SCENARIOS.map(({ id }) => id).join(", ")})`, false)
+  .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier: string[] = []) => [
+    ...earlier,
+    ...ids.split(","),
+  ])
+  .option("--plain", "clusters without TLS and authentication, unless the scenario configures them", false)
+  .option("--judge-time", "the same as KVORUM_JUDGE_TIME=1: fail on a missed figure", false)
+  .option("--keep", "keep the namespaces, and the cluster", false)
+  .option("--installed", "use the image and the operator that are already installed", false)
+  .option("--image-from <folder>", "build the image from another checkout, which must not change during the build")
+  .option("--list", "list the scenarios", false)
+  .parse()
+  .opts();
 
-  --all               every scenario; otherwise the main ones (${MAIN_SCENARIOS.map(({ id }) => id).join(", ")})
-  --scenario ID,…     only these scenarios
-  --plain             clusters without TLS and authentication, unless the scenario configures them
-  --judge-time        fail on slow starts, long write gaps and low write rates; otherwise they are only reported
-  --keep              keep the namespaces, and the cluster
-  --installed         use the image and the operator that are already installed
-  --image-from FOLDER build the image from another checkout, which must not change during the build
-  --list              list the scenarios
-`;
-
-const { values } = parseArgs({
-  options: {
-    all: { type: "boolean", default: false },
-    scenario: { type: "string", multiple: true, default: [] },
-    plain: { type: "boolean", default: false },
-    "judge-time": { type: "boolean", default: false },
-    keep: { type: "boolean", default: false },
-    installed: { type: "boolean", default: false },
-    "image-from": { type: "string" },
-    list: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help || values.list) {
-  console.log(values.help ? HELP : ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(17)} ${title}`).join("\n"));
+if (values.list) {
+  console.log(ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(17)} ${title}`).join("\n"));
   process.exit(0);
 }
 
-if (values["judge-time"]) process.env["KVORUM_JUDGE_TIME"] = "1";
+if (values.judgeTime) process.env["KVORUM_JUDGE_TIME"] = "1";
 const wasClusterRunning = runningStore() !== undefined;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
@@ -60,7 +51,7 @@ await verdicts.conclude(async () => {
 });
 
 function selectScenarios(): readonly Scenario[] {
-  const ids = values.scenario.flatMap((text) => text.split(",")).filter((id) => id !== "");
+  const ids = (values.scenario ?? []).filter((id) => id !== "");
   if (ids.length === 0) return values.all ? ALL_SCENARIOS : MAIN_SCENARIOS;
   return ids.map((id) => {
     const scenario = ALL_SCENARIOS.find((candidate) => candidate.id === id);
@@ -80,7 +71,7 @@ async function prepare(): Promise<TestEnvironment> {
 }
 
 async function install(operator: OperatorDeployment): Promise<string> {
-  const folder = values["image-from"];
+  const folder = values.imageFrom;
   const image = await loadImage(folder === undefined ? {} : { folder });
   await operator.install(image);
   return image;

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { inspect, parseArgs } from "node:util";
+import { inspect } from "node:util";
 import { manifestKey, snapshotKey } from "../../operator/types/backup/backup-layout.ts";
 import type { JobErrorCode } from "../../operator/types/jobs/job-error-code.ts";
 import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
@@ -15,34 +15,23 @@ import { goldenPath } from "../support/harness/golden.ts";
 import { operatorTool, type OperatorToolResult, type OperatorToolOptions } from "../support/operator/operator-tool.ts";
 import { mebibytes } from "../support/processes/process-stats.ts";
 import { S3Gateway } from "../support/backup/s3-gateway.ts";
-import { SERVER_HELP, asEtcd36, serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
+import { asEtcd36, serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
 import { TcpProxy } from "../support/network/tcp-proxy.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 
-const HELP = `npm run suite -- backup [options]
-
-Backs up a three-member cluster under write load to a real S3 server, and cuts the connection in the middle of parts. Restores
+const values = suiteCommand(
+  "backup",
+  `Backs up a three-member cluster under write load to a real S3 server, and cuts the connection in the middle of parts. Restores
 the backups and verifies them with real etcd and etcdutl. Then checks that each kind of invalid store or backup gives the
-expected error and leaves the volume untouched.
-
-  --mebibytes N    data in the cluster (default 208)
-  --server NAME    ${SERVER_HELP}
-  --keep           keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    mebibytes: { type: "string", default: "208" },
-    server: { type: "string", default: "kvorum" },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+expected error and leaves the volume untouched.`,
+)
+  .option("--mebibytes <n>", "data in the cluster", parseNumber, 208)
+  .addOption(serverOption())
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 const MEBIBYTE = 1024 * 1024;
 const VALUE_BYTES = 64 * 1024;
@@ -346,7 +335,7 @@ function listPaths(path: string): string {
 async function backupUnderWrites(fixture: Fixture): Promise<StoredBackup> {
   const { cluster, gateway, cutter } = fixture;
   const leader = await cluster.leader();
-  await fill(leader.client, Number(values.mebibytes));
+  await fill(leader.client, values.mebibytes);
   await writeHistory(leader.client, false);
   const load = new WriteLoad({
     endpoints: () => cluster.members.map(({ client }) => client),

@@ -1,53 +1,41 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { FILLED_VALUE_BYTES, fillKeys } from "../support/clients/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { EventLoopMonitor } from "../support/metrics/event-loop-monitor.ts";
 import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
 import { TcpProxy } from "../support/network/tcp-proxy.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 
-const HELP = `npm run suite -- catch-up [options]
-
-A follower falls behind the compacted log and catches up by snapshot while writes continue. The transfer is cut once in the
+const values = suiteCommand(
+  "catch-up",
+  `A follower falls behind the compacted log and catches up by snapshot while writes continue. The transfer is cut once in the
 middle. The leader's anonymous memory may grow by less than 64 MiB, its event loop may be late by at most 10 ms (p99.9) and
 50 ms (longest) more than an idle process, and all members must end with the same HashKV.
 
 The test separates the cost of the transfer from the normal cost of the writes. Under the writes alone, the heap
 grows by about 50 MiB until V8 collects it. The first collection also frees the garbage from filling the cluster.
 The follower therefore restarts after that collection and two more. The second follows within seconds, because V8 reclaims
-the memory that the first found free. Only the time from the second to the third is a full cycle, which is the baseline.
-
-  --keys N         keys of 1 KiB that the follower has missed (default 1000000)
-  --rate N         background writes per second (default 500)
-  --rounds N       further collections in the leader before the follower restarts (default 2; 0 compares with 5 s of writes)
-  --server NAME    ${SERVER_HELP};
-                   with etcd, whose heap is not V8's, --rounds is 0
-  --no-priority    do not raise the leader's priority (nice, needs root) to imitate a dedicated machine
-  --keep           keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    keys: { type: "string", default: "1000000" },
-    rate: { type: "string", default: "500" },
-    rounds: { type: "string", default: "2" },
-    server: { type: "string", default: "kvorum" },
-    priority: { type: "boolean", default: true },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-  allowNegative: true,
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+the memory that the first found free. Only the time from the second to the third is a full cycle, which is the baseline.`,
+)
+  .option("--keys <n>", "keys of 1 KiB that the follower has missed", parseNumber, 1_000_000)
+  .option("--rate <n>", "background writes per second", parseNumber, 500)
+  .option(
+    "--rounds <n>",
+    "further collections in the leader before the follower restarts (0 compares with 5 s of writes)",
+    parseNumber,
+    2,
+  )
+  .addOption(serverOption())
+  .option("--no-priority", "do not raise the leader's priority (nice, needs root) to imitate a dedicated machine")
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 /** The maximum growth of the leader's anonymous memory during the transfer. */
 const MEMORY_GROWTH_MAX = 64 * 1024 * 1024;
@@ -68,13 +56,13 @@ const FLAGS = [
   "--quota-backend-bytes=8589934592",
 ];
 
-const keys = Number(values.keys);
+const { keys } = values;
 const binary = serverBinary(values.server);
 /**
  * The number of garbage collections that the baseline spans. It is 0 for other servers, because only Kvorum reports its
  * collections and the wait would time out.
  */
-const rounds = binary.isKvorum ? Number(values.rounds) : 0;
+const rounds = binary.isKvorum ? values.rounds : 0;
 const verdicts = new Verdicts();
 
 /** A proxy in front of the peer ports that cuts the first snapshot transfer halfway through. */
@@ -137,7 +125,7 @@ async function checkCatchUp(
   const alive = cluster.members.filter((member) => member !== follower);
   const load = new WriteLoad({
     endpoints: () => alive.map((member) => member.client),
-    perSecond: Number(values.rate),
+    perSecond: values.rate,
     prefix: "going-on",
     valueBytes: 256,
     // A new key for each write would grow the index, which would distort the measurement.

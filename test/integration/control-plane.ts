@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/members/cluster.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, seedOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { makeStoreCertificate, startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
 import {
@@ -18,36 +18,32 @@ import {
 } from "./control-plane/verify-run.ts";
 import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
-const HELP = `npm run suite -- control-plane [options]
-
-A real Kubernetes control plane (API server, controller manager, scheduler) on three members that use TLS and require client
+const values = suiteCommand(
+  "control-plane",
+  `A real Kubernetes control plane (API server, controller manager, scheduler) on three members that use TLS and require client
 certificates. Deployments are scaled round by round, simulated nodes run their pods, ConfigMaps and Secrets are written, the
 API server compacts, and each minute a member is killed with -9. No object may be lost, no watch may miss events, and no program
 of the control plane may exit. The programs are built once, about ten minutes on two cores.
 
-A short run of three minutes: --minutes 2 --deployments 10 --rounds 4
-
-  --minutes N       how long (default 20)
-  --deployments N   (default 50)
-  --rounds N        of scaling, spread over the time (default 20)
-  --replicas N      most pods of a deployment (default 10)
-  --nodes N         simulated (default 20)
-  --compaction N    seconds between two of the API server's compactions (default 300, in runs of less than 15 minutes 30)
-  --kill-every N    seconds between two kills (default 60)
-  --server NAME     ${SERVER_HELP}
-  --seed N          sizes and writes (default: KVORUM_SEED, or 1)
-  --keep            keep data and logs
-`;
-
-const { values, binary } = harnessArguments(HELP, {
-  minutes: { type: "string", default: "20" },
-  deployments: { type: "string", default: "50" },
-  rounds: { type: "string", default: "20" },
-  replicas: { type: "string", default: "10" },
-  nodes: { type: "string", default: "20" },
-  compaction: { type: "string" },
-  "kill-every": { type: "string", default: "60" },
-});
+A short run of three minutes: --minutes 2 --deployments 10 --rounds 4`,
+)
+  .option("--minutes <n>", "duration of the run", parseNumber, 20)
+  .option("--deployments <n>", "Deployments to scale", parseNumber, 50)
+  .option("--rounds <n>", "rounds of scaling, spread over the time", parseNumber, 20)
+  .option("--replicas <n>", "most pods of a deployment", parseNumber, 10)
+  .option("--nodes <n>", "simulated nodes", parseNumber, 20)
+  .option(
+    "--compaction <n>",
+    "seconds between two of the API server's compactions (default 300, in runs of less than 15 minutes 30)",
+    parseNumber,
+  )
+  .option("--kill-every <n>", "seconds between two kills", parseNumber, 60)
+  .addOption(serverOption())
+  .addOption(seedOption("sizes and writes"))
+  .addOption(keepOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const MEMBERS = 3;
 /**
@@ -59,16 +55,16 @@ const MINUTE_MS = 60_000;
 /** A run of at least this length covers Kubernetes' default compaction interval several times. */
 const LONG_RUN_MINUTES = 15;
 const verdicts = new Verdicts();
-const minutes = Number(values.minutes);
+const { minutes } = values;
 const options: RunOptions = {
   minutes,
-  deployments: Number(values.deployments),
-  rounds: Number(values.rounds),
-  replicas: Number(values.replicas),
-  nodes: Number(values.nodes),
-  compactionMs: 1000 * Number(values.compaction ?? (minutes < LONG_RUN_MINUTES ? 30 : 300)),
-  killEveryMs: 1000 * Number(values["kill-every"]),
-  seed: Number(values.seed),
+  deployments: values.deployments,
+  rounds: values.rounds,
+  replicas: values.replicas,
+  nodes: values.nodes,
+  compactionMs: 1000 * (values.compaction ?? (minutes < LONG_RUN_MINUTES ? 30 : 300)),
+  killEveryMs: 1000 * values.killEvery,
+  seed: values.seed,
 };
 
 await verdicts.conclude(async () => {

@@ -1,37 +1,25 @@
-import { parseArgs } from "node:util";
 import { Cluster } from "../support/members/cluster.ts";
 import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./cost/expensive-requests.ts";
 import { floods } from "./cost/floods.ts";
 import { LatencyProbe } from "./cost/latency-probe.ts";
 
-const HELP = `node test/integration/cost.ts [options]
-
-Sends valid but expensive requests: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
+const values = suiteCommand(
+  "cost",
+  `Sends valid but expensive requests: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
 every value, and small requests over many connections at once. A three-member cluster gets them one at a time, while
 another client puts and gets its own key. The leader must not change, and that client's longest wait may exceed its wait on etcd in
-the same run by at most 250 ms.
-
-  --only TEXT     requests whose name contains the text
-  --server NAME   ${SERVER_HELP}
-  --no-etcd       use a limit of 500 ms instead of comparing with etcd
-`;
-
-const { values } = parseArgs({
-  options: {
-    only: { type: "string", default: "" },
-    server: { type: "string", default: "kvorum" },
-    "no-etcd": { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+the same run by at most 250 ms.`,
+)
+  .option("--only <text>", "requests whose name contains the text", "")
+  .addOption(serverOption())
+  .option("--no-etcd", "use a limit of 500 ms instead of comparing with etcd")
+  .parse()
+  .opts();
 
 /**
  * How much longer the other client may wait than with etcd. Allows for a different garbage collector and a busy
@@ -53,7 +41,7 @@ const requests = [...floods(), ...expensiveRequests()].filter(({ name }) => name
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
-  const etcdResults = values["no-etcd"] ? undefined : await measureAll("etcd");
+  const etcdResults = values.etcd ? await measureAll("etcd") : undefined;
   const serverResults = await measureAll(values.server);
   for (const [index, { name }] of requests.entries()) {
     const [result, etcdResult] = [serverResults[index], etcdResults?.[index]];

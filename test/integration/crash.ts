@@ -1,42 +1,41 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, seedOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { checkLonePut } from "./lone-put.ts";
 import { ValueChurn } from "./value-churn.ts";
 
-const HELP = `npm run suite -- crash [options]
-
-Three members under steady writes are killed with -9 and restarted: mostly one, sometimes two, sometimes all three at
+const values = suiteCommand(
+  "crash",
+  `Three members under steady writes are killed with -9 and restarted: mostly one, sometimes two, sometimes all three at
 once. At the end no acknowledged write may be lost and HashKV must be equal everywhere. Then strace shows that the log is
-synced between a lone put and its reply (needs strace).
-
-  --kills N       total number of kills (default 200)
-  --rate N        writes per second (default 500)
-  --seed N        selects which members are killed and when (default: KVORUM_SEED, or 1)
-  --server NAME   ${SERVER_HELP}
-  --large-values  write values that go to value files, and keep their garbage collection busy. Needs about 30 kills
-  --tls           members generate certificates for clients and peers
-  --keep          keep data and logs
-`;
-
-const { values, binary } = harnessArguments(HELP, {
-  kills: { type: "string", default: "200" },
-  rate: { type: "string", default: "500" },
-  "large-values": { type: "boolean", default: false },
-  tls: { type: "boolean", default: false },
-});
+synced between a lone put and its reply (needs strace).`,
+)
+  .option("--kills <n>", "total number of kills", parseNumber, 200)
+  .option("--rate <n>", "writes per second", parseNumber, 500)
+  .addOption(seedOption("selects which members are killed and when"))
+  .addOption(serverOption())
+  .option(
+    "--large-values",
+    "write values that go to value files, and keep their garbage collection busy. Needs about 30 kills",
+    false,
+  )
+  .option("--tls", "members generate certificates for clients and peers", false)
+  .addOption(keepOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const MEMBERS = 3;
 /** Once all members are running, the cluster must acknowledge a write within this time. */
 const RECOVERY_TIMEOUT_MS = 30_000;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
-  await crash(Number(values.kills), Number(values.rate), Number(values.seed));
+  await crash(values.kills, values.rate, values.seed);
   await checkLonePut(binary, verdicts);
 });
 
@@ -51,9 +50,9 @@ async function crash(kills: number, perSecond: number, seed: number): Promise<vo
       endpoints: () => cluster.members.map((member) => member.client),
       perSecond,
       prefix: "crash",
-      valueBytes: values["large-values"] ? 2500 : 256,
+      valueBytes: values.largeValues ? 2500 : 256,
     });
-    const churn = values["large-values"] ? new ValueChurn(cluster) : undefined;
+    const churn = values.largeValues ? new ValueChurn(cluster) : undefined;
     churn?.load.start();
     load.start();
     await load.progress(RECOVERY_TIMEOUT_MS);

@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { Client } from "../../server/client/client.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
@@ -8,35 +7,22 @@ import { filledKey, fillKeys } from "../support/clients/fill-keys.ts";
 import { EventLoopMonitor } from "../support/metrics/event-loop-monitor.ts";
 import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 
-const HELP = `npm run suite -- event-loop [options]
-
-Measures a member's event-loop delay (p99.9 at most 10 ms, longest at most 50 ms) under one workload at a time: its whole database
+const values = suiteCommand(
+  "event-loop",
+  `Measures a member's event-loop delay (p99.9 at most 10 ms, longest at most 50 ms) under one workload at a time: its whole database
 is sent as a snapshot and as a stream of keys, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB.
-500 writes per second continue throughout. The limits are raised by the delay that an idle process has during the same time.
-
-  --keys N         keys of 1 KiB (default 1000000, about 1 GiB)
-  --rate N         background writes per second (default 500)
-  --no-priority    do not raise the server's priority (nice, needs root) to imitate a dedicated machine
-  --keep           keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    keys: { type: "string", default: "1000000" },
-    rate: { type: "string", default: "500" },
-    priority: { type: "boolean", default: true },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-  allowNegative: true,
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+500 writes per second continue throughout. The limits are raised by the delay that an idle process has during the same time.`,
+)
+  .option("--keys <n>", "keys of 1 KiB (about 1 GiB)", parseNumber, 1_000_000)
+  .option("--rate <n>", "background writes per second", parseNumber, 500)
+  .option("--no-priority", "do not raise the server's priority (nice, needs root) to imitate a dedicated machine")
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 const READERS = 10;
 /** 5 MB of keys and values. */
@@ -48,7 +34,7 @@ const LONG_CALL_TIMEOUT_MS = 600_000;
 /** A quota that is large enough to hold all keys twice. */
 const FLAGS = ["--quota-backend-bytes=8589934592"];
 
-const keys = Number(values.keys);
+const { keys } = values;
 const verdicts = new Verdicts();
 
 async function main(): Promise<void> {
@@ -79,7 +65,7 @@ async function measure(member: ClusterMember, monitor: EventLoopMonitor): Promis
   await fillKeys(member.client, keys / 2);
   const load = new WriteLoad({
     endpoints: () => [member.client],
-    perSecond: Number(values.rate),
+    perSecond: values.rate,
     prefix: "going-on",
     valueBytes: 256,
     keySpace: 2000,

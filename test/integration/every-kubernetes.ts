@@ -1,5 +1,4 @@
 import { spawnSync } from "node:child_process";
-import { parseArgs } from "node:util";
 import { fetchPrebuiltBinaries } from "../../tools/programs/go-binaries.ts";
 import {
   KUBERNETES_MINOR,
@@ -10,25 +9,23 @@ import {
 import { runningStore } from "../../tools/kubernetes/running-store.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { OLDEST_KUBERNETES } from "../support/kubernetes/oldest-kubernetes.ts";
+import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 
-const HELP = `npm run suite -- every-kubernetes [--all]
+const values = suiteCommand(
+  "every-kubernetes",
+  `Checks that real API servers accept the chart and its examples: the oldest Kubernetes that the chart claims
+(${OLDEST_KUBERNETES}), and KVORUM_KUBERNETES or the newest.`,
+)
+  .option(
+    "--all",
+    "Check every supported minor version that needs no build, the oldest and the newest. Also validate the CRDs and the operator's objects on each, and run a backup and a restore end to end on the oldest (needs root).",
+    false,
+  )
+  .parse()
+  .opts();
 
-Checks that real API servers accept the chart and its examples: the oldest Kubernetes that the chart claims
-(${OLDEST_KUBERNETES}), and KVORUM_KUBERNETES or the newest.
-
-  --all   Check every supported minor version that needs no build, the oldest and the newest. Also validate the
-          CRDs and the operator's objects on each, and run a backup and a restore end to end on the oldest (needs root).
-`;
 const CHART = "test/integration/chart.ts";
-
-const { values } = parseArgs({
-  options: { all: { type: "boolean", default: false }, help: { type: "boolean", default: false } },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
 
 const verdicts = new Verdicts();
 await verdicts.conclude(() => {

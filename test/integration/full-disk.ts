@@ -1,7 +1,7 @@
-import { parseArgs } from "node:util";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { checkDefragmentOnFullDisk } from "./full-disk/defragment.ts";
@@ -10,31 +10,19 @@ import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";
 import { checkRestartOnFullDisk } from "./full-disk/restart-on-full-disk.ts";
 import { checkSnapshotsOnFullDisk } from "./full-disk/stream-snapshots.ts";
 
-const HELP = `npm run suite -- full-disk [options]
-
-Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. A member that can
+const values = suiteCommand(
+  "full-disk",
+  `Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. A member that can
 write neither log nor store, alone or as one of three, exits with one clear log line and exit code 1, also when it is restarted on the
 full disk. It starts once there is free space, and no acknowledged write is lost. A lack of space must not stop a member for a leader's
 snapshot that does not fit, for snapshots that it sends to followers and clients, or for a defragmentation. A member with a full
-quota and garbage installs a snapshot on the operator's default volume.
-
-  --server NAME   ${SERVER_HELP}
-  --only PART     "alone", "three", "again", "snapshot", "streams", "quota" or "defragment"
-  --keep          keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    server: { type: "string", default: "kvorum" },
-    only: { type: "string" },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+quota and garbage installs a snapshot on the operator's default volume.`,
+)
+  .addOption(serverOption())
+  .option("--only <part>", '"alone", "three", "again", "snapshot", "streams", "quota" or "defragment"')
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 const SMALL_DISK_MIB = 40;
 const LARGE_DISK_MIB = 1024;

@@ -1,8 +1,8 @@
-import { parseArgs } from "node:util";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { mebibytes, processMemory } from "../support/processes/process-stats.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 import { fuzzGrpc } from "./fuzz/fuzz-grpc.ts";
@@ -12,37 +12,24 @@ import { fuzzPeer } from "./fuzz/fuzz-peer.ts";
 import { GuardedMember } from "./fuzz/guarded-member.ts";
 import type { FuzzStats } from "./fuzz/fuzz-stats.ts";
 
-const HELP = `node test/integration/fuzz.ts [options]
-
-Sends malformed input to a member: protobuf messages over gRPC, HTTP/2 frames, JSON to the gateway, and requests to the peer port.
+const values = suiteCommand(
+  "fuzz",
+  `Sends malformed input to a member: protobuf messages over gRPC, HTTP/2 frames, JSON to the gateway, and requests to the peer port.
 Authentication is on, so any input that still parses is rejected. Afterwards the same process must be running with the same data,
-members, users and leases. Its memory growth must be bounded, and a put must succeed.
-
-  --cases N       total number of cases (default 110000)
-  --seed N        the same seed generates the same inputs (default 1)
-  --server NAME   ${SERVER_HELP}
-`;
-
-const { values } = parseArgs({
-  options: {
-    cases: { type: "string", default: "110000" },
-    seed: { type: "string", default: "1" },
-    server: { type: "string", default: "kvorum" },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+members, users and leases. Its memory growth must be bounded, and a put must succeed.`,
+)
+  .option("--cases <n>", "total number of cases", parseNumber, 110_000)
+  .option("--seed <n>", "the same seed generates the same inputs", parseNumber, 1)
+  .addOption(serverOption())
+  .parse()
+  .opts();
 
 /** The percentage of all cases that each kind of input gets. */
 const SHARES = { grpc: 55, http2: 10, json: 25, peer: 10 } as const;
 /** The allowed memory growth. It covers request buffers, uncollected garbage and a larger heap. */
 const MAX_MEMORY_GROWTH_BYTES = 192 * 1024 * 1024;
 
-const cases = Number(values.cases);
-const seed = Number(values.seed);
+const { cases, seed } = values;
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {

@@ -2,9 +2,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { fillKeys } from "../support/clients/fill-keys.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { raisePriority } from "../support/processes/raise-priority.ts";
-import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { expensiveRequests, fill, type ExpensiveRequest } from "./cost/expensive-requests.ts";
@@ -13,24 +13,20 @@ import { largeWorkloads, logins } from "./heartbeats/large-workloads.ts";
 import { HeartbeatListener } from "./heartbeats/heartbeat-listener.ts";
 import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
-const HELP = `npm run suite -- heartbeats [options]
-
-The leader of three members with a million keys gets expensive requests, floods with unread responses, a snapshot of all its data and a major
+const values = suiteCommand(
+  "heartbeats",
+  `The leader of three members with a million keys gets expensive requests, floods with unread responses, a snapshot of all its data and a major
 garbage collection, one at a time, while 200 writes per second continue. A learner listens to its heartbeats, which are sent every
-10 ms so that no pause falls between two. No heartbeat may be late by more than 100 ms plus the listener's own delay. The term must not change.
-
-  --keys N        keys of 1 KiB (default 1000000, about 1 GiB)
-  --only TEXT     workloads whose name contains the text
-  --late-ms N     the allowed delay (default 100)
-  --server NAME   ${SERVER_HELP}
-  --keep          keep data and logs
-`;
-
-const { values, binary } = harnessArguments(HELP, {
-  keys: { type: "string", default: "1000000" },
-  only: { type: "string", default: "" },
-  "late-ms": { type: "string", default: "100" },
-});
+10 ms so that no pause falls between two. No heartbeat may be late by more than 100 ms plus the listener's own delay. The term must not change.`,
+)
+  .option("--keys <n>", "keys of 1 KiB (about 1 GiB)", parseNumber, 1_000_000)
+  .option("--only <text>", "workloads whose name contains the text", "")
+  .option("--late-ms <n>", "the allowed delay", parseNumber, 100)
+  .addOption(serverOption())
+  .addOption(keepOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const HEARTBEAT_MS = 10;
 /** How long the measurement continues after a workload, so that its aftereffects are included. */
@@ -39,7 +35,7 @@ const SETTLE_MS = 1000;
 const VALID_OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
 
-const keys = Number(values.keys);
+const { keys } = values;
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
@@ -107,7 +103,7 @@ async function checkWorkload(
     `${workload.name} (${outcome}, ${seconds.toFixed(1)} s): ${terms === 1 ? "the same term" : "another term"}`,
   );
   verdicts.checkFigure(
-    lateMs <= Number(values["late-ms"]) + ownDelayMs,
+    lateMs <= values.lateMs + ownDelayMs,
     `${workload.name}: heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ${ownDelayMs.toFixed(0)}`,
   );
 }

@@ -4,32 +4,31 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "../support/members/cluster.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { mebibytes, processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
-import { SERVER_HELP, serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
+import { serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import type { KubeApi, KubeList } from "./control-plane/kube-api.ts";
 import { makeStoreCertificate, startApiServer } from "./control-plane/start-control-plane.ts";
 import { verifyStreaming } from "./control-plane/verify-streaming.ts";
 
-const HELP = `npm run suite -- list-times [options]
+const values = suiteCommand(
+  "list-times",
+  `Two API servers, one backed by Kvorum and one by etcd 3.7, list their ConfigMaps from the store in turn, without a watch cache.
+The targets are etcd's time and etcd's growth in memory.`,
+)
+  .option("--objects <n>", "ConfigMaps of 1 KiB", parseNumber, 50_000)
+  .option("--rounds <n>", "lists on each server", parseNumber, 9)
+  .addOption(serverOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
-Two API servers, one backed by Kvorum and one by etcd 3.7, list their ConfigMaps from the store in turn, without a watch cache.
-The targets are etcd's time and etcd's growth in memory.
-
-  --objects N     ConfigMaps of 1 KiB (default 50000)
-  --rounds N      (default 9)
-  --server NAME   ${SERVER_HELP}
-`;
-const { values, binary } = harnessArguments(HELP, {
-  objects: { type: "string", default: "50000" },
-  rounds: { type: "string", default: "9" },
-});
 const PATH = "/api/v1/namespaces/default/configmaps";
 const WRITERS = 64;
 /** The time for the stores to finish the background work that the writes caused. */
 const SETTLE_MS = 15_000;
-const objects = Number(values.objects);
+const { objects } = values;
 const verdicts = new Verdicts();
 
 interface Backend {
@@ -49,7 +48,7 @@ await verdicts.conclude(async () => {
   await using cleanup = new AsyncDisposableStack();
   const [tested, etcd] = [await prepare(binary, cleanup), await prepare(serverBinary("etcd-3.7"), cleanup)];
   await sleep(SETTLE_MS);
-  for (let round = 0; round < Number(values.rounds); round++)
+  for (let round = 0; round < values.rounds; round++)
     for (const backend of round % 2 === 0 ? [tested, etcd] : [etcd, tested]) await list(backend);
   for (const { name, timesMs, lengths, cpuSeconds, api, log } of [tested, etcd]) {
     verdicts.check(

@@ -2,14 +2,18 @@ import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { Auth } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster } from "../support/members/cluster.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
-import { serverBinary, SERVER_HELP, type ServerBinary } from "../support/members/server-binary.ts";
+import { serverBinary, type ServerBinary } from "../support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 
-const HELP = `node test/integration/login-time.ts [--server NAME]
-
-Logs in to Kvorum and to etcd in turn while other processes keep every core busy. The target for Kvorum's median is twice etcd's.
-  --server  ${SERVER_HELP}`;
+const values = suiteCommand(
+  "login-time",
+  `Logs in to Kvorum and to etcd in turn while other processes keep every core busy. The target for Kvorum's median is twice etcd's.`,
+)
+  .addOption(serverOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const LOGINS = 21;
 const MAX_RATIO = 2;
@@ -17,7 +21,6 @@ const BUSY_PROCESSES_PER_CORE = 2;
 const TIMEOUT_MS = 60_000;
 const ROOT = { name: "root", password: "secret" };
 
-const { binary } = harnessArguments(HELP, {});
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {

@@ -1,43 +1,29 @@
-import { parseArgs } from "node:util";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { MembershipDriver } from "../support/clients/etcd-membership.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
-const HELP = `npm run suite -- membership [options]
-
-A cluster goes 1 → 3 → 5 → 3 → 1 through learners, the leader among those removed, then members are replaced (alone, a
+const values = suiteCommand(
+  "membership",
+  `A cluster goes 1 → 3 → 5 → 3 → 1 through learners, the leader among those removed, then members are replaced (alone, a
 follower, the leader), under the writes of one client that retries over all endpoints. Prints the longest gap between two
 acknowledged writes per step, excluding any time in which the harness itself was paused, and reads the members'
 logs: joint changes are entered and left, never two at once. Then a leader is killed between enter and leave, and the next
-one leaves.
-
-  --server NAME   ${SERVER_HELP}
-  --gap-ms N      the target for the longest gap (default 1000; only checked for Kvorum)
-  --kills N       leaders killed between enter and leave (default 3)
-  --only PART     "steps", "replaces" (the steps from the second 1 → 3 on) or "kills"
-  --keep          keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    server: { type: "string", default: "kvorum" },
-    "gap-ms": { type: "string", default: "1000" },
-    kills: { type: "string", default: "3" },
-    only: { type: "string" },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+one leaves.`,
+)
+  .addOption(serverOption())
+  .option("--gap-ms <n>", "the target for the longest gap (only checked for Kvorum)", parseNumber, 1000)
+  .option("--kills <n>", "leaders killed between enter and leave", parseNumber, 3)
+  .option("--only <part>", '"steps", "replaces" (the steps from the second 1 → 3 on) or "kills"')
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 /** How long a write may hang at one endpoint before the client tries the next. */
 const ATTEMPT_TIMEOUT_MS = 250;
@@ -196,7 +182,7 @@ class Steps {
     await sleep(AFTER_STEP_MS);
     const gapMs = this.#load.takeLongestGapMs();
     const text = `${name}: longest gap ${gapMs.toFixed(0)} ms, took ${(tookMs / 1000).toFixed(1)} s`;
-    if (binary.isKvorum) verdicts.checkFigure(gapMs <= Number(values["gap-ms"]), text);
+    if (binary.isKvorum) verdicts.checkFigure(gapMs <= values.gapMs, text);
     else verdicts.report(text);
   }
 }
@@ -204,6 +190,6 @@ class Steps {
 await verdicts.conclude(async () => {
   if (values.only !== "kills") await testChangesUnderLoad();
   if (values.only === "steps" || values.only === "replaces") return;
-  if (binary.isKvorum) await killBetweenEnterAndLeave(binary, Number(values.kills), verdicts, values.keep);
+  if (binary.isKvorum) await killBetweenEnterAndLeave(binary, values.kills, verdicts, values.keep);
   else console.log("real etcd has no joint changes: no leader is killed between enter and leave");
 });

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../server/proto/gen/rpc_pb.js";
@@ -8,32 +7,21 @@ import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { bytes } from "../support/clients/etcd-client.ts";
 import { MemoryCgroup } from "../support/processes/memory-cgroup.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { parseNumber, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 
-const HELP = `npm run suite -- memory-limit [options]
-
-Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, takes a snapshot, lists, compacts
+const values = suiteCommand(
+  "memory-limit",
+  `Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, takes a snapshot, lists, compacts
 and defragments. It deletes all keys in the largest ranges that the member accepts, compacts, and writes again. Last, it restarts a
-member that random keys have nearly filled, which must stay writable. The kernel must never kill a member. Needs root and cgroup v1.
-
-  --mib N        the memory limit (default 256)
-  --key-bytes N  the length of a key (default 45)
-  --leases       attach each 100 keys to a lease
-`;
-
-const { values } = parseArgs({
-  options: {
-    mib: { type: "string", default: "256" },
-    "key-bytes": { type: "string", default: "45" },
-    leases: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+member that random keys have nearly filled, which must stay writable. The kernel must never kill a member. Needs root and cgroup v1.`,
+)
+  .option("--mib <n>", "the memory limit", parseNumber, 256)
+  .option("--key-bytes <n>", "the length of a key", parseNumber, 45)
+  .option("--leases", "attach each 100 keys to a lease", false)
+  .parse()
+  .opts();
 
 const SMALLEST_MIB = 128;
 const KEYS_PER_TXN = 100;
@@ -44,8 +32,8 @@ const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
-  await withMember(Number(values.mib), recoverFromNoSpace);
-  await withMember(Number(values.mib), restartNearTheLimit);
+  await withMember(values.mib, recoverFromNoSpace);
+  await withMember(values.mib, restartNearTheLimit);
 });
 
 async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
@@ -59,7 +47,7 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
   await checkStillRunning(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
 
   await member.stop();
-  if (Number(values.mib) >= 2 * SMALLEST_MIB) await checkStartWithTooLittleMemory(member.dataDir);
+  if (values.mib >= 2 * SMALLEST_MIB) await checkStartWithTooLittleMemory(member.dataDir);
   await restart(member);
   verdicts.check(
     (await indexMemoryMetric(member, "alarm")) === 1,
@@ -167,7 +155,7 @@ function numberedKey(n: number): Uint8Array {
   return bytes(
     String(n)
       .padStart(9, "0")
-      .padEnd(Number(values["key-bytes"]), hash("md5", String(n))),
+      .padEnd(values.keyBytes, hash("md5", String(n))),
   );
 }
 

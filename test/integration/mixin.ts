@@ -2,38 +2,27 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { goModuleSource } from "../../tools/programs/go-binaries.ts";
 import { mixinBinaries } from "../../tools/programs/mixin-binaries.ts";
 import { Client } from "../../server/client/client.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { bytes } from "../support/clients/etcd-client.ts";
 import { Prometheus, promtoolError, selectorsOf } from "../support/metrics/prometheus.ts";
-import { SERVER_HELP, serverBinary } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { JOB, Mixin } from "./mixin/mixin-rules.ts";
 
-const HELP = `node test/integration/mixin.ts [options]
-
-Renders etcd's alerts and dashboards (contrib/mixin), has promtool check the rules, runs three members with traffic, of which
+const values = suiteCommand(
+  "mixin",
+  `Renders etcd's alerts and dashboards (contrib/mixin), has promtool check the rules, runs three members with traffic, of which
 one is down for a while, and a Prometheus that scrapes them. Then every alert has been evaluated without an error, every
-selector of alerts and dashboards finds a series (so that thresholds do not count), and every query of the dashboards does.
-
-  --seconds N     duration of the traffic (default 60)
-  --server NAME   ${SERVER_HELP}
-`;
-
-const { values } = parseArgs({
-  options: {
-    seconds: { type: "string", default: "60" },
-    server: { type: "string", default: "kvorum" },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+selector of alerts and dashboards finds a series (so that thresholds do not count), and every query of the dashboards does.`,
+)
+  .option("--seconds <n>", "duration of the traffic", parseNumber, 60)
+  .addOption(serverOption())
+  .parse()
+  .opts();
 
 /** The newest release of this series of etcd's root module on the Go module proxy. It contains the mixin. */
 const ETCD_MODULE = "go.etcd.io/etcd/v3@v3.6.8";
@@ -66,7 +55,7 @@ async function checkMixin(): Promise<void> {
     const targets = cluster.endpoints.map((url) => new URL(url).host);
     const jobs = [{ job_name: JOB, static_configs: [{ targets }] }];
     prometheus = await Prometheus.start({ binaries, folder, rules, jobs });
-    await generateTraffic(cluster, Number(values.seconds) * 1000);
+    await generateTraffic(cluster, values.seconds * 1000);
     await checkQueries(prometheus, mixin);
   } finally {
     prometheus?.stop();

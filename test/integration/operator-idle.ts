@@ -1,45 +1,35 @@
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import type { FakeCall } from "../support/fake-kube/fake-kube.ts";
 import { etcdCluster, PLAIN } from "../support/operator/operator-objects.ts";
 import { mebibytes, processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
+import { parseNumber, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 import { SimulatedKubernetes } from "./simulated-kubernetes.ts";
 
-const HELP = `node test/integration/operator-idle.ts [options]
-
-Measures the cost of an idle operator. A real operator process manages many three-member clusters. It bootstraps
+const values = suiteCommand(
+  "operator-idle",
+  `Measures the cost of an idle operator. A real operator process manages many three-member clusters. It bootstraps
 them on an API server in memory, with pods and members that are simulated behind real sockets, and is then left alone. Prints
-API calls and calls to members a minute, CPU and memory; the API server must not be written to. Build first (npm run build).
+API calls and calls to members a minute, CPU and memory; the API server must not be written to. Build first (npm run build).`,
+)
+  .option("--clusters <n>", "clusters of three members", parseNumber, 50)
+  .option("--plain", "clusters without TLS", false)
+  .option("--seconds <n>", "duration of the measurement", parseNumber, 130)
+  .option(
+    "--built <folder>",
+    'the build to run; "source": the sources as they are, which costs memory',
+    join(repositoryRoot, "dist"),
+  )
+  .option("--flags <flags>", "Node's flags, with commas between", OPERATOR_NODE_FLAGS.join(","))
+  .parse()
+  .opts();
 
-  --clusters N    (default 50)
-  --plain         clusters without TLS
-  --seconds N     duration of the measurement (default 130)
-  --built FOLDER  the build to run (default dist); "source": the sources as they are, which costs memory
-  --flags FLAGS   Node's flags, with commas between (default those of dist/bin/kvorum-operator)
-`;
-
-const { values } = parseArgs({
-  options: {
-    clusters: { type: "string", default: "50" },
-    seconds: { type: "string", default: "130" },
-    built: { type: "string", default: join(repositoryRoot, "dist") },
-    flags: { type: "string", default: OPERATOR_NODE_FLAGS.join(",") },
-    plain: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
-const clusters = Number(values.clusters);
-const seconds = Number(values.seconds);
+const { clusters, seconds } = values;
 const BOOTSTRAP_TIMEOUT_MS = 600_000;
 /**
  * The wait before the measurement, so that late Events, such as the last update of an Event series, have been written.

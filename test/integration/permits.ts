@@ -1,7 +1,6 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { hexId } from "../../server/base/ids.ts";
 import type { MemberStep } from "../../server/main/pod/member-run.ts";
 import type { IdentityResponse } from "../../server/main/pod/phase.ts";
@@ -13,32 +12,21 @@ import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { kvorumTool } from "../support/members/kvorum-tool.ts";
 import { PermitSigner, type PermitFields } from "../support/operator/permit-signer.ts";
 import { kvorumCommand, Pod, type PodCluster } from "../support/operator/pod.ts";
+import { keepOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 
-const HELP = `node test/integration/permits.ts [options]
-
-Runs "kvorum member" processes on loopback as pods, with a hand-driven operator. A seed bootstraps, two members join, disks are
+const values = suiteCommand(
+  "permits",
+  `Runs "kvorum member" processes on loopback as pods, with a hand-driven operator. A seed bootstraps, two members join, disks are
 lost, wiped, swapped and restored, permits are replayed and forged, members are removed, quorum is lost, and processes die
-by kill -9 between any two steps of a start. There is never a second cluster, and never an old ID on an empty disk.
-
-  --server NAME   kvorum (dist/bin/kvorum, the default), source (unbuilt), or a path
-  --only PART     "life", "kills" or "restore"
-  --keep          keep data and logs
-`;
-
-const { values } = parseArgs({
-  options: {
-    server: { type: "string", default: "kvorum" },
-    only: { type: "string" },
-    keep: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
+by kill -9 between any two steps of a start. There is never a second cluster, and never an old ID on an empty disk.`,
+)
+  .option("--server <name>", "kvorum (dist/bin/kvorum, the default), source (unbuilt), or a path", "kvorum")
+  .option("--only <part>", '"life", "kills" or "restore"')
+  .addOption(keepOption())
+  .parse()
+  .opts();
 
 const KEYS = 300;
 const STARTUP_STEPS: readonly MemberStep[] = ["permit-accepted", "granted", "log-written", "started"];

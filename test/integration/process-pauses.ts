@@ -4,27 +4,27 @@ import { Client } from "../../server/client/client.ts";
 import { watchChanges } from "../../server/client/watch-changes.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { bytes } from "../support/clients/etcd-client.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, seedOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { LeaseOwner } from "./process-pauses/lease-owner.ts";
 import { LockRecord, contendForLock } from "./process-pauses/lock-contender.ts";
 
-const HELP = `npm run suite -- standstills [options]
-
-Pauses members of a three-member cluster for 0.5 to 10 s at random (SIGSTOP), like a paused machine or a long garbage collection, while
+const values = suiteCommand(
+  "standstills",
+  `Pauses members of a three-member cluster for 0.5 to 10 s at random (SIGSTOP), like a paused machine or a long garbage collection, while
 writes, leases, locks and watches continue. No acknowledged write may be lost, no renewed lease expire, no lock be held twice, and
-every watch must deliver every write.
-
-  --seconds N     duration of the run (default 300)
-  --seed N        selects which members are paused and when (default: KVORUM_SEED, or 1)
-  --server NAME   ${SERVER_HELP}
-  --keep          keep data and logs
-`;
-
-const { values, binary } = harnessArguments(HELP, { seconds: { type: "string", default: "300" } });
+every watch must deliver every write.`,
+)
+  .option("--seconds <n>", "duration of the run", parseNumber, 300)
+  .addOption(seedOption("selects which members are paused and when"))
+  .addOption(serverOption())
+  .addOption(keepOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const MIN_PAUSE_MS = 500;
 const MAX_PAUSE_MS = 10_000;
@@ -32,7 +32,7 @@ const RECOVERY_TIMEOUT_MS = 60_000;
 const LEASE_TTLS_MS = [4000, 5000, 8000, 15_000];
 const PREFIX = "standstill";
 const verdicts = new Verdicts();
-await verdicts.conclude(() => testProcessPauses(Number(values.seconds), Number(values.seed)));
+await verdicts.conclude(() => testProcessPauses(values.seconds, values.seed));
 
 async function testProcessPauses(seconds: number, seed: number): Promise<void> {
   console.log(`${binary.name}: ${String(seconds)} s of process pauses, --seed ${String(seed)}`);

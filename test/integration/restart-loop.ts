@@ -2,31 +2,28 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../server/base/prng.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
-import { harnessArguments } from "../support/harness/harness-arguments.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { HoldingProxy } from "../support/network/holding-proxy.ts";
-import { SERVER_HELP } from "../support/members/server-binary.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
+import { keepOption, parseNumber, seedOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 
-const HELP = `node test/integration/restart-loop.ts [options]
-
-Three members with TLS between them and a log so short that a restarted member needs a snapshot. One is killed with -9 and
+const values = suiteCommand(
+  "restart-loop",
+  `Three members with TLS between them and a log so short that a restarted member needs a snapshot. One is killed with -9 and
 restarted at once, over and over, under writes. Each peer port is behind a proxy like that of etcd's robustness suite, which
-tolerates 16 connections to a member that is down. Each member must be ready again within 20 s, and no restart may see more.
-
-  --kills N       total number of kills (default 100)
-  --rate N        writes per second (default 300)
-  --seed N        selects which members are killed and when (default: KVORUM_SEED, or 1)
-  --server NAME   ${SERVER_HELP}
-  --keep          keep data and logs
-`;
-
-const { values, binary } = harnessArguments(HELP, {
-  kills: { type: "string", default: "100" },
-  rate: { type: "string", default: "300" },
-});
+tolerates 16 connections to a member that is down. Each member must be ready again within 20 s, and no restart may see more.`,
+)
+  .option("--kills <n>", "total number of kills", parseNumber, 100)
+  .option("--rate <n>", "writes per second", parseNumber, 300)
+  .addOption(seedOption("selects which members are killed and when"))
+  .addOption(serverOption())
+  .addOption(keepOption())
+  .parse()
+  .opts();
+const binary = serverBinary(values.server);
 
 const MEMBERS = 3;
 /** The pause between kill and restart that etcd's robustness suite uses. */
@@ -45,7 +42,7 @@ const FLAGS = [
 ];
 
 const verdicts = new Verdicts();
-await verdicts.conclude(() => restartLoop(Number(values.kills), Number(values.rate), Number(values.seed)));
+await verdicts.conclude(() => restartLoop(values.kills, values.rate, values.seed));
 
 async function restartLoop(kills: number, perSecond: number, seed: number): Promise<void> {
   console.log(`${binary.name}: ${String(kills)} kills under ${String(perSecond)} writes/s, --seed ${String(seed)}`);

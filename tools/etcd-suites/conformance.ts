@@ -12,7 +12,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { Option } from "commander";
+import { suiteCommand } from "../../test/support/harness/suite-command.ts";
+import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { cacheFolder } from "../cache-folder.ts";
 import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
@@ -32,35 +34,23 @@ import { writeAsEtcd36 } from "./suite-server.ts";
 const SUITES = ["common", "e2e", "common-3.7", "e2e-3.7"] as const;
 type Suite = (typeof SUITES)[number];
 
-const { values: options } = parseArgs({
-  options: {
-    suite: { type: "string", default: "common" },
-    run: { type: "string", default: "." },
-    record: { type: "boolean", default: false },
-    bin: { type: "string", default: join(repositoryRoot, "dist/bin") },
-    help: { type: "boolean", default: false },
-  },
-});
-const selectedSuite = SUITES.find((name) => name === options.suite);
+const options = suiteCommand(
+  "conformance",
+  "Runs one of etcd's suites, and compares the results with test/conformance/etcd-SUITE.txt.",
+)
+  .addOption(new Option("--suite <name>", "the suite").choices(SUITES).default("common"))
+  .option("--run <regex>", "only the tests that match; the results are then not compared with the list", ".")
+  .option("--bin <folder>", "the folder of the etcd to test", join(repositoryRoot, "dist/bin"))
+  .option("--record", "write the list of the cases that passed, unless one failed or was skipped without a reason")
+  .parse()
+  .opts<{ suite: Suite; run: string; bin: string; record?: true }>();
 
-if (options.help) {
-  console.log(`npm run suite -- conformance [--suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
+const verdicts = new Verdicts();
+await verdicts.conclude(() => run(options.suite));
 
-Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
---run     only the tests that match; the results are then not compared with the list
---record  writes the list of the cases that passed, unless one has failed or was skipped without a listed reason`);
-} else if (selectedSuite === undefined) {
-  console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
-  process.exitCode = 2;
-} else {
-  process.exitCode = run(selectedSuite);
-}
-
-function run(suite: Suite): number {
-  if (!existsSync(join(options.bin, "etcd"))) {
-    console.error(`no ${join(options.bin, "etcd")}: run "npm run build" first`);
-    return 2;
-  }
+function run(suite: Suite): void {
+  if (!existsSync(join(options.bin, "etcd")))
+    throw new Error(`no ${join(options.bin, "etcd")}: run "npm run build" first`);
   const skipped = skipList(`${suite}-skip`);
   const folder = createBinFolder(suite);
   const workFolder = join(cacheFolder(), "etcd-suite");
@@ -80,9 +70,9 @@ function run(suite: Suite): number {
   });
   rmSync(folder, { recursive: true });
   // The suite could not run, so the log may be from an earlier run.
-  if (status === 2) return 2;
+  if (status === 2) throw new Error("the suite could not run: see the output above");
   for (const { pattern, reason } of skipped) console.log(`left out ${pattern}: ${reason}`);
-  return checkOutcomes(suite, parseSuiteOutcomes(readFileSync(log, "utf8")));
+  checkOutcomes(suite, parseSuiteOutcomes(readFileSync(log, "utf8")));
 }
 
 function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] {
@@ -123,29 +113,24 @@ function prepareE2eSources(workFolder: string): void {
   }
 }
 
-function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): number {
+function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): void {
   const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
   const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
   // A failed case leaks goroutines, which makes the suite skip most of the later cases.
   const unexplained = skipsWithoutReason({ leaves }, skipList(`${suite}-self-skip`));
-  if (options.record && failed.length + unexplained.length > 0) {
-    console.log(
+  if (options.record && failed.length + unexplained.length > 0)
+    throw new Error(
       `the list was not updated, because these cases did not pass: ${[...failed, ...unexplained].join(", ")}`,
     );
-    return 1;
-  }
   if (options.record) writeFileSync(list, `${passed.join("\n")}\n`);
   const expected =
     options.run === "."
       ? readFileSync(list, "utf8").trim().split("\n")
       : [...leaves.keys()].filter((name) => leaves.get(name) !== "skip");
-  const notPassed = expected.filter((name) => leaves.get(name) !== "pass");
-  for (const name of notPassed) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
+  for (const name of expected) verdicts.check(leaves.get(name) === "pass", `${name}: ${leaves.get(name) ?? "missing"}`);
   const isUnlisted = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
   for (const name of leaves.keys()) if (isUnlisted(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
   for (const name of unexplained)
-    console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt lists no reason for this skip`);
-  console.log(`${String(expected.length - notPassed.length)} passed, ${String(notPassed.length)} failed`);
-  return notPassed.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
+    verdicts.check(false, `${name}: etcd-${suite}-self-skip.txt lists no reason for this skip`);
 }

@@ -1,8 +1,10 @@
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
+import { Verdicts } from "../../test/support/harness/verdicts.ts";
+import { serverBinary } from "../../test/support/members/server-binary.ts";
 import { cacheFolder } from "../cache-folder.ts";
 import { etcdBinaries } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
@@ -23,28 +25,22 @@ const MAX_RETRIES = 4;
 const TOO_SLOW_PATTERN =
   /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
 
-const { values: options } = parseArgs({
-  options: {
-    rounds: { type: "string", default: "3" },
-    run: { type: "string", default: "TestRobustnessExploratory" },
-    help: { type: "boolean", default: false },
-  },
-});
+const ALL_SCENARIOS = "TestRobustnessExploratory";
 
-if (options.help) {
-  console.log(`npm run suite -- robustness [--rounds N] [--run REGEX]
+const options = suiteCommand(
+  "robustness",
+  `Runs the ${String(SCENARIO_COUNT)} scenarios of etcd's robustness suite against dist/bin/etcd.`,
+)
+  .option("--rounds <n>", "runs of each scenario", parseNumber, 3)
+  .option("--run <regex>", "only the tests that match", ALL_SCENARIOS)
+  .parse()
+  .opts<{ rounds: number; run: string }>();
 
-Runs the ${String(SCENARIO_COUNT)} scenarios of etcd's robustness suite N times (default 3) against dist/bin/etcd.`);
-} else {
-  process.exitCode = run();
-}
+const verdicts = new Verdicts();
+await verdicts.conclude(run);
 
-function run(): number {
-  const etcd = join(repositoryRoot, "dist/bin/etcd");
-  if (!existsSync(etcd)) {
-    console.error(`no ${etcd}: run "npm run build" first`);
-    return 2;
-  }
+function run(): void {
+  const [etcd] = serverBinary("kvorum").command;
   const folder = mkdtempSync(join(tmpdir(), "kvorum-robustness-"));
   writeAsEtcd36(join(folder, "etcd"), etcd);
   for (const name of ["etcdctl", "etcdutl"]) symlinkSync(join(etcdBinaries(), name), join(folder, name));
@@ -60,15 +56,13 @@ function run(): number {
     });
     return parseScenarios(readFileSync(join(workFolder, "last.log"), "utf8"));
   };
-  const all = suite(options.rounds, options.run).map((scenario) =>
+  const all = suite(String(options.rounds), options.run).map((scenario) =>
     retryWhileTooSlow(scenario, (name) => suite("1", name)[0]),
   );
-  const passed = all.filter(({ verdict }) => verdict === "passed").length;
-  const expectedCount =
-    options.run === "TestRobustnessExploratory" ? SCENARIO_COUNT * Number(options.rounds) : all.length;
-  const failed = Math.max(all.length - passed, expectedCount - passed);
-  console.log(`${String(passed)} passed, ${String(failed)} failed`);
-  return failed === 0 && passed > 0 ? 0 : 1;
+  for (const { name, verdict } of all) verdicts.check(verdict === "passed", `${name}: ${verdict}`);
+  const expectedCount = options.run === ALL_SCENARIOS ? SCENARIO_COUNT * options.rounds : all.length;
+  for (let index = all.length; index < expectedCount; index++)
+    verdicts.check(false, `scenario ${String(index + 1)} of ${String(expectedCount)} gave a result`);
 }
 
 /** One scenario of a run. Other load on the machine can make it too slow for the suite to give a result. */

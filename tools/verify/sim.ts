@@ -1,43 +1,34 @@
-import { parseArgs } from "node:util";
 import { ClusterSimulation, type SimulationStats } from "../../test/simulation/cluster/cluster-simulation.ts";
+import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
+import { Verdicts } from "../../test/support/harness/verdicts.ts";
 
 /**
  * `npm run suite -- sim`: simulates whole clusters in one process, in virtual time. While clients write, read and
  * watch, members crash at arbitrary disk calls, lose unsynced data, and are partitioned and replaced. Checkers then
  * verify the history.
  */
-const HELP = `npm run suite -- sim [options]
+const values = suiteCommand(
+  "sim",
+  `Simulates clusters with crashes, power cuts, partitions and changes of membership. A run is deterministic: the same seed
+gives the same events. Exits with 1 at the first seed that violates an invariant.`,
+)
+  .option("--seeds <n>", "how many seeds (default 100)", parseNumber)
+  .option("--seed <s>", "the first one (default 1); with --seeds 1 only this one", parseNumber)
+  .option("--length <ms>", "how long faults are injected, in virtual time", parseNumber, 30_000)
+  .option("--trace", "print what the members log", false)
+  .option("--details", "print a count for each kind of event", false)
+  .parse()
+  .opts<{ seeds?: number; seed?: number; length: number; trace: boolean; details: boolean }>();
 
-Simulates clusters with crashes, power cuts, partitions and changes of membership. A run is deterministic: the same seed
-gives the same events. Exits with 1 at the first seed that violates an invariant.
-
-  --seeds N     how many seeds (default 100)
-  --seed S      the first one (default 1); with --seeds 1 only this one
-  --length MS   how long faults are injected, in virtual time (default 30000)
-  --trace       print what the members log
-  --details     print a count for each kind of event
-  --help        this text
-`;
 const PROGRESS_SEEDS = 50;
 
-const { values } = parseArgs({
-  options: {
-    seeds: { type: "string" },
-    seed: { type: "string" },
-    length: { type: "string", default: "30000" },
-    trace: { type: "boolean", default: false },
-    details: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
+const verdicts = new Verdicts();
+await verdicts.conclude(run);
 
-if (values.help) process.stdout.write(HELP);
-else process.exitCode = await run();
-
-async function run(): Promise<number> {
-  const first = Number(values.seed ?? 1);
-  const seeds = Number(values.seeds ?? (values.seed === undefined ? 100 : 1));
-  const lengthMs = Number(values.length);
+async function run(): Promise<void> {
+  const first = values.seed ?? 1;
+  const seeds = values.seeds ?? (values.seed === undefined ? 100 : 1);
+  const lengthMs = values.length;
   const startMs = performance.now();
   const all: SimulationStats[] = [];
   for (let seed = first; seed < first + seeds; seed++) {
@@ -47,23 +38,26 @@ async function run(): Promise<number> {
     } catch (error) {
       console.error(`seed ${String(seed)}:`, error);
       console.error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
-      return 1;
+      break;
     }
     if (all.length % PROGRESS_SEEDS === 0 && all.length < seeds)
       console.log(`${String(all.length)} of ${String(seeds)} seeds have no violation`);
   }
   report(all, (performance.now() - startMs) / 1000);
-  return 0;
+  verdicts.check(
+    seeds > 0 && all.length === seeds,
+    `${String(all.length)} of ${String(seeds)} seeds have no violation`,
+  );
 }
 
 function report(all: readonly SimulationStats[], seconds: number): void {
   const sum = (figure: (figures: SimulationStats) => number): number =>
     all.reduce((total, figures) => total + figure(figures), 0);
-  console.log(
+  verdicts.report(
     `${String(all.length)} seeds in ${seconds.toFixed(1)} s: ${String(sum((stats) => stats.operations))} completed operations, ` +
       `${String(sum((stats) => stats.watched))} watched revisions, ${String(sum((stats) => stats.faults))} faults, ` +
       `${String(sum((stats) => stats.starts))} starts, ${String(sum((stats) => stats.snapshots))} snapshots installed, ` +
-      `${String(sum((stats) => stats.configurations))} configurations (${String(sum((stats) => stats.joint))} joint), no violation`,
+      `${String(sum((stats) => stats.configurations))} configurations (${String(sum((stats) => stats.joint))} joint)`,
   );
   if (!values.details) return;
   const names = new Set(all.flatMap(({ details }) => Object.keys(details)));

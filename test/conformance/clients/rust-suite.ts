@@ -2,6 +2,7 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
@@ -15,7 +16,7 @@ const RUST_FOLDER = join(import.meta.dirname, "rust");
  * clients' own tests, only these ship with the package and need nothing but an endpoint. The crate marks two of them as
  * ignored: they enable auth and add members that never start.
  */
-export async function runRustSuite(binary: ServerBinary, cache: string): Promise<{ passed: number; failed: number }> {
+export async function runRustSuite(binary: ServerBinary, cache: string, verdicts: Verdicts): Promise<void> {
   if (await isServing()) throw new Error(`${CLIENT_URL} is in use, and the Rust crate's tests cannot use another port`);
   const dataDir = mkdtempSync(join(tmpdir(), "kvorum-rust-suite-"));
   const [program, ...args] = binary.command;
@@ -23,7 +24,7 @@ export async function runRustSuite(binary: ServerBinary, cache: string): Promise
   const exited = new Promise((resolve) => member.once("exit", resolve));
   try {
     await waitUntil("the member is healthy", async () => ((await isServing()) ? true : undefined));
-    return reportResults(runTests(cache));
+    checkResults(runTests(cache), verdicts);
   } finally {
     member.kill("SIGTERM");
     await exited;
@@ -89,14 +90,12 @@ function crateFolder(): string {
   return dirname(crate.manifest_path);
 }
 
-function reportResults(text: string): { passed: number; failed: number } {
+function checkResults(text: string, verdicts: Verdicts): void {
   const lines = [...text.matchAll(/^test (\S+) \.\.\. (ok|FAILED|ignored)/gm)];
+  if (lines.length === 0) throw new Error("etcd-client's own tests printed no result, so their build has failed");
   for (const [, name = "", outcome] of lines) {
-    const label = outcome === "ok" ? "ok  " : outcome === "ignored" ? "none" : "FAIL";
-    console.log(`${label} rust (etcd-client's own tests): ${name}`);
+    const description = `rust (etcd-client's own tests): ${name}`;
+    if (outcome === "ignored") verdicts.report(`${description} is ignored`);
+    else verdicts.check(outcome === "ok", description);
   }
-  const passed = lines.filter(([, , outcome]) => outcome === "ok").length;
-  const failed = lines.filter(([, , outcome]) => outcome === "FAILED").length;
-  // If there are no result lines, the build failed.
-  return { passed, failed: lines.length === 0 ? 1 : failed };
 }
