@@ -8,7 +8,7 @@ import { KubeReader } from "./harness/kube-reader.ts";
 import { OperatorDeployment } from "./harness/operator-deployment.ts";
 import type { Scenario } from "./harness/scenario.ts";
 import { TestCase, type TestEnvironment } from "./harness/test-case.ts";
-import { ALL_SCENARIOS, MAIN_SCENARIOS } from "./scenarios.ts";
+import { loadScenarios, MAIN_IDS } from "./scenarios.ts";
 
 const values = suiteCommand(
   "e2e",
@@ -16,7 +16,7 @@ const values = suiteCommand(
 while a background observer writes, watches and polls the members, and checks the invariants I1 to I7 at the end.
 Kubernetes is shut down afterward, unless it was already running.`,
 )
-  .option("--all", `every scenario; otherwise the main ones (${MAIN_SCENARIOS.map(({ id }) => id).join(", ")})`, false)
+  .option("--all", `every scenario; otherwise the main ones (${MAIN_IDS.join(", ")})`, false)
   .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier: string[] = []) => [
     ...earlier,
     ...ids.split(","),
@@ -30,8 +30,9 @@ Kubernetes is shut down afterward, unless it was already running.`,
   .parse()
   .opts();
 
+const scenarios = await loadScenarios();
 if (values.list) {
-  console.log(ALL_SCENARIOS.map(({ id, title }) => `${id.padEnd(17)} ${title}`).join("\n"));
+  for (const [id, { title }] of scenarios) console.log(`${id.padEnd(21)} ${title}`);
   process.exit(0);
 }
 
@@ -42,21 +43,22 @@ await verdicts.conclude(async () => {
   const selected = selectScenarios();
   const environment = await prepare().catch((error: unknown) => {
     // Scenarios that could not run count as failed.
-    for (const { id, title } of selected) verdicts.check(false, `${id}: ${title} did not run`);
+    for (const [id, { title }] of selected) verdicts.check(false, `${id}: ${title} did not run`);
     throw error;
   });
-  for (const scenario of selected) await verdicts.part(scenario.id, (part) => runScenario(environment, scenario, part));
+  for (const [id, scenario] of selected)
+    await verdicts.part(id, (part) => runScenario(environment, id, scenario, part));
   environment.reader.close();
   if (!wasClusterRunning && !values.keep) await down();
 });
 
-function selectScenarios(): readonly Scenario[] {
+function selectScenarios(): readonly (readonly [id: string, scenario: Scenario])[] {
   const ids = (values.scenario ?? []).filter((id) => id !== "");
-  if (ids.length === 0) return values.all ? ALL_SCENARIOS : MAIN_SCENARIOS;
-  return ids.map((id) => {
-    const scenario = ALL_SCENARIOS.find((candidate) => candidate.id === id);
+  if (ids.length === 0 && values.all) return [...scenarios];
+  return (ids.length > 0 ? ids : MAIN_IDS).map((id) => {
+    const scenario = scenarios.get(id);
     if (!scenario) throw new Error(`there is no scenario ${id}: see --list`);
-    return scenario;
+    return [id, scenario];
   });
 }
 
@@ -79,7 +81,8 @@ async function install(operator: OperatorDeployment): Promise<string> {
 
 async function runScenario(
   environment: TestEnvironment,
-  { id, title, needsS3 = false, run }: Scenario,
+  id: string,
+  { title, needsS3 = false, run }: Scenario,
   part: Verdicts,
 ): Promise<void> {
   console.log(`\n${id}: ${title}`);

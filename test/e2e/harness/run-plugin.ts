@@ -24,3 +24,11 @@ export function runPlugin(test, [command, ...args], { input = "", env = {} } = {
     child.stdin.end(input);
   });
 }
+
+export const etcdctlAsRoot = (test, cluster, ...args) =>
+  runPlugin(test, ["etcdctl", cluster, "--as-root", "--", ...args]);
+
+export async function checkPluginSucceeds(test, args, expected, options) {
+  const { code, stdout, text } = await runPlugin(test, args, options);
+  test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
+}

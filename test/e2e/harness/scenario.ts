@@ -2,8 +2,6 @@ import type { TestCase } from "./test-case.ts";
 
 /** An end-to-end test: a user's actions on a cluster, and the checks of their results. */
 export interface Scenario {
-  /** The name that selects it with `--scenario`. */
-  readonly id: string;
   readonly title: string;
   /** Whether it needs an S3 server in its namespace. */
   readonly needsS3?: boolean;

@@ -11,8 +11,7 @@ const RECOVERY_LIMIT_MS = 120_000;
 /**
  * The API server is killed and restarted a minute later. The members are unaffected, and the operator resumes its work.
  */
-export const apiServerDown: Scenario = {
-  id: "api-server-down",
+export const scenario: Scenario = {
   title: "the API server is down for 60 s under writes",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

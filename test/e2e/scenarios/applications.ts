@@ -20,8 +20,7 @@ const RESTRICTED_SECURITY_CONTEXT = {
  * Runs etcd's own clients in pods that are configured only by a mounted Secret. They first use the cluster's connection
  * Secret, and then an EtcdUser's Secret with authentication enabled.
  */
-export const applications: Scenario = {
-  id: "applications",
+export const scenario: Scenario = {
   title: "etcdctl and the Go client connect with a mounted Secret",
   run: async (test) => {
     etcdctlBinary();

@@ -3,8 +3,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A nonexistent image stalls the rollout at the first pod. Reverting to the previous image repairs the cluster. */
-export const badImage: Scenario = {
-  id: "bad-image",
+export const scenario: Scenario = {
   title: "roll out an image that does not exist, and revert it",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

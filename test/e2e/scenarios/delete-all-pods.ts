@@ -1,8 +1,7 @@
 import type { Scenario } from "../harness/scenario.ts";
 
 /** All pods are deleted at once. The members must restart with the same IDs and volumes. */
-export const deleteAllPods: Scenario = {
-  id: "delete-all-pods",
+export const scenario: Scenario = {
   title: "delete all three pods at once",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -5,8 +5,7 @@ import type { TestCase } from "../harness/test-case.ts";
 const DELETION_TIMEOUT_MS = 180_000;
 
 /** Deletes one cluster with each deletion policy. */
-export const deleteCluster: Scenario = {
-  id: "delete-cluster",
+export const scenario: Scenario = {
   title: "delete clusters with the policies Retain, Delete and SnapshotThenDelete",
   needsS3: true,
   run: async (test) => {

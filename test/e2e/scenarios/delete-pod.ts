@@ -1,8 +1,7 @@
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A deleted pod is re-created and rejoins with the same member ID. */
-export const deletePod: Scenario = {
-  id: "delete-pod",
+export const scenario: Scenario = {
   title: "delete a pod",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

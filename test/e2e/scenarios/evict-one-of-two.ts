@@ -3,8 +3,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** Evicts pods as a node drain does. In a two-member cluster, the members can be evicted one at a time. */
-export const evictOneOfTwo: Scenario = {
-  id: "evict-one-of-two",
+export const scenario: Scenario = {
   title: "evict both members of a two-member cluster, one at a time",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 2 });

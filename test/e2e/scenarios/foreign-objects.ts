@@ -9,8 +9,7 @@ const IDENTITY_OUTPUT =
  * An application already has a ServiceAccount `shop` and a Service `shop-client` when a user creates the EtcdCluster
  * `shop`. The operator must report the conflict and leave the application's objects unchanged.
  */
-export const foreignObjects: Scenario = {
-  id: "foreign-objects",
+export const scenario: Scenario = {
   title: "create and delete a cluster whose object names conflict with an application's",
   run: async (test) => {
     await test.apply({ apiVersion: "v1", kind: "ServiceAccount", metadata: { name: "shop" } });

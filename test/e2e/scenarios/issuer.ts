@@ -8,8 +8,7 @@ import type { TestCase } from "../harness/test-case.ts";
 const WAIT_OPTIONS = { timeoutMs: 90_000, everyMs: 500 } as const;
 
 /** A cluster is created under a company root CA that cert-manager manages, and then switches to another issuer. */
-export const issuer: Scenario = {
-  id: "issuer",
+export const scenario: Scenario = {
   title: "a cert-manager issuer signs the cluster's CA",
   run: (test) => withCertManager(() => run(test)),
 };

@@ -4,8 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 const MIN_BACKUPS_TAKEN = 4;
 
-export const keepLast: Scenario = {
-  id: "keep-last",
+export const scenario: Scenario = {
   title: "a schedule that runs every minute keeps its last two backups",
   needsS3: true,
   run: async (test) => {

@@ -3,8 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 const MAX_WRITE_GAP_MS = 1000;
 
 /** A scale-down removes the member that is currently the leader. */
-export const leaderLeaves: Scenario = {
-  id: "leader-leaves",
+export const scenario: Scenario = {
   title: "scale from 3 members to 1 while the last member is the leader",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 100 });

@@ -3,8 +3,7 @@ import { votingMembers } from "../observer/observation.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A pod and its claim are deleted: the member is replaced in place. */
-export const loseDisk: Scenario = {
-  id: "lose-disk",
+export const scenario: Scenario = {
   title: "delete a pod and its claim",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -9,8 +9,7 @@ const QUOTA_BYTES = 2 * 1024 * 1024;
  * Three members reach their quota, and a user follows the NoSpace runbook. The user's etcdctl connects to only one
  * member, as it would through the Service.
  */
-export const noSpace: Scenario = {
-  id: "no-space",
+export const scenario: Scenario = {
   title: "the NoSpace runbook frees space on all three members",
   run: async (test) => {
     const spec = {

@@ -1,8 +1,7 @@
 import type { Scenario } from "../harness/scenario.ts";
 
 /** After a single edit, six members join one at a time. */
-export const oneToSeven: Scenario = {
-  id: "one-to-seven",
+export const scenario: Scenario = {
   title: "scale from 1 member to 7 in one edit",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });

@@ -22,8 +22,7 @@ const OWNED_KINDS = "secrets,serviceaccounts,configmaps,services,networkpolicies
  * Simulates how GitOps tools and namespace backup tools delete and re-create a cluster's objects. Clients write
  * throughout. The operator has only the chart's Role, and the namespace has a ResourceQuota.
  */
-export const otherTools: Scenario = {
-  id: "other-tools",
+export const scenario: Scenario = {
   title: "objects are created again with new UIDs, and deleted with each --cascade mode",
   needsS3: true,
   run: async (test) => {

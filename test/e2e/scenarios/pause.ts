@@ -2,8 +2,7 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** While a cluster is paused, the operator changes nothing but keeps updating the status. */
-export const pause: Scenario = {
-  id: "pause",
+export const scenario: Scenario = {
   title: "pause, edit the spec and delete a pod",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

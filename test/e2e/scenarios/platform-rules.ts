@@ -37,8 +37,7 @@ const settings = (costCenter: string, runAsUser: number) => ({
 });
 
 /** Runs a cluster in a namespace with the restricted profile, in which a policy demands a label on every object. */
-export const platformRules: Scenario = {
-  id: "platform-rules",
+export const scenario: Scenario = {
   title: "a cluster, a backup and a restore under a label policy, with other user IDs",
   run: async (test) => {
     await createPrerequisites(test);

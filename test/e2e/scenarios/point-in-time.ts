@@ -15,8 +15,7 @@ async function checkPluginSucceeds(test, args, expected) {
  * Tests point-in-time recovery from the continuous archive, which stores every change of a cluster. It first undoes a
  * deletion in the running cluster, and then restores into a new cluster after the original is deleted.
  */
-export const pointInTime: Scenario = {
-  id: "point-in-time",
+export const scenario: Scenario = {
   title:
     "a prefix deletion is undone under load, and the prefix is later restored from the archive after the whole cluster is lost",
   needsS3: true,

@@ -8,8 +8,7 @@ const REPORT_LIMIT_MS = 20_000;
 /**
  * The StorageClass does not allow expansion. The larger size is rejected and reported, and the other changes proceed.
  */
-export const refusedSize: Scenario = {
-  id: "refused-size",
+export const scenario: Scenario = {
   title: "request larger volumes, which the StorageClass rejects, together with two more members",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -36,8 +36,7 @@ const SIDECAR_PATCH = `[JSONPatch{op: "add", path: "/spec/containers/0", value: 
  * Backs up and restores a cluster in a namespace with a ResourceQuota and injected sidecars. It requires
  * MutatingAdmissionPolicy, which is available from Kubernetes 1.36.
  */
-export const sharedNamespace: Scenario = {
-  id: "shared-namespace",
+export const scenario: Scenario = {
   title: "backup and restore under a quota that requires limits, with a sidecar in every pod",
   needsS3: true,
   run: async (test) => {

@@ -5,8 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 const TIMEOUT_MS = 10_000;
 
 /** Clients that connect through the Service see no errors while members are removed. */
-export const shrinkBehindService: Scenario = {
-  id: "shrink-behind-service",
+export const scenario: Scenario = {
   title: "scale from 5 members to 3 while clients use the Service",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 5, tls: { mode: "Disabled" } }, { writesPerSecond: 2 });

@@ -7,8 +7,7 @@ import type { TestCase } from "../harness/test-case.ts";
 const limits = (keys: number): readonly object[] => [{ eachUnder: "/tenants/", keys, bytes: "1Mi" }];
 
 /** A running cluster gets limits and audit rules, which are then edited and broken. */
-export const tenants: Scenario = {
-  id: "tenants",
+export const scenario: Scenario = {
   title: "add a policy, fill one tenant, edit the policy, and make a mistake in it",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -13,8 +13,7 @@ const CALL_TIMEOUT_MS = 5000;
  * Enables and disables authentication under writes, using only the spec. An application whose EtcdUser already exists
  * keeps working. It has exactly the permissions of that EtcdUser until the EtcdUser is deleted.
  */
-export const users: Scenario = {
-  id: "users",
+export const scenario: Scenario = {
   title: "turn authentication on with users, and off again",
   run: async (test) => {
     const options = { writesPerSecond: WRITES_PER_SECOND };

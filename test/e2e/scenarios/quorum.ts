@@ -1,0 +1,80 @@
+import { waitUntil } from "../../support/time/wait-until.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
+import { takeSnapshots } from "../harness/etcdutl.ts";
+import { checkNewIncarnation } from "../harness/check-new-incarnation.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+import { readAppendedKeys } from "../observer/appending-client.ts";
+
+/** Two of three disks are permanently lost, and a user follows the instructions in the status. */
+export const scenario: Scenario = {
+  title: "two of three disks are lost, and the cluster recovers from the third",
+  needsS3: true,
+  run: async (test) => {
+    const originalCluster = await test.createCluster("x", { replicas: 3 });
+    await originalCluster.waitUntilSettled(3);
+    const { writes } = originalCluster.observer.writer;
+    await waitUntil("200 keys are written", () => (writes.length >= 200 ? true : undefined), { timeoutMs: 60_000 });
+    const { clusterID: oldClusterId } = await originalCluster.status();
+    await test.checkInvariants(originalCluster);
+    const recoveredCluster = test.observe("x", 0);
+    const snapshots = await takeSnapshots(recoveredCluster);
+    for (const ordinal of [0, 1])
+      await test.kubectl("delete", "persistentvolumeclaim", `data-x-${String(ordinal)}`, "--wait=false");
+    // Delete all pods at once, as in a node failure. The surviving member must then report its revision even though
+    // there is no leader.
+    await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
+    const { status } = await recoveredCluster.waitFor("the status names the surviving member", (object) => {
+      const areLostMembersWaiting =
+        object.status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
+      return areLostMembersWaiting && findCondition(object.status?.conditions, "RecoveryPossible")?.status === "True";
+    });
+    const message = findCondition(status?.conditions, "RecoveryPossible")?.message ?? "";
+    test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
+
+    await recoverWithWrongCredentials(test);
+    // The finalizer prevents the unresponsive pod from being removed, as an unreachable node would.
+    await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
+    const startMs = performance.now();
+    await followRunbook(test, "recovery-blocked.md#try-again");
+    await recoveredCluster.waitFor("the operator waits for the unresponsive pod", (object) => {
+      return /^waiting for x-1 to stop.*out-of-service/.test(
+        findCondition(object.status?.conditions, "Ready")?.message ?? "",
+      );
+    });
+    test.check(
+      !(await test.kubectl("get", "jobs")).includes("x-restore"),
+      "no restore starts while an old pod may still be running",
+    );
+    await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");
+    await recoveredCluster.waitUntilSettled(3);
+    test.report(`three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+
+    const [firstMember] = await recoveredCluster.servingMembers();
+    const storedKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();
+    const survivingWrites = writes.filter(({ key, revision }) => storedKeys.get(key)?.modRevision === revision);
+    test.check(
+      survivingWrites.length === writes.length,
+      `${String(survivingWrites.length)} of ${String(writes.length)} writes are preserved`,
+    );
+    const { clusterID } = await recoveredCluster.status();
+    test.check(
+      clusterID !== oldClusterId,
+      `the cluster has a new ID: ${String(clusterID)}, before ${String(oldClusterId)}`,
+    );
+    await checkNewIncarnation(test, recoveredCluster, snapshots);
+    await followRunbook(test, "recovery-blocked.md#withdraw");
+    await test.checkInvariants(recoveredCluster, { except: ["I3", "I4"] });
+  },
+};
+
+/** Starts a recovery that fails because of wrong backup store credentials, and then corrects the credentials. */
+async function recoverWithWrongCredentials(test: TestCase): Promise<void> {
+  const credentials = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
+  await followRunbook(test, "store-refused.md#replace-the-keys", { ...credentials, SECRET_KEY: "wrong" });
+  await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
+  await waitForReason(test, "BackupReady", "StoreRefused");
+  await waitForReason(test, "Progressing", "RecoveryBlocked");
+  await followRunbook(test, "store-refused.md#replace-the-keys", credentials);
+}

@@ -1,0 +1,72 @@
+import { hexId } from "../../../operator/types/hex-id.ts";
+import { Client } from "../../../server/client/client.ts";
+import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+
+const SPEC = {
+  replicas: 1,
+  storage: { size: "1Gi" },
+  image: { pullPolicy: "Never" },
+  tls: { mode: "Disabled" },
+  // The runbooks about policies print nothing for a cluster that has no policy.
+  limits: [{ prefix: "/tenant/", bytes: "1Mi" }],
+} as const;
+
+/** Causes a series of problems in one cluster, and fixes each with the commands from its runbook. */
+export const scenario: Scenario = {
+  title: "the runbook commands work as written",
+  run: async (test) => {
+    await test.kubectl("create", "service", "clusterip", "x-client", "--tcp=80");
+    await test.applyKvorum("EtcdCluster", "x", SPEC);
+    await repair(test, "ForeignObject", "foreign-object.md#delete-it", { OBJECT: "service/x-client" });
+    await repairClientProblems(test);
+    await patchCluster(test, { tls: { mode: "Disabled" } });
+    await repair(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
+    await test.kubectl("delete", "pvc", "data-x-0", "--wait=false");
+    await patchCluster(test, { server: { quotaBackendBytes: "64Mi" } });
+    await repair(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
+
+    await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD: "x-2" });
+    await waitForReason(test, "Progressing", "ReplacingMember");
+    await waitForReason(test, "Ready", "ClusterAvailable");
+    await followRunbook(test, "bootstrap-interrupted.md#start-over");
+    await followRunbook(test, "final-backup-failed.md#delete-the-claims");
+    test.check((await test.objects.claims("x")).length === 0, "the cluster and its claims are gone");
+  },
+};
+
+async function repairClientProblems(test: TestCase): Promise<void> {
+  const [pod] = await test.objects.pods("x");
+  const endpoint = `http://${pod?.status?.podIP ?? ""}:2379`;
+  const variables = { POD: "x-0", ETCDCTL_ENDPOINTS: endpoint };
+  for (const link of [...RUNBOOK_COMMANDS.keys()].filter((candidate) => candidate.endsWith("#look")))
+    test.check((await followRunbook(test, link, variables)) !== "", `${link} prints output`);
+  await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
+  const client = new Client({ endpoints: [endpoint] });
+  try {
+    const { member } = await client.cluster.memberAdd({ peerURLs: ["http://192.0.2.1:2380"], isLearner: true });
+    await repair(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
+    await client.auth.userAdd({ name: "root", password: "secret" });
+    await client.auth.userGrantRole({ user: "root", role: "root" });
+    await client.auth.authEnable({});
+    await repair(test, "LoginRequired", "login-required.md#give-it-a-login");
+  } finally {
+    client.close();
+  }
+}
+
+/**
+ * Waits until the Ready condition reports `reason`, runs the commands of the runbook section `link`, and waits until
+ * the cluster is available.
+ */
+async function repair(test: TestCase, reason: string, link: string, variables = {}): Promise<void> {
+  await waitForReason(test, "Ready", reason);
+  await followRunbook(test, link, variables);
+  await waitForReason(test, "Ready", "ClusterAvailable");
+}
+
+async function patchCluster(test: TestCase, spec: object): Promise<void> {
+  await test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=${JSON.stringify({ spec })}`);
+}

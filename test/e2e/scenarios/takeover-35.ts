@@ -1,0 +1,3 @@
+import { finishScenario } from "../harness/takeover-scenarios.ts";
+
+export const scenario = finishScenario("3.5");

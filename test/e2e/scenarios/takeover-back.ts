@@ -1,0 +1,3 @@
+import { giveBackScenario } from "../harness/takeover-scenarios.ts";
+
+export const scenario = giveBackScenario("3.6");
