@@ -1,15 +1,19 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
+import { Command } from "commander";
 import { archiveState } from "../../operator/backup/archive/archive-state.ts";
 import { Inventory } from "../../operator/backup/archive/inventory.ts";
 import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { positiveNumber } from "./shared/numbers.ts";
 
-/**
- * Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects
- * called segments, and here it has one segment for every ten seconds.
- * Usage: `npm run suite -- archive-inventory [DAYS]`.
- */
-const SEGMENT_COUNT = Number(process.argv[2] ?? 30) * 8640;
+const DESCRIPTION = `Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects called segments, and here it has one segment for every ten seconds.`;
+
+const [days] = new Command("npm run suite -- archive-inventory")
+  .description(DESCRIPTION)
+  .argument("[days]", "the age of the archive", positiveNumber, 30)
+  .parse().processedArgs;
+const SEGMENT_COUNT = Math.ceil(days * 8640);
 const LISTINGS = 5;
 const timeline = {
   namespace: "production",
@@ -28,6 +32,8 @@ async function* list() {
 
 const peakMib = () => process.resourceUsage().maxRSS / 1024;
 
+const verdicts = new Verdicts();
+
 async function measure() {
   const initialPeakMib = peakMib();
   const inventory = new Inventory(timeline, console.log);
@@ -35,10 +41,13 @@ async function measure() {
     await inventory.listSegments({ store: { list } });
     archiveState(inventory.catalog, 1);
   }
-  console.log(
-    `${inventory.catalog.segments.length} segments add ${(peakMib() - initialPeakMib).toFixed(0)} MiB to the peak RSS`,
-  );
+  const { length } = inventory.catalog.segments;
+  verdicts.report(`${length} segments add ${(peakMib() - initialPeakMib).toFixed(0)} MiB to the peak RSS`);
+  verdicts.check(length === SEGMENT_COUNT, `the inventory has each of the ${SEGMENT_COUNT} segments once`);
 }
 
-if (process.execArgv.length > 0) await measure();
-else execFileSync(process.execPath, [...OPERATOR_NODE_FLAGS, ...process.argv.slice(1)], { stdio: "inherit" });
+if (process.execArgv.length > 0) await verdicts.conclude(measure);
+const { status } = spawnSync(process.execPath, [...OPERATOR_NODE_FLAGS, ...process.argv.slice(1)], {
+  stdio: "inherit",
+});
+process.exit(status ?? 1);

@@ -5,57 +5,59 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { generateIdentity } from "age-encryption";
+import { Command, Option } from "commander";
 import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
 import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { freePorts } from "../support/network/free-ports.ts";
 import { processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
+import { countOption } from "./shared/numbers.ts";
 
-const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N] [--only load|rebuild]
-
-Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
+const DESCRIPTION = `Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
 1. The members' CPU time under a fixed rate of puts, alternately without and with the archiver, and the archiver's memory.
 2. The writes that are lost when the members and the archiver are killed under that load.
 3. The time and memory of a rebuild from a backup of --keys keys and --events later puts.`;
 
-const numberOption = (value) => ({ type: "string", default: String(value) });
-const { values } = parseArgs({
-  options: {
-    keys: numberOption(1e6),
-    events: numberOption(1e6),
-    rate: numberOption(5000),
-    seconds: numberOption(20),
-    members: numberOption(1),
-    only: { type: "string" },
-    help: { type: "boolean" },
-  },
-});
-if (values.help) {
-  console.log(HELP);
-  process.exit(0);
-}
-const [keys, events, rate, seconds, size] = ["keys", "events", "rate", "seconds", "members"].map((name) =>
-  Number(values[name]),
-);
+const {
+  keys,
+  events,
+  rate,
+  seconds,
+  members: size,
+  only,
+} = new Command("npm run suite -- archive")
+  .description(DESCRIPTION)
+  .addOption(countOption("--keys <n>", "keys in the backup", 1_000_000))
+  .addOption(countOption("--events <n>", "puts after the backup", 1_000_000))
+  .addOption(countOption("--rate <n>", "puts per second of the load", 5000))
+  .addOption(countOption("--seconds <n>", "length of each timed load", 20))
+  .addOption(countOption("--members <n>", "members under the load", 1))
+  .addOption(new Option("--only <part>", "only 1 and 2, or only 3").choices(["load", "rebuild"]))
+  .parse()
+  .opts();
 const LONG_TIMEOUT = { timeoutMs: 300_000 };
 const OPERATOR = "dist/bin/kvorum-operator";
 
-using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
+const folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
 const [root, keyFile] = [join(folder.path, "store"), join(folder.path, "key.txt")];
 mkdirSync(root);
 writeFileSync(keyFile, await generateIdentity());
 const STORE_FLAGS = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
 
-if (values.only !== "rebuild") await withCluster("load", size, measureUnderLoad);
-if (values.only !== "load") await withCluster("rebuild", 1, measureRebuild);
+const verdicts = new Verdicts();
+await verdicts.conclude(async () => {
+  using _ = folder;
+  if (only !== "rebuild") await withCluster("load", size, measureUnderLoad);
+  if (only !== "load") await withCluster("rebuild", 1, measureRebuild);
+});
 
 async function withCluster(name, members, use) {
   const cluster = await Cluster.create({
@@ -125,20 +127,25 @@ function startLoad({ cluster }, total) {
 /** Runs the load, and returns a text with the members' CPU time per put in microseconds and the achieved rate. */
 async function timedLoad(bench, durationSeconds = seconds) {
   const totalCpuSeconds = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
+  const revisionBefore = await currentRevision(bench.client);
   const [cpuSecondsBefore, startMs] = [totalCpuSeconds(), performance.now()];
-  await once(startLoad(bench, rate * durationSeconds), "exit");
-  const perSecond = (rate * durationSeconds * 1000) / (performance.now() - startMs);
-  return `${((1e6 * (totalCpuSeconds() - cpuSecondsBefore)) / (rate * durationSeconds)).toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
+  const total = rate * durationSeconds;
+  await once(startLoad(bench, total), "exit");
+  const perSecond = (total * 1000) / (performance.now() - startMs);
+  const cpuMicros = (1e6 * (totalCpuSeconds() - cpuSecondsBefore)) / total;
+  const applied = (await currentRevision(bench.client)) - revisionBefore;
+  verdicts.check(applied === total, `the cluster applied ${applied} of the load's ${total} puts`);
+  return `${cpuMicros.toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
 }
 
 async function measureUnderLoad(bench) {
   await timedLoad(bench, 10);
   for (const round of [1, 2]) {
-    console.log(`without the archiver: ${await timedLoad(bench)}`);
+    verdicts.report(`without the archiver: ${await timedLoad(bench)}`);
     const archiver = await startArchiver(bench, `round-${round}`);
     const cost = await timedLoad(bench);
     const lagRevisions = (await currentRevision(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
-    console.log(
+    verdicts.report(
       `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${lagRevisions} writes behind`,
     );
     archiver.child.kill("SIGTERM");
@@ -154,7 +161,8 @@ async function measureUnderLoad(bench) {
   await Promise.all(bench.cluster.members.map((member) => member.kill()));
   const { last } = await lastSegment(bench.name, "loss");
   const lost = writes.filter(([, revision]) => revision > last);
-  console.log(
+  verdicts.check(lost.length < writes.length, "the archive has writes of the period before the kill");
+  verdicts.report(
     `after the members and the archiver are killed, the archive lacks the last ${((lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0).toFixed(1)} s of writes`,
   );
 }
@@ -189,7 +197,9 @@ async function backUp({ name }, backup, uid, source) {
     source,
     `--work-folder=${folder.path}`,
   );
-  if ((await job.exit)[0] !== 0) throw new Error(`the backup ${backup} failed`);
+  const [status] = await job.exit;
+  if (!verdicts.check(status === 0, `the backup "${backup}" was stored and read back`))
+    throw new Error("a backup failed");
   return `${((performance.now() - startMs) / 1000).toFixed(0)} s, peak ${job.peakMib.toFixed(0)} MiB`;
 }
 
@@ -200,7 +210,7 @@ async function measureRebuild(bench) {
     LONG_TIMEOUT,
   );
   const archiver = await startArchiver(bench, "uid");
-  console.log(
+  verdicts.report(
     `an ordinary backup of ${keys} keys: ${await backUp(bench, "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`)}`,
   );
   await write(bench, events, (n) => (n * 7919) % (keys / 10));
@@ -212,8 +222,8 @@ async function measureRebuild(bench) {
   );
   archiver.child.kill("SIGTERM");
   await Promise.all([archiver.exit, bench.cluster.member(0).kill()]);
-  console.log(`the archiver peaked at ${archiver.peakMib.toFixed(0)} MiB during the bulk load`);
-  console.log(
+  verdicts.report(`the archiver peaked at ${archiver.peakMib.toFixed(0)} MiB during the bulk load`);
+  verdicts.report(
     `a rebuild with ${events} events on ${keys / 10} keys: ${await backUp(bench, "all", "from-archive", "--from-archive={}")}`,
   );
 }

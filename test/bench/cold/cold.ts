@@ -1,22 +1,23 @@
-import { limitSuffix } from "../shared/command.ts";
+import type { Command } from "commander";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { requireFreeDisk } from "../shared/disk.ts";
+import { limitSuffix } from "../shared/result-files.ts";
 import { COLD_LAYOUT } from "./layout.ts";
-import { parseOptions } from "./options.ts";
+import { readOptions } from "./options.ts";
 import { READ_STEPS } from "./read-steps.ts";
 import { runServer } from "./run-server.ts";
 
 /** Runs `npm run bench -- cold`. */
-export async function cold(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
+export async function cold(command: Command, verdicts: Verdicts): Promise<void> {
+  const options = readOptions(command);
   const { keys, valueBytes, memoryLimitMib, seconds, reads } = options;
   // The timed steps only read, so their length adds nothing to the store.
   requireFreeDisk({ keys, valueBytes, seconds: 0 }, 1);
   const caseSuffix = reads.length < READ_STEPS.length ? reads.map(({ name }) => `-${name}`).join("") : "";
-  await compare({
+  await compare(verdicts, {
     ...options,
     title: "A store that is larger than the memory",
-    args: ["cold", ...args],
     workload: [
       ["Store", `${keys.toLocaleString("en-US")} keys with values of ${valueBytes.toLocaleString("en-US")} bytes`],
       ["Memory limit", `${String(memoryLimitMib)} MiB from the restart on, with an empty page cache`],

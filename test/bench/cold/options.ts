@@ -1,73 +1,58 @@
-import { parseArgs } from "node:util";
+import { Command } from "commander";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
-import { positiveInteger } from "../shared/command.ts";
-import {
-  COMPARISON_HELP,
-  COMPARISON_OPTIONS,
-  comparisonOptions,
-  type ComparisonOptions,
-} from "../shared/comparison-options.ts";
+import { etcdContender } from "../shared/contender.ts";
 import type { Workload } from "../shared/driver.ts";
-import { parseValueBytes } from "../production/options.ts";
+import { countOption } from "../shared/numbers.ts";
+import * as shared from "../shared/options.ts";
 import { READ_STEPS, type ReadStep } from "./read-steps.ts";
 
 /** After a restart, etcd holds its log since the last snapshot in memory. By default, that log would exceed the limit. */
 const ETCD_FLAGS = "--snapshot-count=200";
-const CASE_NAMES = READ_STEPS.map(({ name }) => name).join(", ");
 
-const HELP = `npm run bench -- cold [options]
-
-Measures a store that is larger than the memory, on one member each of etcd 3.7 and Kvorum in alternation. It fills the
+const DESCRIPTION = `Measures a store that is larger than the memory, on one member each of etcd 3.7 and Kvorum in alternation. It fills the
 member, stops it, evicts its files from the page cache, and starts it in a memory cgroup. Then it measures random gets,
-namespace lists and HashKV through etcd's Go client. etcd runs with ${ETCD_FLAGS}. Needs root and cgroup v1.
-
-  --keys N           keys in the store (default 300000)
-  --value-bytes N    size of each value (default 10240)
-  --memory-limit N   the limit after the restart in MiB, page cache included (default 1024)
-  --case NAME        after the restart, only this read: ${CASE_NAMES}. Repeatable (default: all)
-  --seconds N        length of the gets and of the lists (default 20)
-  --rounds N         number of rounds, each with fresh members; the median is reported (default 3)
-${COMPARISON_HELP}
+namespace lists and HashKV through etcd's Go client. etcd runs with ${ETCD_FLAGS}.
 
 The stores are kept under TMPDIR. Bytes read and written are the count of its device, so the machine must be otherwise
-idle. An error or a wrong result fails the run. A missed target (test/bench/cold/layout.ts) does not.
-`;
+idle. An error or a wrong result fails the run. The targets are in test/bench/cold/layout.ts.`;
 
-const OPTIONS = {
-  keys: { type: "string", default: "300000" },
-  "value-bytes": { type: "string", default: "10240" },
-  "memory-limit": { type: "string", default: "1024" },
-  case: { type: "string", multiple: true },
-  seconds: { type: "string", default: "20" },
-  rounds: { type: "string", default: "3" },
-  ...COMPARISON_OPTIONS,
-} as const;
+interface Values extends Workload, shared.ComparisonValues {
+  readonly memoryLimit: number;
+  readonly case?: readonly string[];
+  readonly rounds: number;
+}
 
-export interface Options extends Workload, ComparisonOptions {
+export interface Options extends Workload, shared.ComparisonOptions {
   readonly memoryLimitMib: number;
   readonly reads: readonly ReadStep[];
   readonly rounds: number;
 }
 
-/** Parses the arguments after "cold". With --help, it prints the help text and exits the process. */
-export function parseOptions(args: readonly string[]): Options {
-  const { values } = parseArgs({ args: [...args], options: OPTIONS });
-  if (values.help) {
-    console.log(HELP);
-    process.exit(0);
-  }
-  const reads = READ_STEPS.filter(({ name }) => values.case?.includes(name) ?? true);
-  if (reads.length < new Set(values.case).size) throw new Error(`--case must be one of ${CASE_NAMES}`);
-  const memoryLimitMib = positiveInteger("memory-limit", values["memory-limit"]);
+/** Declares the subcommand and its options. */
+export function coldCommand(): Command {
+  return new Command("cold")
+    .summary("a store that is larger than the memory, beside etcd 3.7")
+    .description(DESCRIPTION)
+    .addOption(shared.keysOption(300_000))
+    .addOption(shared.valueBytesOption(10_240))
+    .addOption(shared.memoryLimitOption("after the restart", 1024))
+    .addOption(shared.caseOption("after the restart, only this read", READ_STEPS))
+    .addOption(countOption("--seconds <n>", "length of the gets and of the lists", 20))
+    .addOption(shared.roundsOption(3))
+    .addOption(shared.SERVER)
+    .addOption(shared.FLAGS)
+    .addOption(shared.ALSO)
+    .addOption(shared.OUT);
+}
+
+export function readOptions(command: Command): Options {
+  const values = command.opts<Values>();
   // If this machine cannot set the memory limit, fail before etcd is downloaded or anything is measured.
-  new MemoryCgroup(memoryLimitMib)[Symbol.dispose]();
+  new MemoryCgroup(values.memoryLimit)[Symbol.dispose]();
   return {
-    keys: positiveInteger("keys", values.keys),
-    valueBytes: parseValueBytes(values["value-bytes"]),
-    memoryLimitMib,
-    reads,
-    seconds: positiveInteger("seconds", values.seconds),
-    rounds: positiveInteger("rounds", values.rounds),
-    ...comparisonOptions(values, ETCD_FLAGS),
+    ...values,
+    memoryLimitMib: values.memoryLimit,
+    reads: READ_STEPS.filter(({ name }) => values.case?.includes(name) ?? true),
+    contenders: [etcdContender(ETCD_FLAGS), ...shared.kvorumContenders(values)],
   };
 }

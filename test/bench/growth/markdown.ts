@@ -1,5 +1,4 @@
-import { formatNumber } from "../shared/table.ts";
-import { markdownTable } from "../report.ts";
+import { formatNumber, markdownTable } from "../shared/table.ts";
 import type { Axis } from "./axis.ts";
 import { curveValues, type Results } from "./results.ts";
 

@@ -1,7 +1,8 @@
-import { errorMessages } from "../shared/command.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Contender } from "../shared/contender.ts";
 import { diskShortage } from "../shared/disk.ts";
 import type { Figures } from "../shared/driver.ts";
+import { errorMessages } from "../shared/error-messages.ts";
 import { formatNumber } from "../shared/table.ts";
 import type { Axis } from "./axis.ts";
 import type { Results } from "./results.ts";
@@ -14,6 +15,7 @@ export interface AxisRun {
   readonly results: Results;
   readonly driverProgram: string;
   readonly seconds: number;
+  readonly verdicts: Pick<Verdicts, "report">;
   /** Called after each change of the results. */
   readonly save: () => void;
 }
@@ -46,7 +48,7 @@ export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
 }
 
 async function runTrial(
-  { axis, results, driverProgram, seconds, save }: AxisRun,
+  { axis, results, driverProgram, seconds, verdicts, save }: AxisRun,
   server: Contender,
   points: readonly number[],
 ): Promise<{ readonly point: number; readonly error: unknown } | undefined> {
@@ -57,7 +59,7 @@ async function runTrial(
     const values = axis.curves
       .filter((curve) => curve.step === step)
       .map(({ title, figure }) => `${title}: ${formatNumber(figures[figure] ?? Number.NaN)}`);
-    console.log(`${describePoint(axis, server, point)}, ${step} (${values.join("; ")})`);
+    verdicts.report(`${describePoint(axis, server, point)}, ${step} (${values.join("; ")})`);
   };
   const quotaBytes = Math.ceil(MIN_QUOTA_BYTES + 2 * axis.diskBytes(Math.max(...points), server));
   try {

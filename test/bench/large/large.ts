@@ -1,19 +1,20 @@
+import type { Command } from "commander";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage } from "../shared/disk.ts";
 import { largeLayout } from "./layout.ts";
-import { parseOptions, SMALL_VALUE_BYTES } from "./options.ts";
+import { readOptions, SMALL_VALUE_BYTES } from "./options.ts";
 import { diskBytes, runStore } from "./run-store.ts";
 
 /** Runs `npm run bench -- large`. */
-export async function large(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
+export async function large(command: Command, verdicts: Verdicts): Promise<void> {
+  const options = readOptions(command);
   const { store, pods, memoryLimitMib, seconds, rate, largeRate, compactEverySeconds } = options;
   const shortage = diskShortage(diskBytes(options));
   if (shortage !== undefined) throw new Error(`the run ${shortage}. Lower --gb, or use another TMPDIR`);
-  await compare({
+  await compare(verdicts, {
     ...options,
     title: "A large store that is in use",
-    args: ["large", ...args],
     workload: [
       ["Store", `${store.keys.toLocaleString("en-US")} values, and ${pods.toLocaleString("en-US")} pods`],
       ["Memory limit", `${String(memoryLimitMib)} MiB from the restart on, with an empty page cache`],

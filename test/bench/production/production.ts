@@ -1,23 +1,22 @@
-import { mkdirSync } from "node:fs";
-import { join } from "node:path";
-import { markdownTable } from "../report.ts";
-import { limitSuffix, writeResults } from "../shared/command.ts";
+import type { Command } from "commander";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { requireFreeDisk } from "../shared/disk.ts";
 import { buildDriver, driverFor } from "../shared/driver.ts";
-import { parseOptions, type Options } from "./options.ts";
-import { runRound } from "./round.ts";
+import { limitSuffix, writeResults } from "../shared/result-files.ts";
 import { describeSetup, type Setup } from "../shared/setup.ts";
+import { checkMeasured, type Sample } from "../shared/summary.ts";
+import { comparisonTable, markdownTable } from "../shared/table.ts";
+import { mainFigure, productionLayout } from "./layout.ts";
+import { readOptions, type Options } from "./options.ts";
+import { runRound } from "./round.ts";
 import { slowSyncProblem } from "./slow-syncs.ts";
-import type { Sample } from "../shared/summary.ts";
-import { mainFigure, resultTable } from "../shared/table.ts";
 
 /** Runs `npm run bench -- production`. */
-export async function production(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
+export async function production(command: Command, verdicts: Verdicts): Promise<void> {
+  const options = readOptions(command);
   const { contenders, rounds, out } = options;
   requireFreeDisk(options, options.isApart ? 1 : contenders.length);
-  if (out !== undefined) mkdirSync(out, { recursive: true });
-  const setup = describeSetup(["production", ...args], contenders, describeWorkload(options));
+  const setup = describeSetup(contenders, describeWorkload(options));
   const driver = driverFor(buildDriver(), options);
   const slowSyncStep = options.steps.find(({ hasSlowSyncs }) => hasSlowSyncs === true);
   const problem = slowSyncStep && slowSyncProblem();
@@ -30,19 +29,23 @@ export async function production(args: readonly string[]): Promise<void> {
     for await (const sample of runRound({ ...options, steps }, driver, round)) {
       samples.push(sample);
       const progress = `[${String(samples.length)}/${String(total)}]`;
-      console.log(`${progress} ${sample.step}, ${sample.server}: ${mainFigure(sample.figures)}`);
+      checkMeasured(
+        verdicts,
+        sample.figures,
+        `${progress} ${sample.step}, ${sample.server}: ${mainFigure(sample.figures)}`,
+      );
     }
   }
 
   const servers = contenders.map(({ label }) => label);
-  const tables = [markdownTable(["", ""], setup), resultTable(samples, servers, options)];
+  const tables = [
+    markdownTable(["", ""], setup),
+    comparisonTable(samples, servers, productionLayout(options), verdicts),
+  ];
   const text = `${["# Production workloads: Kvorum beside etcd 3.7", ...tables, ...notRun].join("\n\n")}\n`;
   console.log(`\n${text}`);
-  if (out === undefined) return;
-  const size = `${String(options.keys)}x${String(options.valueBytes)}`;
-  const path = join(out, `production-${size}${limitSuffix(options.memoryLimitMib)}`);
-  writeResults(path, text, { setup: Object.fromEntries(setup), samples, notRun });
-  console.log(`wrote ${path}.md and .json`);
+  const name = `production-${String(options.keys)}x${String(options.valueBytes)}${limitSuffix(options.memoryLimitMib)}`;
+  console.log(writeResults(out, name, text, { setup: Object.fromEntries(setup), samples, notRun }));
 }
 
 function describeWorkload({ keys, valueBytes, seconds, rounds }: Options): Setup {

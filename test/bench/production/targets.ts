@@ -1,11 +1,6 @@
 import type { Workload } from "../shared/driver.ts";
+import type { Target } from "../shared/table.ts";
 import { FILL, LIST, RANDOM_GET, SLOW_PUT, SNAPSHOT, UPDATE, WATCHED_PUT } from "./steps.ts";
-
-/** A bound for the ratio Kvorum ÷ etcd. */
-export interface Target {
-  readonly bound: "at least" | "at most";
-  readonly ratio: number;
-}
 
 /** The target ratios for 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
 type RatiosBySize = readonly [small: number, medium?: number, large?: number];
@@ -27,10 +22,6 @@ export function findTarget(step: string, figure: string, size: Omit<Workload, "s
   const column = sizeColumn(size);
   const ratio = column === undefined ? undefined : targetRatios(step, figure)?.[column];
   return ratio === undefined ? undefined : { bound: figure === "warmPerSecond" ? "at least" : "at most", ratio };
-}
-
-export function isMet({ bound, ratio }: Target, measured: number): boolean {
-  return bound === "at least" ? measured >= ratio : measured <= ratio;
 }
 
 function targetAt4Kib(step: string, figure: string): Target | undefined {

@@ -1,14 +1,12 @@
-import { mkdirSync } from "node:fs";
-import { join } from "node:path";
-import { markdownTable } from "../report.ts";
-import { writeResults } from "./command.ts";
-import type { ComparisonOptions } from "./comparison-options.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Contender } from "./contender.ts";
 import { describeDevice } from "./device.ts";
 import { buildDriver } from "./driver.ts";
+import type { ComparisonOptions } from "./options.ts";
+import { writeResults } from "./result-files.ts";
 import { describeSetup, type Setup } from "./setup.ts";
-import type { Sample } from "./summary.ts";
-import { comparisonTable, formatNumber, type TableLayout } from "./table.ts";
+import { checkMeasured, type Sample } from "./summary.ts";
+import { comparisonTable, formatNumber, markdownTable, type TableLayout } from "./table.ts";
 
 /** The result of one step, before it is assigned to a server and a round. */
 export type StepResult = Omit<Sample, "round" | "server">;
@@ -19,8 +17,6 @@ export type ServerRun = (server: Contender, driverProgram: string) => AsyncItera
 /** A benchmark in which only one server runs at a time, so that the device's counters belong to that server. */
 export interface Comparison extends ComparisonOptions {
   readonly title: string;
-  /** The arguments of `npm run bench`. */
-  readonly args: readonly string[];
   readonly workload: Setup;
   readonly layout: TableLayout;
   readonly fileName: string;
@@ -29,14 +25,13 @@ export interface Comparison extends ComparisonOptions {
 }
 
 /** Runs the rounds, prints the report and saves it. The order of the servers is reversed in every second round. */
-export async function compare(comparison: Comparison): Promise<void> {
+export async function compare(verdicts: Verdicts, comparison: Comparison): Promise<void> {
   const { contenders, rounds, runs, layout, out } = comparison;
-  const setup = describeSetup(comparison.args, contenders, [
+  const setup = describeSetup(contenders, [
     ...comparison.workload,
     ["Rounds", String(rounds)],
     ["Disk", describeDevice()],
   ]);
-  if (out !== undefined) mkdirSync(out, { recursive: true });
   const driverProgram = buildDriver();
   const plan = Array.from({ length: rounds }, (_, index) => index + 1).flatMap((round) =>
     runs.flatMap(({ name, run }) =>
@@ -48,19 +43,16 @@ export async function compare(comparison: Comparison): Promise<void> {
     console.log(`[${String(index + 1)}/${String(plan.length)}] round ${String(round)}, ${name}, ${server.label}`);
     for await (const result of run(server, driverProgram)) {
       samples.push({ round, server: server.label, ...result });
-      console.log(`  ${progressLine(result, layout)}`);
+      checkMeasured(verdicts, result.figures, progressLine(result, layout));
     }
   }
 
   const servers = contenders.map(({ label }) => label);
-  const tables = [markdownTable(["", ""], setup), comparisonTable(samples, servers, layout)];
+  const tables = [markdownTable(["", ""], setup), comparisonTable(samples, servers, layout, verdicts)];
   const hasEtcd = contenders.some(({ binary }) => !binary.isKvorum);
   const text = `${[`# ${comparison.title}${hasEtcd ? ": Kvorum beside etcd 3.7" : ""}`, ...tables].join("\n\n")}\n`;
   console.log(`\n${text}`);
-  if (out === undefined) return;
-  const path = join(out, comparison.fileName);
-  writeResults(path, text, { setup: Object.fromEntries(setup), samples });
-  console.log(`wrote ${path}.md and .json`);
+  console.log(writeResults(out, comparison.fileName, text, { setup: Object.fromEntries(setup), samples }));
 }
 
 function progressLine({ step, figures }: StepResult, { labels }: TableLayout): string {

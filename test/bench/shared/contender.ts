@@ -32,6 +32,11 @@ export function parseContender(label: string, text: string, memoryLimitMib?: num
   return { label, binary: serverBinary(name), flags, memoryLimitMib };
 }
 
+/** Returns etcd 3.7, which is the baseline of the comparisons. */
+export function etcdContender(flags = ""): Contender {
+  return parseContender("etcd", `etcd-3.7 ${flags}`);
+}
+
 export interface Layout extends Pick<ClusterOptions, "size" | "tls" | "advertisedPeerPort"> {
   readonly quotaBytes: number;
   readonly wrapper?: readonly string[];

@@ -1,4 +1,4 @@
-import { median } from "../report.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Figures } from "./driver.ts";
 import { pooledPercentile, type Histogram } from "./histogram.ts";
 
@@ -40,6 +40,23 @@ export function summarizeFigure(samples: readonly Sample[], figure: string, serv
     .map((sample) => figureValue(sample) / baselineValue(sample.round))
     .filter(Number.isFinite);
   return { value: median(serverSamples.map(figureValue)), ratio: ratios.length > 0 ? median(ratios) : undefined };
+}
+
+/**
+ * Checks that a finished step has figures, and that each is a number. A figure is not one if the driver left out its
+ * input, or if the step completed no operation.
+ */
+export function checkMeasured(verdicts: Pick<Verdicts, "check">, figures: Figures, description: string): void {
+  const invalid = Object.keys(figures).filter((figure) => !Number.isFinite(figures[figure]));
+  const problem = invalid.length > 0 ? `, with no value for ${invalid.join(", ")}` : "";
+  verdicts.check(Object.keys(figures).length > 0 && invalid.length === 0, description + problem);
+}
+
+export function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  const middle = sorted.length >> 1;
+  const upper = sorted[middle] ?? Number.NaN;
+  return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
 }
 
 function pooledP99(samples: readonly Sample[], figure: string, server: string): number {

@@ -1,20 +1,14 @@
-import { markdownTable } from "../report.ts";
-import type { Figures, Workload } from "./driver.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { summarizeFigure, type Sample } from "./summary.ts";
-import { isMet, findTarget, type Target } from "../production/targets.ts";
 
-/** The values that a step can measure, with their labels, in the order of their table rows. */
-const FIGURES = {
-  warmPerSecond: "per second, warm",
-  firstPerSecond: "per second, first seconds",
-  p99Ms: "p99, ms",
-  cpuMicros: "server CPU per operation, µs",
-  watcherLagMs: "watcher's lag at the end, ms",
-  seconds: "time, s",
-  longestWaitMs: "writer's longest wait, ms",
-  anonymousMib: "anonymous memory afterwards, MiB",
-  diskMib: "disk afterwards, MiB",
-};
+/** A bound for the ratio Kvorum ÷ etcd. */
+export interface Target {
+  readonly bound: "at least" | "at most";
+  readonly ratio: number;
+}
+
+/** The part of `Verdicts` that receives each figure that has a target. */
+export type FigureVerdicts = Pick<Verdicts, "checkFigure">;
 
 /** The rows and targets of one benchmark's table. */
 export interface TableLayout {
@@ -25,15 +19,15 @@ export interface TableLayout {
   readonly target: (step: string, figure: string) => Target | undefined;
 }
 
-/** Renders the table of the production benchmark. */
-export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
-  const target = (step: string, figure: string): Target | undefined => findTarget(step, figure, workload);
-  return comparisonTable(samples, servers, { heading: "Step", labels: FIGURES, target });
-}
-
-/** Renders one row for each figure of each step. The first server is the baseline for the ratios. */
-export function comparisonTable(samples: readonly Sample[], servers: readonly string[], layout: TableLayout): string {
+/** Renders one row for each figure of each step, and checks the targets. The first server is the baseline for the ratios. */
+export function comparisonTable(
+  samples: readonly Sample[],
+  servers: readonly string[],
+  layout: TableLayout,
+  verdicts: FigureVerdicts,
+): string {
   const [baseline = "", ...others] = servers;
+  const ratios = others.map((server) => `${server} ÷ ${baseline}`);
   const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, stepSamples]) =>
     Object.entries(layout.labels)
       .filter(([figure]) => stepSamples[0]?.figures[figure] !== undefined)
@@ -44,23 +38,31 @@ export function comparisonTable(samples: readonly Sample[], servers: readonly st
           index === 0 ? step : "",
           label,
           ...summaries.map(({ value }) => formatNumber(value)),
-          ...summaries.slice(1).map(({ ratio }) => ratioCell(ratio, target)),
+          ...summaries
+            .slice(1)
+            .map(({ ratio }, column) =>
+              ratio === undefined
+                ? ""
+                : ratioCell(verdicts, `${step}, ${label}, ${ratios[column] ?? ""}`, ratio, target),
+            ),
           target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
         ];
       }),
   );
-  const ratios = others.map((server) => `${server} ÷ ${baseline}`);
   return markdownTable([layout.heading, "Figure", ...servers, ...ratios, "Target"], rows);
 }
 
-/** Formats the main figure of a step for a progress line. */
-export function mainFigure({ warmPerSecond, seconds = Number.NaN }: Figures): string {
-  return warmPerSecond === undefined ? `${formatNumber(seconds)} s` : `${formatNumber(warmPerSecond)} per second`;
+/** Formats a ratio. If it has a target, this function also checks it, and marks a miss. */
+export function ratioCell(verdicts: FigureVerdicts, name: string, ratio: number, target?: Target, digits = 2): string {
+  const text = ratio.toFixed(digits);
+  if (!target) return text;
+  const isMet = target.bound === "at least" ? ratio >= target.ratio : ratio <= target.ratio;
+  verdicts.checkFigure(isMet, `${name}: ${text}, ${target.bound} ${String(target.ratio)}`);
+  return isMet ? text : `${text} **missed**`;
 }
 
-function ratioCell(ratio: number | undefined, target: Target | undefined): string {
-  if (ratio === undefined) return "";
-  return target && !isMet(target, ratio) ? `${ratio.toFixed(2)} **missed**` : ratio.toFixed(2);
+export function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
 /** Formats a number with three significant digits, or as a whole number if it is 100 or more. */

@@ -1,22 +1,23 @@
+import type { Command } from "commander";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage, FIXED_BYTES } from "../shared/disk.ts";
 import { STEADY_LAYOUT } from "./layout.ts";
-import { parseOptions } from "./options.ts";
+import { readOptions } from "./options.ts";
 import { runCase, storeBytes } from "./run-case.ts";
 
 /** Runs `npm run bench -- steady`. */
-export async function steady(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
+export async function steady(command: Command, verdicts: Verdicts): Promise<void> {
+  const options = readOptions(command);
   const { cases, pods, seconds, warmUpSeconds, compactEverySeconds } = options;
   for (const steadyCase of cases) {
     // A member holds each value in its log and in its store.
     const shortage = diskShortage(steadyCase.members * (2 * storeBytes(steadyCase, options) + FIXED_BYTES));
     if (shortage !== undefined) throw new Error(`the run ${shortage}. Use fewer --pods or another TMPDIR`);
   }
-  await compare({
+  await compare(verdicts, {
     ...options,
     title: "Steady Kubernetes traffic",
-    args: ["steady", ...args],
     workload: [
       ["Store", `${pods.toLocaleString("en-US")} pods, compacted every ${String(compactEverySeconds)} s`],
       ["Load", `${String(seconds)} s after a warm-up of ${String(warmUpSeconds)} s`],

@@ -3,7 +3,7 @@ import { anonymousMib } from "../growth/peak-memory.ts";
 import { deviceBytes } from "../shared/device.ts";
 import type { Figures } from "../shared/driver.ts";
 import { meanCpuSeconds } from "../shared/settle.ts";
-import { median } from "../report.ts";
+import { median } from "../shared/summary.ts";
 
 const MEMORY_SAMPLE_EVERY_MS = 1000;
 

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import type { StepResult } from "../shared/comparison.ts";
-import { parseContender, scratchFolder } from "../shared/contender.ts";
+import { etcdContender, scratchFolder } from "../shared/contender.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
 import type { Histogram } from "../shared/histogram.ts";
 import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";
@@ -53,7 +53,7 @@ interface Bench {
 export function floodContenders({ kvorum }: Options): readonly PolicyContender[] {
   const limits = [{ prefix: "/registry/" }, { prefix: "/flood/", ...FLOOD_LIMITS }];
   return [
-    parseContender("etcd", "etcd-3.7"),
+    etcdContender(),
     { ...kvorum, label: "Kvorum without limits" },
     { ...kvorum, label: WITH_LIMITS, policy: { limits } },
   ];

@@ -1,44 +1,30 @@
-import { join } from "node:path";
-import { parseArgs } from "node:util";
-import { SERVER_HELP } from "../../support/members/server-binary.ts";
-import { positiveInteger } from "../shared/command.ts";
+import { Command, Option } from "commander";
 import { parseContender, type Contender } from "../shared/contender.ts";
+import { countOption } from "../shared/numbers.ts";
+import { OUT, SERVER } from "../shared/options.ts";
+import { NO_FOLDER } from "../shared/result-files.ts";
 
-const HELP = `npm run bench -- tenants [options]
+const DESCRIPTION = `The benchmark has two parts:
+  floods  A quiet tenant sends 100 Kubernetes updates a second: alone, and while another process floods the member with large
+          lists, with watches and with puts. It runs on etcd 3.7, on Kvorum without limits and on Kvorum with limits.
+  cpu     Kvorum's CPU time per put without a policy, with 1,000 tenants under quotas, and with every write audited. The
+          members run at the same time in short rounds, and each ratio is the median of the rounds' ratios.
 
-floods  A quiet tenant sends 100 Kubernetes updates a second: alone, and while another process floods the member with large
-        lists, with watches and with puts. It runs on etcd 3.7, on Kvorum without limits and on Kvorum with limits.
-cpu     Kvorum's CPU time per put without a policy, with 1,000 tenants under quotas, and with every write audited. The
-        members run at the same time in short rounds, and each ratio is the median of the rounds' ratios.
+The default run takes about 6 minutes. An error other than a refusal of the flood fails the run.`;
 
-  --only PART       "floods" or "cpu"
-  --rounds N        rounds of the floods, each with fresh members (default 2)
-  --seconds N       measured time under each flood (default 7)
-  --cpu-rounds N    rounds of the CPU comparison (default 8)
-  --cpu-seconds N   length of such a round (default 5)
-  --trial           a run of about a minute, which checks the setup and measures nothing reliably; writes nothing
-  --server NAME     ${SERVER_HELP}
-  --before SERVER   an earlier build, as for --server. The CPU time without a policy is compared with it
-  --out FOLDER      where to write Markdown and JSON; "none" writes nothing (default test/bench/results, or none with --only)
+const ONLY = new Option("--only <part>", "only this part; writes nothing without --out")
+  .choices(["floods", "cpu"])
+  .implies({ out: NO_FOLDER });
+const TRIAL = new Option(
+  "--trial",
+  "a run of about a minute, which checks the setup and measures nothing reliably; writes nothing without --out",
+).implies({ rounds: 1, seconds: 1, cpuRounds: 1, cpuSeconds: 1, out: NO_FOLDER });
 
-The default run takes about 6 minutes. An error other than a refusal of the flood fails the run. A missed target does not.
-`;
-
-const OPTIONS = {
-  only: { type: "string" },
-  rounds: { type: "string" },
-  seconds: { type: "string" },
-  "cpu-rounds": { type: "string" },
-  "cpu-seconds": { type: "string" },
-  trial: { type: "boolean", default: false },
-  server: { type: "string", default: "kvorum" },
-  before: { type: "string" },
-  out: { type: "string" },
-  help: { type: "boolean", default: false },
-} as const;
-
-const DEFAULTS = { rounds: "2", seconds: "7", "cpu-rounds": "8", "cpu-seconds": "5" };
-const TRIAL_DEFAULTS = { rounds: "1", seconds: "1", "cpu-rounds": "1", "cpu-seconds": "1" };
+interface Values extends Omit<Options, "isTrial" | "kvorum" | "before"> {
+  readonly trial?: true;
+  readonly server: string;
+  readonly before?: string;
+}
 
 export interface Options {
   readonly only: "floods" | "cpu" | undefined;
@@ -50,30 +36,36 @@ export interface Options {
   readonly isTrial: boolean;
   readonly kvorum: Contender;
   readonly before: Contender | undefined;
-  readonly out: string | undefined;
+  readonly out: string;
 }
 
-/** Parses the arguments after "tenants". With --help, it prints the help text and exits the process. */
-export function parseOptions(args: readonly string[]): Options {
-  const { values } = parseArgs({ args: [...args], options: OPTIONS });
-  if (values.help) {
-    console.log(HELP);
-    process.exit(0);
-  }
-  const { only, trial } = values;
-  if (only !== undefined && only !== "floods" && only !== "cpu") throw new Error('--only must be "floods" or "cpu"');
-  const count = (name: keyof typeof DEFAULTS): number =>
-    positiveInteger(name, values[name] ?? (trial ? TRIAL_DEFAULTS : DEFAULTS)[name]);
-  const out = values.out ?? (trial || only ? "none" : join(import.meta.dirname, "../results"));
+/** Declares the subcommand and its options. */
+export function tenantsCommand(): Command {
+  return new Command("tenants")
+    .summary("a quiet tenant beside a flooding one, with and without limits")
+    .description(DESCRIPTION)
+    .addOption(ONLY)
+    .addOption(countOption("--rounds <n>", "rounds of the floods, each with fresh members", 2))
+    .addOption(countOption("--seconds <n>", "measured time under each flood", 7))
+    .addOption(countOption("--cpu-rounds <n>", "rounds of the CPU comparison", 8))
+    .addOption(countOption("--cpu-seconds <n>", "length of such a round", 5))
+    .addOption(TRIAL)
+    .addOption(SERVER)
+    .addOption(
+      new Option(
+        "--before <server>",
+        "an earlier build, as for --server. The CPU time without a policy is compared with it",
+      ),
+    )
+    .addOption(OUT);
+}
+
+export function readOptions(command: Command): Options {
+  const { trial, server, before, ...values } = command.opts<Values>();
   return {
-    only,
-    rounds: count("rounds"),
-    seconds: count("seconds"),
-    cpuRounds: count("cpu-rounds"),
-    cpuSeconds: count("cpu-seconds"),
-    isTrial: trial,
-    kvorum: parseContender("Kvorum", values.server),
-    before: values.before === undefined ? undefined : parseContender("earlier build", values.before),
-    out: out === "none" ? undefined : out,
+    ...values,
+    isTrial: trial ?? false,
+    kvorum: parseContender("Kvorum", server),
+    before: before === undefined ? undefined : parseContender("earlier build", before),
   };
 }

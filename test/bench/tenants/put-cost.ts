@@ -1,3 +1,4 @@
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { metricFamilies } from "../../support/metrics/metric-families.ts";
 import { processCpuSeconds } from "../../support/processes/process-stats.ts";
@@ -32,7 +33,7 @@ export function costContenders({ kvorum, before }: Options): readonly PolicyCont
  * Starts all servers, and yields one sample for each in every round. The servers run at the same time, because the speed
  * of a shared machine changes from second to second by far more than they differ.
  */
-export async function* measurePutCost(program: string, options: Options): AsyncGenerator<Sample> {
+export async function* measurePutCost(program: string, options: Options, verdicts: Verdicts): AsyncGenerator<Sample> {
   await using cleanUp = new AsyncDisposableStack();
   const turns = [];
   for (const server of costContenders(options)) {
@@ -51,7 +52,7 @@ export async function* measurePutCost(program: string, options: Options): AsyncG
     }));
     yield* await Promise.all(samples);
   }
-  for (const { server, member } of turns) if (server.label === AUDITED) await requireCompleteAudit(member);
+  for (const { server, member } of turns) if (server.label === AUDITED) await checkAudit(member, verdicts);
 }
 
 async function runPuts(member: ClusterMember, program: string, seconds: number): Promise<Figures> {
@@ -66,12 +67,14 @@ async function runPuts(member: ClusterMember, program: string, seconds: number):
   return { perSecond, cpuMicros: ((processCpuSeconds(member.pid) - cpuSecondsBefore) * 1e6) / operations };
 }
 
-/** Rejects if the member has dropped audit lines or written none, because its CPU time would then be too low. */
-async function requireCompleteAudit(member: ClusterMember): Promise<void> {
+/** Checks that the member has written audit lines and dropped none. Otherwise its CPU time would be too low. */
+async function checkAudit(member: ClusterMember, verdicts: Verdicts): Promise<void> {
   const families = metricFamilies(await (await fetch(`${member.clientUrl}/metrics`)).text());
   const [written = 0, dropped = 0] = ["kvorum_audit_lines_total", "kvorum_audit_dropped_lines_total"].map(
     (name) => families.get(name)?.samples[0]?.value,
   );
-  if (written > 0 && dropped === 0) return;
-  throw new Error(`the audited member wrote ${String(written)} lines and dropped ${String(dropped)}`);
+  verdicts.check(
+    written > 0 && dropped === 0,
+    `the audited member wrote ${String(written)} lines and dropped ${String(dropped)}`,
+  );
 }

@@ -1,6 +1,5 @@
 import { summarizeFigure, type Sample } from "../shared/summary.ts";
-import { formatNumber } from "../shared/table.ts";
-import { markdownTable } from "../report.ts";
+import { formatNumber, markdownTable, ratioCell, type FigureVerdicts } from "../shared/table.ts";
 import { ALONE, WITH_LIMITS } from "./floods.ts";
 import { AUDITED, NO_POLICY, QUOTAS } from "./put-cost.ts";
 
@@ -19,7 +18,7 @@ const FLOOD_FIGURES = {
 };
 
 /** Renders the quiet tenant's latencies, with one column for each server. */
-export function floodTable(samples: readonly Sample[], servers: readonly string[]): string {
+export function floodTable(samples: readonly Sample[], servers: readonly string[], verdicts: FigureVerdicts): string {
   const byStep = Map.groupBy(samples, ({ step }) => step);
   const value = (step: string, figure: string, server: string): number =>
     summarizeFigure(byStep.get(step) ?? [], figure, server, server).value;
@@ -35,8 +34,10 @@ export function floodTable(samples: readonly Sample[], servers: readonly string[
     if (step === ALONE) return figureRows;
     const ratios = servers.map((server) =>
       ratioCell(
+        verdicts,
+        `${step}, ${server}, update p99 ÷ p99 alone`,
         value(step, "updateP99Ms", server) / value(ALONE, "updateP99Ms", server),
-        server === WITH_LIMITS ? MAX_P99_RATIO : Infinity,
+        server === WITH_LIMITS ? { bound: "at most", ratio: MAX_P99_RATIO } : undefined,
       ),
     );
     return [...figureRows, ["", "update p99 ÷ p99 alone", ...ratios, `with limits, at most ${String(MAX_P99_RATIO)}`]];
@@ -45,20 +46,21 @@ export function floodTable(samples: readonly Sample[], servers: readonly string[
 }
 
 /** Renders the CPU time per put. A policy is compared with no policy, and no policy with the earlier build. */
-export function costTable(samples: readonly Sample[], servers: readonly string[]): string {
+export function costTable(samples: readonly Sample[], servers: readonly string[], verdicts: FigureVerdicts): string {
   const rows = servers.map((server, index) => {
     const baseline = index === 0 ? undefined : server === NO_POLICY ? servers[0] : NO_POLICY;
     const { value, ratio = Number.NaN } = summarizeFigure(samples, "cpuMicros", server, baseline ?? server);
     const perSecond = summarizeFigure(samples, "perSecond", server, server).value;
     const maxRatio = MAX_CPU_RATIOS[server] ?? Infinity;
+    const name = `CPU per put, ${server} ÷ ${baseline ?? ""}`;
     const comparison = baseline
-      ? [baseline, ratioCell(ratio, maxRatio, 3), `at most ${String(maxRatio)}`]
+      ? [
+          baseline,
+          ratioCell(verdicts, name, ratio, { bound: "at most", ratio: maxRatio }, 3),
+          `at most ${String(maxRatio)}`,
+        ]
       : ["", "", ""];
     return [server, formatNumber(perSecond), formatNumber(value), ...comparison];
   });
   return markdownTable(["Kvorum", "Puts per second", "CPU per put, µs", "Compared with", "Ratio", "Target"], rows);
-}
-
-function ratioCell(ratio: number, maxRatio: number, digits = 2): string {
-  return `${ratio.toFixed(digits)}${ratio <= maxRatio ? "" : " **missed**"}`;
 }

@@ -1,23 +1,23 @@
-import { join } from "node:path";
-import { writeResults } from "../shared/command.ts";
+import type { Command } from "commander";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Contender } from "../shared/contender.ts";
 import { buildDriver } from "../shared/driver.ts";
+import { writeResults } from "../shared/result-files.ts";
 import { describeSetup, type Setup } from "../shared/setup.ts";
-import type { Sample } from "../shared/summary.ts";
-import { formatNumber } from "../shared/table.ts";
-import { markdownTable } from "../report.ts";
+import { checkMeasured, type Sample } from "../shared/summary.ts";
+import { formatNumber, markdownTable } from "../shared/table.ts";
 import { FLOOD_LIMITS, floodContenders, QUIET_TENANT, runFloods } from "./floods.ts";
-import { parseOptions, type Options } from "./options.ts";
+import { readOptions, type Options } from "./options.ts";
 import { costContenders, measurePutCost, PUTS } from "./put-cost.ts";
 import { costTable, floodTable } from "./tables.ts";
 
 /** Runs `npm run bench -- tenants`. */
-export async function tenants(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
+export async function tenants(command: Command, verdicts: Verdicts): Promise<void> {
+  const options = readOptions(command);
   const { only, kvorum, before, out } = options;
   const floodServers = only === "cpu" ? [] : floodContenders(options);
   const described = [...floodServers.slice(0, 1), kvorum, ...(before ? [before] : [])];
-  const setup = describeSetup(["tenants", ...args], described, describeWorkload(options));
+  const setup = describeSetup(described, describeWorkload(options));
   const program = buildDriver();
   const tables = [markdownTable(["", ""], setup)];
   const floodSamples: Sample[] = [];
@@ -33,25 +33,30 @@ export async function tenants(args: readonly string[]): Promise<void> {
       for await (const result of runFloods(server, program, options)) {
         floodSamples.push({ round, server: server.label, ...result });
         const p99Ms = formatNumber(result.figures["updateP99Ms"] ?? Number.NaN);
-        console.log(`round ${String(round)}, ${server.label}, ${result.step}: p99 ${p99Ms} ms`);
+        checkMeasured(
+          verdicts,
+          result.figures,
+          `round ${String(round)}, ${server.label}, ${result.step}: p99 ${p99Ms} ms`,
+        );
       }
     }
   }
-  if (only !== "cpu") addTable(floodTable(floodSamples, labels(floodServers)));
+  if (only !== "cpu") addTable(floodTable(floodSamples, labels(floodServers), verdicts));
   if (only !== "floods") {
-    for await (const sample of measurePutCost(program, options)) {
+    for await (const sample of measurePutCost(program, options, verdicts)) {
       costSamples.push(sample);
       const cpuMicros = formatNumber(sample.figures["cpuMicros"] ?? Number.NaN);
-      console.log(`round ${String(sample.round)}, ${sample.server}: ${cpuMicros} µs per put`);
+      checkMeasured(
+        verdicts,
+        sample.figures,
+        `round ${String(sample.round)}, ${sample.server}: ${cpuMicros} µs per put`,
+      );
     }
-    addTable(costTable(costSamples, labels(costContenders(options))));
+    addTable(costTable(costSamples, labels(costContenders(options)), verdicts));
   }
 
-  if (out === undefined) return;
-  const path = join(out, "tenants");
   const text = `${["# Tenants: Kvorum beside etcd 3.7", ...tables].join("\n\n")}\n`;
-  writeResults(path, text, { setup: Object.fromEntries(setup), floodSamples, costSamples });
-  console.log(`wrote ${path}.md and .json`);
+  console.log(writeResults(out, "tenants", text, { setup: Object.fromEntries(setup), floodSamples, costSamples }));
 }
 
 function labels(servers: readonly Contender[]): readonly string[] {

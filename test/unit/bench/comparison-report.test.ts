@@ -1,7 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts";
 import { pooledPercentile, type Histogram } from "../../bench/shared/histogram.ts";
-import { summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
+import { checkMeasured, summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
 import { comparisonTable } from "../../bench/shared/table.ts";
 import { STEADY_LAYOUT } from "../../bench/steady/layout.ts";
 
@@ -34,11 +34,26 @@ test("a stall in one round shows in the pooled p99, although the median of the r
 });
 
 test("the steady table has the median of the rounds and the pooled p99, and marks a missed target", () => {
-  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], STEADY_LAYOUT).split("\n")).toEqual([
+  const checkFigure = vi.fn();
+  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], STEADY_LAYOUT, { checkFigure }).split("\n")).toEqual([
     "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
     "| --- | --- | --- | --- | --- | --- |",
     "| one member | update, median ms | 2 | 1.5 | 0.75 | at most 1.0 |",
     "|  | update, p99 ms | 10 | 50 | 5.00 **missed** | at most 1.0 |",
+  ]);
+  expect(checkFigure.mock.calls).toEqual([
+    [true, "one member, update, median ms, Kvorum ÷ etcd: 0.75, at most 1"],
+    [false, "one member, update, p99 ms, Kvorum ÷ etcd: 5.00, at most 1"],
+  ]);
+});
+
+test("a step fails its check if it has no figures, or one that is not a number", () => {
+  const check = vi.fn();
+  for (const figures of [{ a: 0 }, {}, { a: 1, b: Number.NaN }]) checkMeasured({ check }, figures, "step");
+  expect(check.mock.calls).toEqual([
+    [true, "step"],
+    [false, "step"],
+    [false, "step, with no value for b"],
   ]);
 });
 
@@ -52,7 +67,9 @@ test("the cold table has a target for each rate", () => {
     { round: 1, server: "etcd", step, figures: { [figure]: 10 } },
     { round: 1, server: "Kvorum", step, figures: { [figure]: 15 } },
   ]);
-  expect(comparisonTable(samples, ["etcd", "Kvorum"], COLD_LAYOUT).split("\n").slice(2)).toEqual([
+  expect(
+    comparisonTable(samples, ["etcd", "Kvorum"], COLD_LAYOUT, { checkFigure: vi.fn() }).split("\n").slice(2),
+  ).toEqual([
     `| ${FILL} | MB of values per second | 10 | 15 | 1.50 | at least 1.0 |`,
     `| ${RANDOM_GET} | per second | 10 | 15 | 1.50 | at least 1.2 |`,
     `| ${LIST} | per second | 10 | 15 | 1.50 **missed** | at least 2.0 |`,

@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import type { Axis } from "../../bench/growth/axis.ts";
 import { chart } from "../../bench/growth/chart.ts";
 import { markdown } from "../../bench/growth/markdown.ts";
-import { parseOptions } from "../../bench/growth/options.ts";
+import { growthCommand, readOptions, type Options } from "../../bench/growth/options.ts";
 import type { Results } from "../../bench/growth/results.ts";
 import { runAxis } from "../../bench/growth/run-axis.ts";
 
@@ -27,8 +27,7 @@ const AXIS: Axis = {
 };
 
 async function runTestAxis(label: "etcd" | "Kvorum"): Promise<Results> {
-  using consoleSpies = new DisposableStack();
-  for (const method of ["log", "error"] as const) consoleSpies.use(vi.spyOn(console, method).mockReturnValue());
+  using _ = vi.spyOn(console, "error").mockReturnValue();
   const results: Results = {
     axis: AXIS.name,
     setup: {},
@@ -39,10 +38,15 @@ async function runTestAxis(label: "etcd" | "Kvorum"): Promise<Results> {
   };
   const binary = { name: label, command: [label], isKvorum: label === "Kvorum" } as const;
   await runAxis(
-    { axis: AXIS, results, driverProgram: "", seconds: 1, save: () => undefined },
+    { axis: AXIS, results, driverProgram: "", seconds: 1, verdicts: { report: vi.fn() }, save: () => undefined },
     { label, binary, flags: [], memoryLimitMib: undefined },
   );
   return results;
+}
+
+function parseOptions(args: readonly string[]): Options {
+  const command = growthCommand().exitOverride().configureOutput({ writeErr: vi.fn() });
+  return readOptions(command.parse(args, { from: "user" }));
 }
 
 test("after a failure, the etcd run continues with a fresh store, and the report explains each missing value", async () => {

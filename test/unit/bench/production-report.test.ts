@@ -1,7 +1,8 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { productionLayout } from "../../bench/production/layout.ts";
 import { STEPS } from "../../bench/production/steps.ts";
 import { summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
-import { resultTable } from "../../bench/shared/table.ts";
+import { comparisonTable } from "../../bench/shared/table.ts";
 import { findTarget } from "../../bench/production/targets.ts";
 
 const SMALL_WORKLOAD = { keys: 100_000, valueBytes: 1024, seconds: 6 };
@@ -28,7 +29,8 @@ test("the table marks a rate below its target and a time above its target", () =
     ...samplesForRounds(GET_STEP, "warmPerSecond", { etcd: [1000], A: [1500], B: [1400] }),
     ...samplesForRounds("snapshot", "seconds", { etcd: [2], A: [2.5], B: [1] }),
   ];
-  expect(resultTable(samples, ["etcd", "A", "B"], SMALL_WORKLOAD).split("\n")).toEqual([
+  const layout = productionLayout(SMALL_WORKLOAD);
+  expect(comparisonTable(samples, ["etcd", "A", "B"], layout, { checkFigure: vi.fn() }).split("\n")).toEqual([
     "| Step | Figure | etcd | A | B | A ÷ etcd | B ÷ etcd | Target |",
     "| --- | --- | --- | --- | --- | --- | --- | --- |",
     `| ${GET_STEP} | per second, warm | 1,000 | 1,500 | 1,400 | 1.50 | 1.40 **missed** | at least 1.5 |`,

@@ -1,8 +1,9 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ALONE, WITH_LIMITS } from "../../bench/tenants/floods.ts";
 import { AUDITED, NO_POLICY, QUOTAS } from "../../bench/tenants/put-cost.ts";
 import { costTable, floodTable } from "../../bench/tenants/tables.ts";
 
+const verdicts = { checkFigure: vi.fn() };
 const cells = (table: string, text: string): string[][] =>
   table
     .split("\n")
@@ -20,7 +21,7 @@ test("a p99 under a flood is compared with the same server's p99 alone, and only
   const samples = Object.entries(p99Ms).flatMap(([step, values]) =>
     servers.map((server, index) => ({ round: 1, server, step, figures: { updateP99Ms: values[index]! } })),
   );
-  expect(cells(floodTable(samples, servers), "p99 alone").map((row) => row.slice(2, 4))).toEqual([
+  expect(cells(floodTable(samples, servers, verdicts), "p99 alone").map((row) => row.slice(2, 4))).toEqual([
     ["10.00", "1.50"],
     ["10.00", "2.50 **missed**"],
   ]);
@@ -34,7 +35,7 @@ test("the CPU time under a policy is compared with that without one, and that wi
     step: "put",
     figures: { cpuMicros: value, perSecond: 1 },
   }));
-  expect(cells(costTable(samples, Object.keys(cpuMicros)), "at most").map((row) => row.slice(3, 5))).toEqual([
+  expect(cells(costTable(samples, Object.keys(cpuMicros), verdicts), "at most").map((row) => row.slice(3, 5))).toEqual([
     ["earlier", "0.800"],
     [NO_POLICY, "1.100 **missed**"],
     [NO_POLICY, "1.100"],

@@ -1,8 +1,8 @@
-import { NODE_FLAGS } from "../../tools/build/launcher.ts";
+import { NODE_FLAGS } from "../../../tools/build/launcher.ts";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { freePorts } from "../support/network/free-ports.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
 import { benchmark, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
 
 const children = new Set<ChildProcess>();

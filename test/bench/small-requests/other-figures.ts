@@ -1,7 +1,7 @@
-import type { ServerBinary } from "../support/members/server-binary.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
+import { median } from "../shared/summary.ts";
 import { syncsPerPut } from "./fsyncs-per-put.ts";
 import { measureIdleCluster, measureStartupTimes } from "./idle-cluster.ts";
-import { median } from "./report.ts";
 import { rssAfterPuts, measureRestartTimes, writesUnderKills } from "./restarts.ts";
 
 const MIB = 1024 * 1024;

@@ -1,10 +1,10 @@
-import { Cluster } from "../support/members/cluster.ts";
-import type { ClientTls } from "../support/clients/etcd-client.ts";
-import { processMemory } from "../support/processes/process-stats.ts";
-import type { ServerBinary } from "../support/members/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { bytes, type ClientTls } from "../../support/clients/etcd-client.ts";
+import { processMemory } from "../../support/processes/process-stats.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { benchmark, LIST, RANGE_KEY, VALUE_BYTES, type BenchmarkResult, type BenchmarkRun } from "./benchmark-tool.ts";
-import { separateHttpPortFlags } from "./shared/contender.ts";
-import { meanCpuSeconds, waitUntilIdle, type IdleWait } from "./shared/settle.ts";
+import { separateHttpPortFlags } from "../shared/contender.ts";
+import { meanCpuSeconds, waitUntilIdle, type IdleWait } from "../shared/settle.ts";
 
 /**
  * How clients connect: in plaintext, with mutual TLS, or with mutual TLS and etcd's HTTP API on a separate port. The
@@ -75,6 +75,14 @@ export class LoadedCluster implements AsyncDisposable {
     await waitUntilIdle(members, AFTER_RUN);
     const cpuSeconds = (meanCpuSeconds(members) - cpuSecondsBefore) * members.length;
     return { ...result, rss, cpuMicros: (cpuSeconds * 1e6) / run.total };
+  }
+
+  /** Returns whether every member still has the value that the range workloads read. */
+  async holdsRangeKey(): Promise<boolean> {
+    const responses = await Promise.all(
+      this.#cluster.members.map(({ client }) => client.range({ key: bytes(RANGE_KEY) })),
+    );
+    return responses.every(({ kvs }) => Buffer.from(kvs[0]?.value ?? []).toString() === "v".repeat(VALUE_BYTES));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { Cluster } from "../support/members/cluster.ts";
-import type { ServerBinary } from "../support/members/server-binary.ts";
-import { SYNC_CALLS, systemCalls } from "../support/processes/system-calls.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
+import { SYNC_CALLS, systemCalls } from "../../support/processes/system-calls.ts";
 import { benchmark } from "./benchmark-tool.ts";
 
 const STRACE = ["strace", "-D", "-f", "--seccomp-bpf", "-e", `trace=${SYNC_CALLS}`, "-o"];

@@ -1,3 +1,5 @@
+import { median } from "../shared/summary.ts";
+import { markdownTable } from "../shared/table.ts";
 import type { BenchmarkResult, BenchmarkRun } from "./benchmark-tool.ts";
 import { floorForCase, type Floor } from "./floors.ts";
 import type { Access, Measurement } from "./loaded-cluster.ts";
@@ -51,13 +53,6 @@ export function summarize({ members, access, run, ...results }: Case): CaseSumma
   };
 }
 
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  const upper = sorted[middle] ?? Number.NaN;
-  return sorted.length % 2 === 1 ? upper : (upper + (sorted[middle - 1] ?? upper)) / 2;
-}
-
 function medianMeasurement(rounds: readonly Measurement[]): Measurement {
   const medianField = (field: keyof Measurement): number => median(rounds.map((round) => round[field]));
   return {
@@ -101,8 +96,4 @@ export function ratioTable(summaries: readonly CaseSummary[]): string {
 
 export function mib(bytes: number): string {
   return (bytes / 1024 / 1024).toFixed(0);
-}
-
-export function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster } from "../support/members/cluster.ts";
-import { processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
-import type { ServerBinary } from "../support/members/server-binary.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
 
 /**
  * The wait after startup for the JIT compiler and caches to settle. Code that runs only ten times per second is

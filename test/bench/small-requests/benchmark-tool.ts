@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
-import type { ClientTls } from "../support/clients/etcd-client.ts";
+import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
+import type { ClientTls } from "../../support/clients/etcd-client.ts";
 
 const execFileAsync = promisify(execFile);
 const RUN_TIMEOUT_MS = 180_000;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom } from "../../server/base/prng.ts";
-import { KV } from "../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
-import { bytes } from "../support/clients/etcd-client.ts";
-import { processMemory } from "../support/processes/process-stats.ts";
-import type { ServerBinary } from "../support/members/server-binary.ts";
+import { seededRandom } from "../../../server/base/prng.ts";
+import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { processMemory } from "../../support/processes/process-stats.ts";
+import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { benchmark, VALUE_BYTES } from "./benchmark-tool.ts";
 
 const VALUE = "v".repeat(VALUE_BYTES);

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import { GrpcServer } from "../../server/grpc/grpc-server.ts";
-import { SharedListener } from "../../server/grpc/shared-listener.ts";
-import { ProcessGuard } from "../../server/host/process-guard.ts";
-import { tuneCollector } from "../../server/host/v8/tune-collector.ts";
-import { jsonLogger } from "../../server/observability/json-logger.ts";
+import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
+import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { ProcessGuard } from "../../../server/host/process-guard.ts";
+import { tuneCollector } from "../../../server/host/v8/tune-collector.ts";
+import { jsonLogger } from "../../../server/observability/json-logger.ts";
 import {
   KV,
   PutResponseSchema,
@@ -11,8 +11,8 @@ import {
   TxnResponseSchema,
   CompactionResponseSchema,
   DeleteRangeResponseSchema,
-} from "../../server/proto/gen/rpc_pb.js";
-import { bindService } from "../../server/rpc/service.ts";
+} from "../../../server/proto/gen/rpc_pb.js";
+import { bindService } from "../../../server/rpc/service.ts";
 
 /**
  * A server whose handlers do nothing. It shows the transport's maximum throughput, which no member can exceed. It runs

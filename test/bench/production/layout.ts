@@ -1,0 +1,26 @@
+import type { Figures, Workload } from "../shared/driver.ts";
+import { formatNumber, type TableLayout } from "../shared/table.ts";
+import { findTarget } from "./targets.ts";
+
+/** The values that a step can measure, with their labels, in the order of their table rows. */
+const FIGURES = {
+  warmPerSecond: "per second, warm",
+  firstPerSecond: "per second, first seconds",
+  p99Ms: "p99, ms",
+  cpuMicros: "server CPU per operation, µs",
+  watcherLagMs: "watcher's lag at the end, ms",
+  seconds: "time, s",
+  longestWaitMs: "writer's longest wait, ms",
+  anonymousMib: "anonymous memory afterwards, MiB",
+  diskMib: "disk afterwards, MiB",
+};
+
+/** Returns the rows and targets of the production benchmark. */
+export function productionLayout(workload: Workload): TableLayout {
+  return { heading: "Step", labels: FIGURES, target: (step, figure) => findTarget(step, figure, workload) };
+}
+
+/** Formats the main figure of a step for a progress line. */
+export function mainFigure({ warmPerSecond, seconds = Number.NaN }: Figures): string {
+  return warmPerSecond === undefined ? `${formatNumber(seconds)} s` : `${formatNumber(warmPerSecond)} per second`;
+}
