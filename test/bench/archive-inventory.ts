@@ -1,16 +1,16 @@
 import { spawnSync } from "node:child_process";
-import { Command } from "commander";
 import { archiveState } from "../../operator/backup/archive/archive-state.ts";
 import { Inventory } from "../../operator/backup/archive/inventory.ts";
 import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
+import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { positiveNumber } from "./shared/numbers.ts";
 
-const DESCRIPTION = `Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects called segments, and here it has one segment for every ten seconds.`;
+const DESCRIPTION = `Measures the memory that the archiver needs to list an archive. The archive stores a cluster's changes in objects
+called segments, and here it has one segment for every ten seconds.`;
 
-const [days] = new Command("npm run suite -- archive-inventory")
-  .description(DESCRIPTION)
+const [days] = suiteCommand("archive-inventory", DESCRIPTION)
   .argument("[days]", "the age of the archive", positiveNumber, 30)
   .parse().processedArgs;
 const SEGMENT_COUNT = Math.ceil(days * 8640);

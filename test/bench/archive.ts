@@ -6,13 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { generateIdentity } from "age-encryption";
-import { Command, Option } from "commander";
+import { Option } from "commander";
 import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
 import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
+import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { freePorts } from "../support/network/free-ports.ts";
@@ -33,8 +34,7 @@ const {
   seconds,
   members: size,
   only,
-} = new Command("npm run suite -- archive")
-  .description(DESCRIPTION)
+} = suiteCommand("archive", DESCRIPTION)
   .addOption(countOption("--keys <n>", "keys in the backup", 1_000_000))
   .addOption(countOption("--events <n>", "puts after the backup", 1_000_000))
   .addOption(countOption("--rate <n>", "puts per second of the load", 5000))

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from "commander";
-import { SERVER_HELP } from "../../support/members/server-binary.ts";
+import { serverOption } from "../../support/harness/suite-command.ts";
 import { parseContender, type Contender } from "./contender.ts";
 import { countOption, positiveInteger } from "./numbers.ts";
 import { NO_FOLDER, RESULT_FOLDER } from "./result-files.ts";
@@ -7,7 +7,7 @@ import { NO_FOLDER, RESULT_FOLDER } from "./result-files.ts";
 /** The maximum value size. A transaction of 100 values of this size fits within the default --max-request-bytes. */
 const MAX_VALUE_BYTES = 15_000;
 
-export const SERVER = new Option("--server <name>", SERVER_HELP).default("kvorum");
+export const SERVER = serverOption();
 export const FLAGS = new Option(
   "--flags <flags>",
   'extra flags for that server, as in --flags="--backend-batch-limit=100 --backend-batch-interval=10ms"',
