@@ -1,4 +1,5 @@
 import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
+import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedCall } from "../wrapped-call.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 import type { AuditLog } from "./audit-log.ts";
@@ -35,23 +36,11 @@ export function auditCalls(methods: readonly BoundMethod[], log: AuditLog): read
   });
 }
 
-/** Runs a handler, and records its end. A handler that returns synchronously usually still does. */
+/** Runs a handler, and records its end. */
 function runAudited(auditor: CallAuditor, handle: () => unknown): unknown {
-  const succeed = (response: unknown): unknown => auditor.finish(response, undefined)?.then(() => response) ?? response;
-  const fail = (error: unknown): Promise<never> => {
-    const recording = auditor.finish(undefined, error);
-    if (!recording) throw error;
-    return recording.then(() => {
-      throw error;
-    });
-  };
-  let result: unknown;
-  try {
-    result = handle();
-  } catch (error) {
-    return fail(error);
-  }
-  return result instanceof Promise ? result.then(succeed, fail) : succeed(result);
+  return observeOutcome(handle, (isSuccess, outcome) =>
+    isSuccess ? auditor.finish(outcome, undefined) : auditor.finish(undefined, outcome),
+  );
 }
 
 async function* noteRequests(requests: AsyncIterable<unknown>, auditor: CallAuditor): AsyncGenerator<unknown> {

@@ -22,6 +22,7 @@ import type { CallContext, Implementation } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { finalizeResponse, completeHeader } from "../header.ts";
+import { observeOutcome } from "../observe-outcome.ts";
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts";
 import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
@@ -128,29 +129,6 @@ function withLatencyMetric<T>(node: Node, type: "Range" | "ReadonlyTxn", read: (
   return observeOutcome(read, (isSuccess) => {
     node.stats.requests.observe(type, isSuccess, node.clock.monotonicMs() - startMs);
   });
-}
-
-function observeOutcome<T>(read: () => T | Promise<T>, observe: (isSuccess: boolean) => void): T | Promise<T> {
-  try {
-    const result = read();
-    if (result instanceof Promise) return observeAsyncOutcome(result, observe);
-    observe(true);
-    return result;
-  } catch (error) {
-    observe(false);
-    throw error;
-  }
-}
-
-async function observeAsyncOutcome<T>(pending: Promise<T>, observe: (isSuccess: boolean) => void): Promise<T> {
-  let isSuccess = false;
-  try {
-    const result = await pending;
-    isSuccess = true;
-    return result;
-  } finally {
-    observe(isSuccess);
-  }
 }
 
 function executeRange(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {

@@ -5,6 +5,7 @@ import type { Demand, Operation } from "../../policy/rates/demand.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../rpc/service.ts";
 import { checkTxnShape } from "../kv/kv-checks.ts";
+import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 import { LIMITED_OPERATIONS } from "./limited-operations.ts";
 import { DEMAND_BYTES, type RequestLimiter } from "./request-limiter.ts";
@@ -67,22 +68,13 @@ function limitUnary(limiter: RequestLimiter, operationOf: OperationOf, handle: H
 
 function runAdmitted(admission: Admission, handle: Handle, request: unknown, call: CallContext): unknown {
   if (!admission.returnsKeys) return handle(request, call);
-  const onResponse = (response: unknown): unknown => {
-    admission.countResponse(responseBytes(response as KeysResponse));
-    admission.finish(false);
-    return response;
-  };
-  const onError = (error: unknown): never => {
-    admission.finish(call.isCancelled);
-    throw error;
-  };
-  let result: unknown;
-  try {
-    result = handle(request, call);
-  } catch (error) {
-    onError(error);
-  }
-  return result instanceof Promise ? result.then(onResponse, onError) : onResponse(result);
+  return observeOutcome(
+    () => handle(request, call),
+    (isSuccess, response) => {
+      if (isSuccess) admission.countResponse(responseBytes(response as KeysResponse));
+      admission.finish(!isSuccess && call.isCancelled);
+    },
+  );
 }
 
 /**
