@@ -23,3 +23,10 @@ export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
 export function isWithin(range: KeyRange, key: ByteString): boolean {
   return key >= range.from && (range.to === undefined || key < range.to);
 }
+
+/** Checks whether all keys of the range have the prefix. The empty prefix contains every range. */
+export function isUnderPrefix({ from, to }: KeyRange, prefix: ByteString): boolean {
+  if (prefix === "") return true;
+  const prefixEnd = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+  return from.startsWith(prefix) && to !== undefined && to <= prefixEnd;
+}

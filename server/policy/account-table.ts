@@ -1,6 +1,6 @@
 import type { ByteString } from "../base/byte-string.ts";
 import { lowerBound, upperBound } from "../base/sorted-array.ts";
-import { isWithin, type KeyRange } from "../mvcc/key-range.ts";
+import { isUnderPrefix, isWithin, type KeyRange } from "../mvcc/key-range.ts";
 import { Account } from "./account.ts";
 import type { LimitEntry } from "./policy.ts";
 import { TenantGroup } from "./tenant-group.ts";
@@ -104,8 +104,10 @@ export class AccountTable {
     const { from, to } = range;
     if (range.isSingle) return this.forKey(from);
     const accounts = new Set(this.forKey(from));
-    for (let node = this.#nodeOf(from); node; node = node.parent)
-      if (node.group && !endsWithin(to, node.group.tenantPrefix(from))) addTenants(accounts, node.group, range);
+    for (let node = this.#nodeOf(from); node; node = node.parent) {
+      const tenantPrefix = node.group?.tenantPrefix(from);
+      if (node.group && !(tenantPrefix && isUnderPrefix(range, tenantPrefix))) addTenants(accounts, node.group, range);
+    }
     const end = to === undefined ? this.#nodes.length : lowerBound(this.#prefixes, to);
     for (const { account, group } of this.#nodes.slice(upperBound(this.#prefixes, from), end)) {
       if (account) accounts.add(account);
@@ -146,11 +148,6 @@ function closestContaining(start: PrefixNode | undefined, key: ByteString): Pref
   let node = start;
   while (node && !key.startsWith(node.prefix)) node = node.parent;
   return node;
-}
-
-/** Checks whether a range that starts under a tenant's prefix also ends under it. "0" is the character after "/". */
-function endsWithin(to: ByteString | undefined, tenantPrefix: ByteString | undefined): boolean {
-  return to !== undefined && tenantPrefix !== undefined && to <= `${tenantPrefix.slice(0, -1)}0`;
 }
 
 /**

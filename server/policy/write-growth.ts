@@ -1,11 +1,11 @@
 import { byteString } from "../base/byte-string.ts";
-import { keyUnits, Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { payloadBytes, putPayloadBytes } from "../mvcc/record-codec.ts";
 import type { TreeIndex } from "../mvcc/tree-index.ts";
-import type { PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
+import type { PutRequest, TxnRequest } from "../proto/gen/rpc_pb.js";
 import type { AccountTable } from "./account-table.ts";
 import type { Account } from "./account.ts";
+import { totalByAccount, type Combine, type SimpleOperation } from "./total-by-account.ts";
 
 /** The most that a write can add to an account. */
 export interface Growth {
@@ -20,8 +20,6 @@ export interface GrowthSources {
   /** Without the index, every put counts as a new key, which is a cheap upper bound. */
   readonly index?: TreeIndex;
 }
-
-type GrowthByAccount = Map<Account, Growth>;
 
 const NO_GROWTH: readonly Growth[] = [];
 
@@ -40,42 +38,17 @@ export function putGrowth({ accounts, index }: GrowthSources, put: PutRequest): 
 }
 
 /**
- * Returns a transaction's growth for each account that has a quota. The branch that could grow more counts, because
- * the comparisons are evaluated only when the entry is applied. Deletions and smaller values offset nothing,
- * because concurrent transactions could all claim the same space.
+ * Returns a transaction's growth for each account that has a quota. Deletions and smaller values offset nothing, because
+ * concurrent transactions could all claim the same space.
  */
-export function* txnGrowth(sources: GrowthSources, txn: TxnRequest): Slices<readonly Growth[]> {
-  return [...(yield* largerBranch(sources, txn, new Pace())).values()];
+export function txnGrowth(sources: GrowthSources, txn: TxnRequest): Slices<readonly Growth[]> {
+  const measure = (operation: SimpleOperation): readonly Growth[] =>
+    operation.case === "requestPut" ? putGrowth(sources, operation.value) : NO_GROWTH;
+  return totalByAccount({ measure, merge }, { case: "requestTxn", value: txn });
 }
 
-function* largerBranch(sources: GrowthSources, txn: TxnRequest, pace: Pace): Slices<GrowthByAccount> {
-  const larger: GrowthByAccount = new Map();
-  for (const branch of [txn.success, txn.failure]) {
-    for (const { account, keys, bytes } of (yield* branchGrowth(sources, branch, pace)).values()) {
-      const other = larger.get(account) ?? { keys: 0, bytes: 0 };
-      larger.set(account, { account, keys: Math.max(keys, other.keys), bytes: Math.max(bytes, other.bytes) });
-    }
-  }
-  return larger;
-}
-
-function* branchGrowth(sources: GrowthSources, branch: readonly RequestOp[], pace: Pace): Slices<GrowthByAccount> {
-  const total: GrowthByAccount = new Map();
-  for (const { request } of branch) {
-    if (request.case === "requestPut") addGrowth(total, putGrowth(sources, request.value));
-    else if (request.case === "requestTxn")
-      addGrowth(total, (yield* largerBranch(sources, request.value, pace)).values());
-    if (pace.shouldYield(request.case === "requestPut" ? keyUnits(request.value.key.length) : 1)) yield;
-  }
-  return total;
-}
-
-function addGrowth(total: GrowthByAccount, additions: Iterable<Growth>): void {
-  for (const growth of additions) {
-    const { account, keys, bytes } = growth;
-    const sum = total.get(account);
-    total.set(account, sum ? { account, keys: sum.keys + keys, bytes: sum.bytes + bytes } : growth);
-  }
+function merge(a: Growth, b: Growth, combine: Combine): Growth {
+  return { account: a.account, keys: combine(a.keys, b.keys), bytes: combine(a.bytes, b.bytes) };
 }
 
 function hasQuota({ limits }: Account): boolean {

@@ -1,7 +1,8 @@
 import { byteString } from "../../base/byte-string.ts";
 import type { Node } from "../../node/node.ts";
 import type { Admission } from "../../policy/rates/admission.ts";
-import type { Demand, Operation } from "../../policy/rates/demand.ts";
+import type { Demand } from "../../policy/rates/demand.ts";
+import type { Operation } from "../../policy/total-by-account.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../rpc/service.ts";
 import { checkTxnShape } from "../kv/kv-checks.ts";

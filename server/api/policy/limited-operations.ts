@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { concatBytes } from "../../base/bytes.ts";
-import type { Operation } from "../../policy/rates/demand.ts";
+import type { Operation } from "../../policy/total-by-account.ts";
 import {
   DeleteRangeRequestSchema,
   PutRequestSchema,
