@@ -31,7 +31,6 @@ import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { peerChecker } from "../main/pod/peer-checks.ts";
 import { identityResponse } from "../main/pod/phase.ts";
-import { policyReporter } from "../main/pod/policy-report.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { setUpTls } from "../main/listeners/tls.ts";
@@ -173,7 +172,6 @@ async function superviseMember(
     });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
-    const policyReport = policyReporter(policy);
     const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);
     peerServer.serve(
       memberEndpointHandler({
@@ -183,7 +181,8 @@ async function superviseMember(
           plainConnections: clientPort.plaintextConnections,
           progress: run.progress,
           dataFormat: run.dataFormat,
-          policy: policyReport(),
+          // Even without fields, this tells the operator that the release has policies.
+          policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),

@@ -11,7 +11,6 @@ export class Account {
   readonly name: string;
   /** The prefix. It is empty for a user. */
   readonly prefix: ByteString;
-  readonly limits: Limits;
   /** The number of keys that currently exist under the prefix. */
   keys = 0;
   /** The total `payloadBytes` of those keys. */
@@ -22,8 +21,11 @@ export class Account {
     this.scope = scope;
     this.name = name;
     this.prefix = prefix;
-    this.limits = limits;
     this.activity = new Activity(limits);
+  }
+
+  get limits(): Limits {
+    return this.activity.limits;
   }
 
   static forPrefix(prefix: ByteString, limits: Limits): Account {

@@ -4,6 +4,7 @@ import { runToCompletion } from "../../base/slices.ts";
 import type { Config } from "../../config/config.ts";
 import type { Node } from "../../node/node.ts";
 import { ActivePolicy } from "../../policy/active-policy.ts";
+import { committedBytes } from "../../policy/committed-bytes.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { after } from "../../timers/after.ts";
@@ -21,6 +22,8 @@ export interface PolicyStatus {
   readonly checksum: string;
   /** The reason why the current file was rejected, if it was. */
   readonly error: string | undefined;
+  /** The sum of the byte quotas at the last review or change of the policy. Computing it visits every tenant. */
+  readonly committedBytes: number;
 }
 
 /** Loads the file that --policy-file names, and keeps the member's policy up to date with it. */
@@ -33,6 +36,7 @@ export class MemberPolicy {
   #file: PolicyFile;
   #checksumInForce: string;
   #error: string | undefined;
+  #committedBytes = 0;
   /** The `fileVersion` that was last read, and the one that the last poll saw. */
   #readVersion: string | undefined;
   #seenVersion: string;
@@ -61,7 +65,7 @@ export class MemberPolicy {
   }
 
   get status(): PolicyStatus {
-    return { checksum: this.#checksumInForce, error: this.#error };
+    return { checksum: this.#checksumInForce, error: this.#error, committedBytes: this.#committedBytes };
   }
 
   /** Resolves once the policy is in force. From then on, it follows changes of the file and of the member's store. */
@@ -86,7 +90,7 @@ export class MemberPolicy {
 
   #review(warnings: PolicyWarnings): void {
     this.active.accounts.dropUnusedTenants();
-    warnings.check(this.active.accounts);
+    this.#checkQuotas(warnings);
     // The cause may have been temporary, such as a lack of file descriptors.
     if (this.#error !== undefined) this.#readVersion = undefined;
   }
@@ -115,7 +119,12 @@ export class MemberPolicy {
     this.#checksumInForce = checksum;
     const counts = { limits: policy.limits.length, "audit-rules": policy.auditRules.length };
     if (isNew) this.#logger.info("loaded the policy file", { path: this.#path, checksum, ...counts });
-    warnings.check(this.active.accounts);
+    this.#checkQuotas(warnings);
+  }
+
+  #checkQuotas(warnings: PolicyWarnings): void {
+    this.#committedBytes = committedBytes(this.active.accounts);
+    warnings.check(this.active.accounts, this.#committedBytes);
   }
 
   #registerMetrics(metrics: Metrics): void {

@@ -1,6 +1,5 @@
 import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
 import type { AccountTable } from "../../policy/account-table.ts";
-import { committedBytes } from "../../policy/committed-bytes.ts";
 import type { Logger } from "../../ports/logger.ts";
 
 /** Logs a warning when a valid policy begins to protect its tenants less than it appears to. */
@@ -16,14 +15,13 @@ export class PolicyWarnings {
     this.#logger = logger;
   }
 
-  check(accounts: AccountTable): void {
-    const totalBytes = committedBytes(accounts);
-    const isOvercommitted = totalBytes > this.#quotaBytes;
+  check(accounts: AccountTable, committedBytes: number): void {
+    const isOvercommitted = committedBytes > this.#quotaBytes;
     if (isOvercommitted && !this.#isOvercommitted) {
       this.#logger.warn(
         "the tenants' quotas add up to more than the cluster's, so the tenants can still fill the cluster together; " +
           "lower their quotas, or raise --quota-backend-bytes",
-        { "tenant-quota-bytes": totalBytes, "quota-backend-bytes": this.#quotaBytes },
+        { "tenant-quota-bytes": committedBytes, "quota-backend-bytes": this.#quotaBytes },
       );
     }
     if (accounts.hasOverflowed && !this.#hasOverflowed) {
