@@ -37,12 +37,11 @@ import { lockService } from "./concurrency/lock-service.ts";
 import { maintenanceService } from "./admin/maintenance-service.ts";
 import { membershipService } from "./admin/membership-service.ts";
 import { encodeSnapshotResponse } from "./admin/snapshot-encoding.ts";
-import { limitRates } from "./policy/limit-rates.ts";
 import { RequestLimiter } from "./policy/request-limiter.ts";
-import { requireLeader } from "./require-leader.ts";
 import { ServingState } from "./admin/serving-state.ts";
 import { sharedWatchEncoder, watchEncoder } from "./watch/watch-encoding.ts";
 import { watchService } from "./watch/watch-service.ts";
+import { wrapCalls, type WrapperOptions } from "./wrap-calls.ts";
 
 export interface ServiceLimits {
   readonly maxTxnOps: number;
@@ -60,12 +59,17 @@ export interface ServiceAuth {
   readonly trustsCertificates: boolean;
 }
 
-/** Returns the methods of every service that a member offers to clients. */
+/** The features that a member may run without. */
+export interface ServiceFeatures extends Pick<WrapperOptions, "tracer" | "auditLog"> {
+  readonly policy?: ActivePolicy | undefined;
+}
+
+/** Returns the methods of every service that a member offers to clients, with their wrappers. */
 export function clientServices(
   node: Node,
   limits: ServiceLimits,
   auth: ServiceAuth,
-  policy?: ActivePolicy,
+  { policy, tracer, auditLog }: ServiceFeatures = {},
 ): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
@@ -104,5 +108,5 @@ export function clientServices(
     ...bindService(Auth, authService({ node, access, hasher })),
     ...bindService(Health, healthService(serving)),
   ];
-  return requireLeader(node, limitRates(node, limiter, methods, limits.maxTxnOps));
+  return wrapCalls(methods, { node, maxTxnOps: limits.maxTxnOps, tracer, auditLog, limiter });
 }

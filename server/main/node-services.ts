@@ -1,7 +1,6 @@
 import { hexId } from "../base/ids.ts";
 import { checkHealth, runCheck } from "../api/admin/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
-import { traceCalls } from "../api/telemetry/trace-calls.ts";
 import type { Config } from "../config/config.ts";
 import type { HttpSources } from "../gateway/http-handler.ts";
 import type { Node } from "../node/node.ts";
@@ -34,9 +33,7 @@ export function nodeMethods(
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  const services = clientServices(node, limits, auth, policy?.active);
-  const methods = policy ? policy.audit.wrap(services) : services;
-  return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
+  return clientServices(node, limits, auth, { policy: policy?.active, auditLog: policy?.audit.log, tracer });
 }
 
 /**

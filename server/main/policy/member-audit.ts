@@ -1,4 +1,3 @@
-import { auditCalls } from "../../api/audit/audit-calls.ts";
 import { AuditJson } from "../../api/audit/audit-json.ts";
 import { auditLeaseExpiry } from "../../api/audit/audit-lease-expiry.ts";
 import { AuditLog } from "../../api/audit/audit-log.ts";
@@ -15,7 +14,6 @@ import type { ActivePolicy } from "../../policy/active-policy.ts";
 import type { LineOutput } from "../../ports/line-output.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
-import type { BoundMethod } from "../../rpc/service.ts";
 
 /** The audit log of a member that has a policy file. */
 export class MemberAudit {
@@ -47,9 +45,8 @@ export class MemberAudit {
     auditLeaseExpiry(node.leases, this.#log);
   }
 
-  /** Returns methods that record their calls. */
-  wrap(methods: readonly BoundMethod[]): readonly BoundMethod[] {
-    return auditCalls(methods, must(this.#log, "the audit log starts before the member serves clients"));
+  get log(): AuditLog {
+    return must(this.#log, "the audit log starts before the member serves clients");
   }
 
   registerMetrics(metrics: Metrics): void {

@@ -1,0 +1,38 @@
+import type { Node } from "../node/node.ts";
+import type { Tracer } from "../ports/tracer.ts";
+import type { BoundMethod } from "../rpc/service.ts";
+import { auditCalls } from "./audit/audit-calls.ts";
+import type { AuditLog } from "./audit/audit-log.ts";
+import { limitRates } from "./policy/limit-rates.ts";
+import type { RequestLimiter } from "./policy/request-limiter.ts";
+import { requireLeader } from "./require-leader.ts";
+import { traceCalls } from "./telemetry/trace-calls.ts";
+
+/** The dependencies of the wrappers. A wrapper whose dependency is undefined is left out, and costs a call nothing. */
+export interface WrapperOptions {
+  readonly node: Node;
+  readonly maxTxnOps: number;
+  readonly tracer?: Tracer | undefined;
+  readonly auditLog?: AuditLog | undefined;
+  readonly limiter?: RequestLimiter | undefined;
+}
+
+type Wrapper = (inner: readonly BoundMethod[]) => readonly BoundMethod[];
+
+/** Adds the wrappers that every call passes, over gRPC and the JSON gateway alike (etcd api/v3rpc/grpc.go). */
+export function wrapCalls(
+  methods: readonly BoundMethod[],
+  { node, maxTxnOps, tracer, auditLog, limiter }: WrapperOptions,
+): readonly BoundMethod[] {
+  const outermostFirst: readonly (Wrapper | undefined)[] = [
+    // A span covers the whole call, including its waits and refusals.
+    tracer && ((inner) => traceCalls(inner, tracer, node.machine.compatibility)),
+    // The audit log records the refusals of the wrappers below, and learns the user that they identify.
+    auditLog && ((inner) => auditCalls(inner, auditLog)),
+    // A call that must try another member neither waits for a rate limit nor uses up its tenant's rate.
+    (inner) => requireLeader(node, inner),
+    // Only a call that reaches its service is charged.
+    limiter && ((inner) => limitRates(node, limiter, inner, maxTxnOps)),
+  ];
+  return outermostFirst.reduceRight((inner, wrap) => wrap?.(inner) ?? inner, methods);
+}

@@ -1,0 +1,91 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { AuditJson } from "../../../server/api/audit/audit-json.ts";
+import { AuditLog } from "../../../server/api/audit/audit-log.ts";
+import { clientServices } from "../../../server/api/services.ts";
+import { runToCompletion } from "../../../server/base/slices.ts";
+import { ActivePolicy } from "../../../server/policy/active-policy.ts";
+import { parsePolicy } from "../../../server/policy/parse-policy.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+
+const PUT = { key: bytes("/a/x") };
+const LIMITS = [{ prefix: "/a/", keys: 1, requestsPerSecond: 1 }];
+
+/** The services of a member on which alice may use `/a/`. `events` lists the audit lines and the ends of the spans. */
+function setUp(limits?: readonly object[]) {
+  const [member, clock, events] = [new TestMachine(), new ManualClock(), [] as string[]];
+  const { machine } = member;
+  for (const request of [
+    { authUserAdd: { name: "root" } },
+    { authUserGrantRole: { user: "root", role: "root" } },
+    { authUserAdd: { name: "alice" } },
+    { authRoleAdd: { name: "a" } },
+    { authRoleGrantPermission: { name: "a", perm: { permType: 2, key: bytes("/a/"), rangeEnd: bytes("/a0") } } },
+    { authUserGrantRole: { user: "alice", role: "a" } },
+    { authEnable: {} },
+  ])
+    member.apply(request);
+  const tokens = new Map([
+    ["alice", "alice"],
+    ["root", "root"],
+  ]);
+  const counts = { resolutions: 0, checks: 0, checksBeforeProposal: 0 };
+  const checkWrite = machine.auth.rights.checkWrite.bind(machine.auth.rights);
+  machine.auth.rights.checkWrite = (caller, keys) => (counts.checks++, checkWrite(caller, keys));
+  const node = {
+    machine,
+    clock,
+    selfId: 1n,
+    logger: silentLogger,
+    raftStatus: { term: 2 },
+    leadership: { leader: 1n },
+    config: { responseBudgetBytes: 2 ** 20 },
+    logins: { userOf: (token) => (counts.resolutions++, tokens.get(token)) },
+    read: (work) => member.run(work),
+    resolve: (response) => member.resolve(response),
+    checkQuota: () => undefined,
+    linearizable: async () => undefined,
+    propose: async (command, { username, revision }) => {
+      counts.checksBeforeProposal = counts.checks;
+      return member.apply({ ...command, header: { username, authRevision: BigInt(revision) } });
+    },
+  };
+  const policy = new ActivePolicy();
+  runToCompletion(
+    policy.adopt(parsePolicy({ limits, audit: { rules: [{ operations: ["Write", "Denied"] }] } }), machine.mvcc),
+  );
+  const write = (line) => events.push(`audit ${JSON.parse(line).error ?? "OK"}`);
+  const auditLog = new AuditLog({ node, policy, json: new AuditJson("m0"), write });
+  const span = { begin: () => ({ end: () => undefined }), end: () => events.push("span") };
+  const features = limits && { policy, auditLog, tracer: { beginCall: () => span } };
+  const methods = clientServices(node, { maxTxnOps: 2 }, { tokens: { kind: "simple" } }, features);
+  const call = async (name, fields, metadata = {}) => {
+    const { handle, input } = methods.find((method) => method.name === name);
+    const context = { metadata: (key) => ({ token: "alice", ...metadata })[key], onCancelled: () => undefined };
+    try {
+      await handle(create(input, fields), context);
+      return "OK";
+    } catch (error) {
+      return error.fault ?? error;
+    }
+  };
+  const activity = () => policy.accounts.forKey("/a/")[0].activity;
+  return { member, node, clock, tokens, counts, events, call, activity };
+}
+
+test.each([
+  ["no-leader", "Put", PUT, { hasleader: "true", token: "unknown" }],
+  ["invalid-auth-token", "Put", PUT, { token: "unknown" }],
+  ["too-many-ops", "Txn", { success: Array(3).fill({ request: { case: "requestPut", value: PUT } }) }, {}],
+])(
+  "a call that fails with %s is audited within its span, and is not charged",
+  async (fault, name, fields, metadata) => {
+    const { node, call, events, activity } = setUp(LIMITS);
+    node.leadership.leader = 0n;
+    expect(await call(name, fields, metadata)).toBe(fault);
+    expect(events).toEqual([`audit ${fault}`, "span"]);
+    expect(activity().requests).toBe(0);
+  },
+);
