@@ -1,8 +1,11 @@
+import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../apply/key-permissions.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
+import type { Operation } from "../policy/total-by-account.ts";
 import type { TokenSigner } from "../ports/token-signer.ts";
 import type { CallContext } from "../rpc/service.ts";
+import { CheckedCall, type AuthChecks } from "./checked-call.ts";
 
 /** The kind of token that this member issues and accepts (etcd's --auth-token). */
 export type TokenScheme =
@@ -45,17 +48,37 @@ export class Access {
     return this.#options.tokens;
   }
 
+  /** Returns a context in which the steps of a unary call reuse each other's checks for as long as those hold. */
+  shareChecks(call: CallContext): CallContext {
+    return !this.isEnabled || call instanceof CheckedCall ? call : new CheckedCall(call);
+  }
+
   /**
    * Identifies the caller by its token, or else by its certificate. Returns `ANONYMOUS_CALLER` if auth is disabled or
    * the call has no credentials. Fails with `invalid-auth-token`.
    */
   caller(call: CallContext): Caller | Promise<Caller> {
     if (!this.isEnabled) return ANONYMOUS_CALLER;
-    for (const key of TOKEN_KEYS) {
-      const token = call.metadata(key);
-      if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
+    const checks = this.#checksOf(call);
+    return checks ? (checks.caller ??= this.#identify(call)) : this.#identify(call);
+  }
+
+  /** Returns the error for an operation that the call's caller may not perform, or undefined if it may. */
+  findDenial(call: CallContext, caller: Caller, operation: Operation): DomainError | undefined {
+    const checks = this.#checksOf(call);
+    if (operation.case === undefined || checks?.permitted === operation.value) return undefined;
+    const { machine } = this.#options.node;
+    try {
+      if (operation.case === "requestRange") machine.auth.rights.checkRead(caller, operation.value);
+      else if (operation.case === "requestPut") checkPutPermitted(machine, caller, operation.value);
+      else if (operation.case === "requestDeleteRange") checkDeletePermitted(machine, caller, operation.value);
+      else checkTxnPermitted(machine, caller, operation.value);
+    } catch (error) {
+      if (error instanceof DomainError) return error;
+      throw error;
     }
-    return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
+    if (checks) checks.permitted = operation.value;
+    return undefined;
   }
 
   /**
@@ -96,6 +119,19 @@ export class Access {
   certificateUser(call: CallContext): string | undefined {
     const isTrusted = this.#options.trustsCertificates && call.metadata(PROXY_KEY) === undefined;
     return isTrusted ? call.peerCommonName() : undefined;
+  }
+
+  #checksOf(call: CallContext): AuthChecks | undefined {
+    const { node } = this.#options;
+    return call instanceof CheckedCall ? call.checksAt(node.machine.consistentIndex, node.clock.unixMs()) : undefined;
+  }
+
+  #identify(call: CallContext): Caller | Promise<Caller> {
+    for (const key of TOKEN_KEYS) {
+      const token = call.metadata(key);
+      if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
+    }
+    return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
 
   async #callerByToken(call: CallContext, token: string): Promise<Caller> {

@@ -97,8 +97,9 @@ async function alarm(node: Node, access: Access, request: AlarmRequest, call: Ca
   // etcd would write an unknown action to the log, and crash when it applies the entry.
   if (AlarmAction[request.action] === undefined) throw new RpcError(Code.INVALID_ARGUMENT, "unknown alarm action");
   if (request.action !== AlarmAction.GET) {
-    await access.requireAdmin(call);
-    return write<AlarmResponse>(node, access, call, { alarm: request });
+    const checked = access.shareChecks(call);
+    await access.requireAdmin(checked);
+    return write<AlarmResponse>(node, access, checked, { alarm: request });
   }
   await access.requireCaller(call);
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Alarm"](request));

@@ -1,15 +1,15 @@
 import { checkDeletionSize, deletesRange } from "../../apply/deletion-size.ts";
-import { checkDeletePermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
+import { checkTxnPermitted } from "../../apply/key-permissions.ts";
 import { isReadOnly } from "../../apply/txn.ts";
 import type { Caller } from "../../auth/caller.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readPoint } from "../../mvcc/point-read.ts";
 import { readRange } from "../../mvcc/range-wire-response.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
+import type { Operation } from "../../policy/total-by-account.ts";
 import type { Node } from "../../node/node.ts";
 import type {
   CompactionResponse,
-  DeleteRangeRequest,
   DeleteRangeResponse,
   KV,
   PutResponse,
@@ -65,8 +65,10 @@ export function kvService(
     async deleteRange(request, call) {
       refuseOnLearner(node);
       checkDeleteRange(request);
-      if (deletesRange(request)) await checkDeletionFits(node, access, call, request);
-      return write<DeleteRangeResponse>(node, access, call, { deleteRange: request });
+      const checked = deletesRange(request)
+        ? await checkDeletionFits(node, access, call, { case: "requestDeleteRange", value: request })
+        : call;
+      return write<DeleteRangeResponse>(node, access, checked, { deleteRange: request });
     },
     async txn(request, call) {
       refuseOnLearner(node);
@@ -74,11 +76,14 @@ export function kvService(
       if (check) await check;
       if (isReadOnly(request))
         return withLatencyMetric(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
-      if (deletesRange(request)) await checkDeletionFits(node, access, call, request);
-      return grow<TxnResponse>(call, { txn: request });
+      const checked = deletesRange(request)
+        ? await checkDeletionFits(node, access, call, { case: "requestTxn", value: request })
+        : call;
+      return grow<TxnResponse>(checked, { txn: request });
     },
-    async compact(request, call) {
+    async compact(request, context) {
       refuseOnLearner(node);
+      const call = access.shareChecks(context);
       await access.requireAdmin(call);
       const response = await write<CompactionResponse>(node, access, call, { compaction: request });
       if (request.physical) await node.compactionFinished(Number(request.revision));
@@ -89,22 +94,21 @@ export function kvService(
 
 /**
  * Rejects a deletion that needs more memory than the member has free. That error reveals the number of keys, so a
- * caller without permission for the request gets a permission error instead.
+ * caller without permission for the request gets a permission error instead. Returns the context for the write.
  */
 async function checkDeletionFits(
   node: Node,
   access: Access,
-  call: CallContext,
-  request: DeleteRangeRequest | TxnRequest,
-): Promise<void> {
+  context: CallContext,
+  operation: Extract<Operation, { case: "requestDeleteRange" | "requestTxn" }>,
+): Promise<CallContext> {
+  const call = access.shareChecks(context);
   const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
   try {
-    await node.read(checkDeletionSize(node.machine, request), call);
+    await node.read(checkDeletionSize(node.machine, operation.value), call);
+    return call;
   } catch (error) {
-    if (!caller) throw error;
-    if ("rangeEnd" in request) checkDeletePermitted(node.machine, caller, request);
-    else checkTxnPermitted(node.machine, caller, request);
-    throw error;
+    throw (caller && access.findDenial(call, caller, operation)) ?? error;
   }
 }
 

@@ -59,7 +59,8 @@ function limitUnary(limiter: RequestLimiter, operationOf: OperationOf, handle: H
       ? waitForAdmission(admission, demands, call).then(() => runAdmitted(admission, handle, request, call))
       : runAdmitted(admission, handle, request, call);
   };
-  return (request, call) => {
+  return (request, context) => {
+    const call = limiter.shareChecks(context);
     const demands = limiter.demands(call, operationOf(request));
     return demands instanceof Promise
       ? demands.then((known) => admit(known, request, call))

@@ -1,6 +1,4 @@
-import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
-import { ANONYMOUS_CALLER, type Caller } from "../../auth/caller.ts";
-import { DomainError } from "../../base/domain-error.ts";
+import type { Caller } from "../../auth/caller.ts";
 import type { Node } from "../../node/node.ts";
 import type { Account } from "../../policy/account.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
@@ -40,6 +38,11 @@ export class RequestLimiter {
     return accounts.hasPrefixes || accounts.hasUsers;
   }
 
+  /** Returns the context in which `demands` and the service identify the caller of a unary call only once. */
+  shareChecks(call: CallContext): CallContext {
+    return this.hasEntries ? this.#access.shareChecks(call) : call;
+  }
+
   /** Returns what an operation needs from each account, which is nothing for an exempt call. Fails with `invalid-auth-token`. */
   demands(call: CallContext, operation: Operation): readonly Demand[] | Promise<readonly Demand[]> {
     if (!this.hasEntries) return NO_DEMANDS;
@@ -63,7 +66,7 @@ export class RequestLimiter {
     if (isExempt(node, call, caller)) return NO_DEMANDS;
     const sources = { accounts: this.#policy.accounts, index: node.machine.mvcc.index, user: this.#user(caller, call) };
     // A caller without permission must neither use a prefix's budget nor create accounts. The service rejects its call.
-    const charged = !this.#access.isEnabled || isPermitted(node, caller, operation) ? operation : NO_KEYS;
+    const charged = this.#access.isEnabled && this.#access.findDenial(call, caller, operation) ? NO_KEYS : operation;
     return simpleDemands(sources, charged) ?? node.read(slicedDemands(sources, charged), cancellationOf(call));
   }
 
@@ -82,18 +85,4 @@ function cancellationOf(call: CallContext): { readonly isCancelled: boolean } {
       return call.isCancelled;
     },
   };
-}
-
-function isPermitted({ machine }: Node, caller: Caller, operation: Operation): boolean {
-  if (caller === ANONYMOUS_CALLER) return false;
-  try {
-    if (operation.case === "requestRange") machine.auth.rights.checkRead(caller, operation.value);
-    else if (operation.case === "requestPut") checkPutPermitted(machine, caller, operation.value);
-    else if (operation.case === "requestDeleteRange") checkDeletePermitted(machine, caller, operation.value);
-    else if (operation.case === "requestTxn") checkTxnPermitted(machine, caller, operation.value);
-    return true;
-  } catch (error) {
-    if (error instanceof DomainError) return false;
-    throw error;
-  }
 }

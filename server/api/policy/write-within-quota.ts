@@ -1,11 +1,11 @@
-import { checkPutPermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
 import type { ResponseMessage } from "../../apply/outcome.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../../auth/caller.ts";
 import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
+import type { DomainError } from "../../base/domain-error.ts";
 import type { Node } from "../../node/node.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
 import { findExcess, fitsEasily, refuseExcess, reserveGrowth } from "../../policy/quota.ts";
+import type { Operation } from "../../policy/total-by-account.ts";
 import { putGrowth, txnGrowth, type Growth, type GrowthSources } from "../../policy/write-growth.ts";
 import type { PutRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
@@ -46,7 +46,7 @@ function writeByEstimate<T extends ResponseMessage>(write: Write): Promise<T> {
   const { node, policy } = sources;
   if (isExempt(node, call, caller ?? ANONYMOUS_CALLER)) return writeAs<T>(node, caller, call, command);
   // A caller without permission must neither learn nor reserve another tenant's quota, nor create an account.
-  if (caller && findDenial(node, caller, command)) return writeExactly<T>(write);
+  if (findDenial(write)) return writeExactly<T>(write);
   const estimate = measureGrowth(write, { accounts: policy.accounts });
   if (estimate instanceof Promise) return estimate.then(() => writeExactly<T>(write));
   return fitsEasily(estimate) ? writeReserved<T>(write, estimate) : writeExactly<T>(write);
@@ -55,7 +55,7 @@ function writeByEstimate<T extends ResponseMessage>(write: Write): Promise<T> {
 /** The member catches up before it refuses, because the client may just have deleted keys through another member. */
 async function writeExactly<T extends ResponseMessage>(write: Write, hasCaughtUp = false): Promise<T> {
   const { node, policy } = write.sources;
-  const denial = write.caller && findDenial(node, write.caller, write.command);
+  const denial = findDenial(write);
   const growths = denial
     ? []
     : await measureGrowth(write, { accounts: policy.accounts, index: node.machine.mvcc.index });
@@ -80,13 +80,9 @@ function measureGrowth(
   return "put" in command ? putGrowth(state, command.put) : sources.node.read(txnGrowth(state, command.txn), call);
 }
 
-function findDenial({ machine }: Node, caller: Caller, command: GrowingCommand): DomainError | undefined {
-  try {
-    if ("put" in command) checkPutPermitted(machine, caller, command.put);
-    else checkTxnPermitted(machine, caller, command.txn);
-    return undefined;
-  } catch (error) {
-    if (error instanceof DomainError) return error;
-    throw error;
-  }
+function findDenial({ sources, call, command, caller }: Write): DomainError | undefined {
+  if (!caller) return undefined;
+  const operation: Operation =
+    "put" in command ? { case: "requestPut", value: command.put } : { case: "requestTxn", value: command.txn };
+  return sources.access.findDenial(call, caller, operation);
 }

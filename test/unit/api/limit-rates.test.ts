@@ -29,7 +29,7 @@ function setUp() {
   const accounts = new AccountTable(parsePolicy({ limits: [{ eachUnder: "/", requestsPerSecond: 1 }] }).limits);
   const machine = { mvcc: { index: { get: () => undefined } } };
   const node = { clock, config: { responseBudgetBytes: BUDGET_BYTES }, machine } as unknown as Node;
-  const access = { isEnabled: false, caller: () => ANONYMOUS_CALLER } as unknown as Access;
+  const access = { isEnabled: false, caller: () => ANONYMOUS_CALLER, shareChecks: (call) => call } as unknown as Access;
   const limiter = new RequestLimiter(node, access, { accounts } as ActivePolicy);
   const reservations: number[] = [];
   const handle = (_request: unknown, call: { consumer: { memory: CallAccount } }) => {

@@ -38,6 +38,7 @@ function setUp(limits?: readonly object[]) {
     machine,
     clock,
     selfId: 1n,
+    clusterId: 2n,
     logger: silentLogger,
     raftStatus: { term: 2 },
     leadership: { leader: 1n },
@@ -89,3 +90,40 @@ test.each([
     expect(activity().requests).toBe(0);
   },
 );
+
+const DELETION = { key: bytes("/a/"), rangeEnd: bytes("/a0") };
+
+test.each([
+  ["Put", PUT, "alice"],
+  ["Txn", { success: [{ request: { case: "requestPut", value: PUT } }] }, "alice"],
+  ["Txn", { success: [{ request: { case: "requestDeleteRange", value: DELETION } }] }, "alice"],
+  ["DeleteRange", DELETION, "alice"],
+  ["LeaseGrant", { TTL: 5n }, "alice"],
+  ["Compact", { revision: 1n }, "root"],
+  ["Alarm", { action: 2, alarm: 1 }, "root"],
+])("%s resolves its caller once, and checks its keys at most once before the proposal", async (name, fields, token) => {
+  for (const { call, counts } of [setUp(), setUp(LIMITS)]) {
+    expect(await call(name, fields, { token })).toBe("OK");
+    expect(counts.resolutions).toBe(1);
+    expect(counts.checksBeforeProposal).toBeLessThanOrEqual(1);
+  }
+});
+
+const asRoot = (member, request) => member.apply({ ...request, header: { username: "root" } });
+
+test.each([
+  ["its token expires", "invalid-auth-token", 1, ({ tokens }) => tokens.clear()],
+  ["another role is added", "OK", 100, ({ member }) => asRoot(member, { authRoleAdd: { name: "b" } })],
+  ["its role is deleted", "permission-denied", 100, ({ member }) => asRoot(member, { authRoleDelete: { role: "a" } })],
+])("a put that waits for a rate limit while %s ends with %s", async (_, outcome, requestsPerSecond, change) => {
+  const state = setUp([{ prefix: "/a/", keys: 1, requestsPerSecond }]);
+  for (let i = 0; i < requestsPerSecond; i++) await state.call("Put", PUT);
+  const waiting = state.call("Put", PUT);
+  await new Promise(setImmediate);
+  expect(state.activity().openRequests).toBe(1);
+  change(state);
+  // At the higher rate, the wait ends within the second in which it began.
+  state.clock.advance(1000 / requestsPerSecond);
+  expect(await waiting).toBe(outcome);
+  expect(state.counts.resolutions).toBe(requestsPerSecond + 2);
+});

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import type { Access } from "../../../server/api/access.ts";
+import { Access } from "../../../server/api/access.ts";
 import { writeWithinQuota, type GrowingCommand } from "../../../server/api/policy/write-within-quota.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import type { Deferred } from "../../../server/mvcc/deferred.ts";
@@ -44,9 +44,10 @@ function memberWith(...limits: readonly object[]) {
     },
   } as unknown as Node;
   const write = (command: GrowingCommand, { username = "", isMarked = false } = {}) => {
-    const access = { isEnabled: auth.isEnabled, requireCaller: async () => ({ username, revision: auth.revision }) };
+    const access = new Access({ node, tokens: { kind: "none" }, trustsCertificates: false });
+    access.caller = () => ({ username, revision: auth.revision });
     const call = { metadata: () => (isMarked ? "true" : undefined) } as unknown as CallContext;
-    return writeWithinQuota({ node, access: access as unknown as Access, policy }, call, command).then(
+    return writeWithinQuota({ node, access, policy }, call, command).then(
       () => "ok",
       (error: unknown) => statusOf(error) ?? error,
     );
