@@ -11,6 +11,7 @@ import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const PUT = { key: bytes("/a/x") };
+const PUT_OP = { request: { case: "requestPut", value: PUT } };
 const LIMITS = [{ prefix: "/a/", keys: 1, requestsPerSecond: 1 }];
 
 /** The services of a member on which alice may use `/a/`. `events` lists the audit lines and the ends of the spans. */
@@ -79,7 +80,7 @@ function setUp(limits?: readonly object[]) {
 test.each([
   ["no-leader", "Put", PUT, { hasleader: "true", token: "unknown" }],
   ["invalid-auth-token", "Put", PUT, { token: "unknown" }],
-  ["too-many-ops", "Txn", { success: Array(3).fill({ request: { case: "requestPut", value: PUT } }) }, {}],
+  ["too-many-ops", "Txn", { success: [PUT_OP, PUT_OP, PUT_OP] }, {}],
 ])(
   "a call that fails with %s is audited within its span, and is not charged",
   async (fault, name, fields, metadata) => {
@@ -95,7 +96,7 @@ const DELETION = { key: bytes("/a/"), rangeEnd: bytes("/a0") };
 
 test.each([
   ["Put", PUT, "alice"],
-  ["Txn", { success: [{ request: { case: "requestPut", value: PUT } }] }, "alice"],
+  ["Txn", { success: [PUT_OP] }, "alice"],
   ["Txn", { success: [{ request: { case: "requestDeleteRange", value: DELETION } }] }, "alice"],
   ["DeleteRange", DELETION, "alice"],
   ["LeaseGrant", { TTL: 5n }, "alice"],
