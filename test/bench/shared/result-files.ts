@@ -5,8 +5,8 @@ import { join, resolve } from "node:path";
 export const RESULT_FOLDER = join(import.meta.dirname, "../results");
 /** The value of --out that writes nothing. */
 export const NO_FOLDER = "none";
-/** The published reports that keep their JSON. `growth --redraw` reads it, and the pages of the others quote single rounds. */
-const PUBLISHES_JSON = /^(growth|steady|tenants)/;
+/** The published reports that keep their JSON. `growth --redraw` reads it. */
+const PUBLISHES_JSON = /^growth/;
 
 /**
  * Returns a file name suffix for a run with a memory limit, so that its results do not overwrite those of a run without
