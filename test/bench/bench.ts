@@ -9,7 +9,6 @@ import { large } from "./large/large.ts";
 import { largeCommand } from "./large/options.ts";
 import { productionCommand } from "./production/options.ts";
 import { production } from "./production/production.ts";
-import { errorMessages } from "./shared/error-messages.ts";
 import { NO_FOLDER } from "./shared/result-files.ts";
 import { smallRequestsCommand } from "./small-requests/options.ts";
 import { smallRequests } from "./small-requests/small-requests.ts";
@@ -44,10 +43,7 @@ for (const [command, run] of BENCHMARKS) {
     // If the folder cannot be created, fail before anything is measured.
     if (out !== NO_FOLDER) mkdirSync(out, { recursive: true });
     const verdicts = new Verdicts();
-    await verdicts.conclude(() =>
-      // If a step and its clean-up both fail, `conclude` would print a SuppressedError without either message.
-      run(command, verdicts).catch((error: unknown) => void verdicts.check(false, errorMessages(error).join("\n"))),
-    );
+    await verdicts.conclude(() => run(command, verdicts));
   });
 }
 await program.parseAsync();

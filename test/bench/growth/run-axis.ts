@@ -1,8 +1,8 @@
+import { errorChainMessages } from "../../../tools/error-chain-messages.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Contender } from "../shared/contender.ts";
 import { diskShortage } from "../shared/disk.ts";
 import type { Figures } from "../shared/driver.ts";
-import { errorMessages } from "../shared/error-messages.ts";
 import { formatNumber } from "../shared/table.ts";
 import type { Axis } from "./axis.ts";
 import type { Results } from "./results.ts";
@@ -40,7 +40,7 @@ export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
   while (remaining.length > 0) {
     const failure = await runTrial(run, server, remaining);
     if (!failure) return;
-    const messages = errorMessages(failure.error);
+    const messages = errorChainMessages(failure.error);
     console.error(messages.join("\n"));
     recordFailure(failure.point, messages.map(summaryLine).join(": "));
     remaining = server.binary.isKvorum ? [] : remaining.filter((point) => point > failure.point);

@@ -1,4 +1,4 @@
-import { inspect } from "node:util";
+import { errorChainMessages } from "../../../tools/error-chain-messages.ts";
 import { checkFigure } from "./check-figure.ts";
 
 /**
@@ -55,7 +55,8 @@ export class Verdicts {
     try {
       await run();
     } catch (error) {
-      this.check(false, `the run completed without an exception: ${inspect(error)}`);
+      console.error(error);
+      this.check(false, `the run completed without an exception: ${errorChainMessages(error).join("\n  because: ")}`);
     }
     if (this.#passed + this.#failed === 0) this.check(false, "the run made at least one check");
     return `${String(this.#passed)} passed, ${String(this.#failed)} failed`;
