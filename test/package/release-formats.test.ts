@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { Cluster as ClusterService, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { ensureReleaseBuilt } from "../integration/promises/built-release.ts";
+import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
 import { INLINE, layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
 import { startBuiltMember } from "../integration/promises/members.ts";
 import { LAST_FORMAT_1_RELEASE, RELEASES } from "../integration/promises/releases.ts";
@@ -19,14 +19,15 @@ const BUILD_TIMEOUT_MS = 30 * 60_000;
 /** The log is so short that a member that has missed a sample needs a snapshot. */
 const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
 
-const released = (): string => ensureReleaseBuilt(LAST_FORMAT_1_RELEASE);
+const released = (): string => releaseFolder(LAST_FORMAT_1_RELEASE);
 
 describe.each(RELEASES)("a data directory of release $name", (release) => {
-  beforeAll(() => void ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
+  beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
   test("keeps format 1 until value files are enabled, and keeps its contents when its values move", async () => {
     const folder = tempFolder();
-    const old = await startBuiltMember(ensureReleaseBuilt(release), folder, ...FLAGS);
+    const format1Flags = release.hasValueFiles ? ["--value-files=off"] : [];
+    const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS, ...format1Flags);
     await writeSample(old.client, "old");
     await old.stop();
     const upgraded = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
@@ -48,7 +49,7 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
 });
 
 describe(`release ${LAST_FORMAT_1_RELEASE.name}`, () => {
-  beforeAll(() => void released(), BUILD_TIMEOUT_MS);
+  beforeAll(() => ensureReleaseBuilt(LAST_FORMAT_1_RELEASE), BUILD_TIMEOUT_MS);
 
   test("refuses format 2 with a clear message, and leaves the data intact", async () => {
     const folder = tempFolder();

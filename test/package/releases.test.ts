@@ -11,10 +11,12 @@ import type { ClusterMember } from "../support/members/cluster.ts";
 import { ManualOperator } from "../support/operator/manual-operator.ts";
 import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { ensureReleaseBuilt } from "../integration/promises/built-release.ts";
+import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
+import { layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
 import { listInterfaces, interfaceListPath } from "../integration/promises/interfaces.ts";
 import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, startBuiltMember } from "../integration/promises/members.ts";
-import { RELEASES } from "../integration/promises/releases.ts";
+import { runUnderPolicy } from "../integration/promises/policy-sample.ts";
+import { RELEASES, type Release } from "../integration/promises/releases.ts";
 import { readContents, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
 /**
@@ -28,11 +30,6 @@ const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt
 
 function run(root: string, program: string, ...args: readonly string[]): string {
   return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
-}
-
-/** Returns the flags with which a build creates a data directory that every release can open. */
-function format1Flags(root: string): readonly string[] {
-  return root === repositoryRoot ? ["--value-files=off"] : [];
 }
 
 /**
@@ -53,16 +50,24 @@ async function startMemberWithSample(
   folder: string,
   ...flags: string[]
 ): Promise<[ClusterMember, unknown]> {
-  const member = await startBuiltMember(root, folder, ...FLAGS, ...format1Flags(root), ...flags);
+  const member = await startBuiltMember(root, folder, ...FLAGS, ...flags);
   await writeSample(member.client, "before");
   return [member, await readContents(member.client)];
 }
 
 /**
  * Defines the tests that check that the build `reader` can open the data of the build `writer`. With `isReversible`,
- * the writer must also be able to reopen a data directory that the reader has written to.
+ * the writer must also be able to reopen a data directory that the reader has written to. The data has the newest
+ * format that the release supports.
  */
-function defineDataCompatibilityTests(writer: () => string, reader: () => string, isReversible: boolean): void {
+function defineDataCompatibilityTests(
+  release: Release,
+  writer: () => string,
+  reader: () => string,
+  isReversible: boolean,
+): void {
+  const formatFlags = () => (writer() === repositoryRoot && !release.hasValueFiles ? ["--value-files=off"] : []);
+
   test.each([
     ["after a clean stop", "stop", false],
     ["after a crash", "kill", false],
@@ -70,8 +75,9 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
   ] as const)("a data directory can be opened %s", async (_, stopMethod, hasWalFolder) => {
     const folder = tempFolder();
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
-    const [member, written] = await startMemberWithSample(writer(), folder, ...flags);
+    const [member, written] = await startMemberWithSample(writer(), folder, ...formatFlags(), ...flags);
     await member[stopMethod]();
+    if (release.hasValueFiles && stopMethod === "stop") expect(layoutOf(member)).toEqual(VALUE_FILES);
     const contents = await expectOpens(reader(), folder, written, ...flags);
     if (isReversible) await expectOpens(writer(), folder, contents, ...flags);
   });
@@ -89,7 +95,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
   });
 
   test("a backup passes verification, and the data directories restored from it can be opened", async () => {
-    const [member, written] = await startMemberWithSample(writer(), tempFolder());
+    const [member, written] = await startMemberWithSample(writer(), tempFolder(), ...formatFlags());
     const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
     const key = "ns/x/uid/nightly/snapshot.db";
     const job = [`--store=file://${store}`, `--key=${key}`, `--result-file=${join(store, "result")}`];
@@ -101,7 +107,7 @@ function defineDataCompatibilityTests(writer: () => string, reader: () => string
     const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
     run(reader(), "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
     await expectOpens(reader(), fetched, written);
-    const target = [`--data-dir=${join(restored, "data")}`, ...format1Flags(writer())];
+    const target = [`--data-dir=${join(restored, "data")}`, ...formatFlags()];
     run(writer(), "etcdutl", "snapshot", "restore", join(store, key), ...target);
     await expectOpens(reader(), restored, written);
   });
@@ -149,8 +155,8 @@ async function expectArchiveRebuilds(writer: string, reader: string): Promise<vo
 }
 
 describe.each(RELEASES)("release $name", (release) => {
-  const [released, current] = [(): string => ensureReleaseBuilt(release), (): string => repositoryRoot];
-  beforeAll(() => void released(), BUILD_TIMEOUT_MS);
+  const [released, current] = [(): string => releaseFolder(release), (): string => repositoryRoot];
+  beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
   test("the release's interfaces match its committed list", async () => {
     await expect(`${(await listInterfaces(released())).join("\n")}\n`).toMatchFileSnapshot(interfaceListPath(release));
@@ -165,14 +171,24 @@ describe.each(RELEASES)("release $name", (release) => {
   });
 
   describe("data written by the release, opened by the current build", () =>
-    defineDataCompatibilityTests(released, current, release.opensCurrentData));
+    defineDataCompatibilityTests(release, released, current, release.opensCurrentData));
   if (release.hasArchive) {
     test("the current build rebuilds a backup from an archive that the release wrote", () =>
       expectArchiveRebuilds(released(), current()));
     test("the release rebuilds a backup from an archive that the current build wrote", () =>
       expectArchiveRebuilds(current(), released()));
   }
+  if (release.hasPolicy)
+    test("a policy file of the release causes the same refusals and audit lines in the current build", async () => {
+      const expected = await runUnderPolicy(released());
+      expect(expected.refusals).toHaveLength(3);
+      expect(new Set(expected.lines.map(({ result }) => result))).toEqual(
+        new Set(["OK", "Unchanged", "Denied", "Failed"]),
+      );
+      // A line may gain fields.
+      expect(await runUnderPolicy(current())).toMatchObject(expected);
+    });
   if (release.opensCurrentData)
     describe("data written by the current build, opened by the release", () =>
-      defineDataCompatibilityTests(current, released, true));
+      defineDataCompatibilityTests(release, current, released, true));
 });

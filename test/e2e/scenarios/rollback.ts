@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { must } from "../../../server/base/assert.ts";
 import { loadImage } from "../../../tools/kubernetes/cluster.ts";
-import { ensureReleaseBuilt } from "../../integration/promises/built-release.ts";
+import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
 import { LAST_FORMAT_1_RELEASE } from "../../integration/promises/releases.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
@@ -15,7 +15,8 @@ const OLD_IMAGE = `localhost/kvorum:${LAST_FORMAT_1_RELEASE.name}`;
 export const scenario: Scenario = {
   title: "an upgrade and a helm rollback leave a cluster healthy, and value files can be enabled and removed again",
   run: async (test) => {
-    const folder = ensureReleaseBuilt(LAST_FORMAT_1_RELEASE);
+    await ensureReleaseBuilt(LAST_FORMAT_1_RELEASE);
+    const folder = releaseFolder(LAST_FORMAT_1_RELEASE);
     await loadImage({ folder, image: OLD_IMAGE });
     try {
       await test.operator.install(OLD_IMAGE, folder);

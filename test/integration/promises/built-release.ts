@@ -2,14 +2,23 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../../../tools/cache-folder.ts";
+import { withFileLock } from "../../../tools/kubernetes/file-lock.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Release } from "./releases.ts";
 
-/** Returns a folder with the release's sources, dependencies and `dist`. It is built once, in the cache folder. */
-export function ensureReleaseBuilt({ name, commit, install }: Release): string {
-  const folder = join(cacheFolder(), "releases", name);
+/** Returns the folder of the release's sources, dependencies and `dist`, which `ensureReleaseBuilt` fills. */
+export function releaseFolder({ name }: Release): string {
+  return join(cacheFolder(), "releases", name);
+}
+
+/** Builds a release once. Test files run in parallel, so one of them builds it while the others wait. */
+export function ensureReleaseBuilt(release: Release): Promise<void> {
+  return withFileLock(`release-${release.name}`, async () => build(release, releaseFolder(release)));
+}
+
+function build({ name, commit, install }: Release, folder: string): void {
   const builtMarker = join(folder, ".built");
-  if (existsSync(builtMarker)) return folder;
+  if (existsSync(builtMarker)) return;
   if (spawnSync("git", ["cat-file", "-e", commit], { cwd: repositoryRoot }).status !== 0) {
     throw new Error(`commit ${name} is not in this clone: run "git fetch --unshallow"`);
   }
@@ -24,5 +33,4 @@ export function ensureReleaseBuilt({ name, commit, install }: Release): string {
   npm(install, "--no-audit", "--no-fund", "--loglevel=error");
   npm("run", "build", "--", "--no-check");
   writeFileSync(builtMarker, "");
-  return folder;
 }

@@ -7,11 +7,15 @@ export interface Release {
   readonly install: "ci" | "install";
   /**
    * Whether a user can roll back to this release. If so, the release must open the data directories that the current
-   * code writes in format 1.
+   * code writes in the release's newest format.
    */
   readonly opensCurrentData: boolean;
   /** Whether the release has an archiver, which writes every change of a cluster to a backup store. */
   readonly hasArchive?: boolean;
+  /** Whether the release supports format 2 of the data directory. */
+  readonly hasValueFiles?: boolean;
+  /** Whether the release reads a policy file and writes audit lines. */
+  readonly hasPolicy?: boolean;
 }
 
 /**
@@ -28,6 +32,15 @@ export const RELEASES: readonly Release[] = [
     install: "ci",
     opensCurrentData: true,
     hasArchive: true,
+  },
+  {
+    name: "58d16e21",
+    commit: "58d16e21ed5eaf432f648713447dca0e204b4002",
+    install: "ci",
+    opensCurrentData: true,
+    hasArchive: true,
+    hasValueFiles: true,
+    hasPolicy: true,
   },
 ];
 

@@ -1,0 +1,61 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startBuiltMember } from "./members.ts";
+
+/** Uses every field of the first format of the policy file. */
+const POLICY = `
+limits:
+  - { eachUnder: /tenants/, bytes: 1Ki, keys: 2 }
+  - { prefix: /config/, requestsPerSecond: 1k, readBytesPerSecond: 1Mi, writeBytesPerSecond: 1Mi }
+  - { user: reports, watches: 10 }
+audit:
+  rules:
+    - { prefix: /tenants/, operations: [Write, Read] }
+    - { user: root, operations: [Login] }
+    - { operations: [Admin, Denied] }
+`;
+
+/**
+ * Makes the same calls on any build, under one policy file. Returns the errors and the audit lines. A line's time and
+ * address are replaced by their shape.
+ */
+export async function runUnderPolicy(root: string) {
+  const folder = tempFolder();
+  const [policy, log] = [join(folder, "policy.yaml"), join(folder, "audit.log")];
+  writeFileSync(policy, POLICY);
+  const member = await startBuiltMember(root, folder, `--policy-file=${policy}`, `--audit-log-file=${log}`);
+  const [key, rangeEnd] = [Buffer.from("/tenants/a/"), Buffer.from("/tenants/a0")];
+  const put = (name: string, bytes = 1) => ({
+    key: Buffer.from(`/tenants/${name}`, "latin1"),
+    value: Buffer.alloc(bytes),
+  });
+  const calls = [
+    [Lease.method.leaseGrant, { ID: 7n, TTL: 100n }],
+    [KV.method.put, put("a/1")],
+    [KV.method.txn, { success: [{ request: { case: "requestPut", value: put("a/\xff") } }] }],
+    [KV.method.put, put("a/3")],
+    [KV.method.put, put("b/large", 2000)],
+    [KV.method.put, { ...put("b/leased"), lease: 7n }],
+    [KV.method.range, { key, rangeEnd }],
+    [KV.method.deleteRange, { key, rangeEnd }],
+    [KV.method.deleteRange, { key, rangeEnd }],
+    [Lease.method.leaseRevoke, { ID: 7n }],
+    [Auth.method.userAdd, { name: "root", password: "secret" }],
+    [Auth.method.userGrantRole, { user: "root", role: "root" }],
+    [Auth.method.authEnable, {}],
+    [Auth.method.authenticate, { name: "root", password: "secret" }],
+    [KV.method.put, put("a/1")],
+  ] as const;
+  const refusals: string[] = [];
+  for (const [method, request] of calls)
+    await member.client.call(method, request, 60_000).catch((error) => refusals.push(error.message));
+  await member.stop();
+  const lines = readFileSync(log, "utf8")
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  const shape = (text?: string) => text?.replaceAll(/\d+/g, "0");
+  return { refusals, lines: lines.map((line) => ({ ...line, time: shape(line.time), address: shape(line.address) })) };
+}
