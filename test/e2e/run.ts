@@ -17,8 +17,8 @@ while a background observer writes, watches and polls the members, and checks th
 Kubernetes is shut down afterward, unless it was already running.`,
 )
   .option("--all", `every scenario; otherwise the main ones (${MAIN_IDS.join(", ")})`, false)
-  .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier: string[] = []) => [
-    ...earlier,
+  .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier?: string[]) => [
+    ...(earlier ?? []),
     ...ids.split(","),
   ])
   .option("--plain", "clusters without TLS and authentication, unless the scenario configures them", false)

@@ -16,7 +16,7 @@ export const ALSO = new Option(
   "--also <server>",
   "one more column: a name or path as for --server, followed by its own flags. Repeatable, as in " +
     '--also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"',
-).argParser((text, earlier: readonly string[] = []) => [...earlier, text]);
+).argParser((text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text]);
 export const OUT = new Option(
   "--out <folder>",
   `where to write Markdown and JSON; "${NO_FOLDER}" writes nothing. The default folder gets JSON only from steady, tenants and growth`,
@@ -71,8 +71,8 @@ export function memoryLimitOption(scope: string, defaultValue?: number): Option 
 export function caseOption(description: string, cases: readonly { readonly name: string }[]): Option {
   const names = cases.map(({ name }) => name);
   return new Option("--case <name>", `${description}: ${names.join(", ")}. Repeatable (default: all)`).argParser(
-    (name, earlier: readonly string[] = []) => {
-      if (names.includes(name)) return [...new Set([...earlier, name])];
+    (name, earlier: readonly string[] | undefined) => {
+      if (names.includes(name)) return [...new Set([...(earlier ?? []), name])];
       throw new InvalidArgumentError(`It must be one of ${names.join(", ")}.`);
     },
   );

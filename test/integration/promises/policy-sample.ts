@@ -17,6 +17,12 @@ audit:
     - { operations: [Admin, Denied] }
 `;
 
+const put = (name: string, bytes = 1) => ({
+  key: Buffer.from(`/tenants/${name}`, "latin1"),
+  value: Buffer.alloc(bytes),
+});
+const shape = (text?: string) => text?.replaceAll(/\d+/g, "0");
+
 /**
  * Makes the same calls on any build, under one policy file. Returns the errors and the audit lines. A line's time and
  * address are replaced by their shape.
@@ -27,10 +33,6 @@ export async function runUnderPolicy(root: string) {
   writeFileSync(policy, POLICY);
   const member = await startBuiltMember(root, folder, `--policy-file=${policy}`, `--audit-log-file=${log}`);
   const [key, rangeEnd] = [Buffer.from("/tenants/a/"), Buffer.from("/tenants/a0")];
-  const put = (name: string, bytes = 1) => ({
-    key: Buffer.from(`/tenants/${name}`, "latin1"),
-    value: Buffer.alloc(bytes),
-  });
   const calls = [
     [Lease.method.leaseGrant, { ID: 7n, TTL: 100n }],
     [KV.method.put, put("a/1")],
@@ -56,6 +58,5 @@ export async function runUnderPolicy(root: string) {
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line));
-  const shape = (text?: string) => text?.replaceAll(/\d+/g, "0");
   return { refusals, lines: lines.map((line) => ({ ...line, time: shape(line.time), address: shape(line.address) })) };
 }
