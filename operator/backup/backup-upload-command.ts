@@ -1,5 +1,5 @@
 import { currentRevision, isCertificateRefusal, isLoginRefusal } from "../etcd/external-etcd.ts";
-import type { ClientTls, UserLogin } from "../etcd/snapshot-source.ts";
+import { LoginRequiredError, type ClientTls, type UserLogin } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/backup/archive-schema.ts";
 import { parseSnapshotKey } from "../types/backup/backup-layout.ts";
 import { JobError, toJobError } from "./job/job-error.ts";
@@ -102,9 +102,9 @@ function toExternalEtcdError(error: unknown): unknown {
       "tlsSecretRef with the etcd's CA, tlsServerName with a name in its certificate, or insecureSkipTLSVerify";
     return new JobError("CertificateRefused", `${message}: spec.external needs ${fields}`);
   }
-  if (code !== "NoHealthyMember" || !isLoginRefusal(message)) return error;
+  if (code !== "NoHealthyMember" || !(error instanceof LoginRequiredError || isLoginRefusal(message))) return error;
   const remedy = "spec.external needs the password or the certificate of a user with the role root";
-  return new JobError("LoginRefused", `${message.replaceAll("; take the backup again", "")}: ${remedy}`);
+  return new JobError("LoginRefused", `${message}: ${remedy}`);
 }
 
 /** Returns the peer URL with the same host and scheme as the client URL. */

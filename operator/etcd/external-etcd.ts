@@ -4,7 +4,7 @@ import { maintenanceClient } from "./maintenance-client.ts";
 const TIMEOUT_MS = 10_000;
 const ANY_KEY = Uint8Array.of(0);
 /** Matches the errors for a wrong password, missing credentials, an invalid token, and a user without the role root. */
-const LOGIN_REFUSAL = /authentication failed|requires a login|user name is empty|permission denied|invalid auth token/;
+const LOGIN_REFUSAL = /authentication failed|user name is empty|permission denied|invalid auth token/;
 
 /** Matches Node's errors for a server certificate from an unknown CA, and for one with the wrong names. */
 const CERTIFICATE_REFUSAL =

@@ -7,6 +7,7 @@ import type { RunningMember } from "../types/cluster/running-member.ts";
 import { maintenanceClient } from "./maintenance-client.ts";
 import { memberHealth } from "./member-health.ts";
 import { withPeerTls, peerRequest } from "./peer-request.ts";
+import { isLoginRefusal } from "./external-etcd.ts";
 
 export type { ClientTls, UserLogin };
 
@@ -44,6 +45,9 @@ export class SnapshotSourceError extends Error {
   override readonly name = "SnapshotSourceError";
 }
 
+/** The error for members that could not be checked, of which at least one requires a login. */
+export class LoginRequiredError extends SnapshotSourceError {}
+
 /**
  * A member's client endpoint, and the peer URL at which it reports its Kvorum version. `peerUrl` is omitted for an
  * external etcd.
@@ -74,7 +78,9 @@ export async function findSnapshotSources(
   );
   if (candidates.length === 0) {
     const reasons = results.map(({ endpoint, health }) => `${endpoint} ${describeUnusableMember(health)}`);
-    throw new SnapshotSourceError(`no healthy member to take a snapshot from: ${reasons.join("; ")}`);
+    const message = `no healthy member to take a snapshot from: ${reasons.join("; ")}`;
+    const isLoginRequired = results.some(({ health }) => health.kind === "LoginRequired");
+    throw isLoginRequired ? new LoginRequiredError(message) : new SnapshotSourceError(message);
   }
   const clusters = new Set(candidates.map(({ member }) => member.clusterId));
   if (clusters.size > 1) {
@@ -138,8 +144,9 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: Us
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
     const reason = idleTimer.timeoutMessage ?? error.message;
+    const advice = isLoginRefusal(error.message) ? "" : "; take the backup again";
     throw new SnapshotSourceError(
-      `the snapshot of ${endpoint} was interrupted after ${String(check.bytes)} bytes: ${reason}; take the backup again`,
+      `the snapshot of ${endpoint} was interrupted after ${String(check.bytes)} bytes: ${reason}${advice}`,
       { cause: error },
     );
   } finally {

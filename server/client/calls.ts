@@ -104,11 +104,14 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
   }
 }
 
+/** The error for an endpoint that neither accepts nor refuses a connection in time. */
+export class ConnectTimeoutError extends RpcError {}
+
 async function connect(channel: Channel, deadline: number): Promise<void> {
   const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, deadline - Date.now());
   if (await Endpoints.waitForDialResult(channel, timeoutMs)) return;
   const target = channel.getChannel().getTarget();
-  throw new RpcError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
+  throw new ConnectTimeoutError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
 }
 
 /** Returns the deadline for one attempt. The remaining time is divided so that every endpoint can be tried. */

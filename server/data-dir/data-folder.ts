@@ -90,6 +90,9 @@ export class DataFolderError extends ExplainedError {
   override readonly name = "DataFolderError";
 }
 
+/** A newer release wrote the data directory. The data is intact, although this release cannot read it. */
+export class NewerFormatError extends DataFolderError {}
+
 /** Throws a DataFolderError if this release cannot use an existing data directory. It changes nothing. */
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   if (await isPrepared(disk, folder)) {
@@ -171,10 +174,10 @@ export async function readFormat(disk: Disk, folder: DataFolder): Promise<DataFo
   const version = Number.parseInt((await readSmallFile(disk, path)) ?? "", 10);
   if (version <= DataFormat.inline) return DataFormat.inline;
   if (version === DataFormat.valueFiles) return version;
-  throw new DataFolderError(
-    Number.isNaN(version)
-      ? `data directory ${folder.root}: ${path} does not contain a format version`
-      : `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
-          `release supports formats up to ${String(DataFormat.valueFiles)}: start the newer release again`,
+  if (Number.isNaN(version))
+    throw new DataFolderError(`data directory ${folder.root}: ${path} does not contain a format version`);
+  throw new NewerFormatError(
+    `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
+      `release supports formats up to ${String(DataFormat.valueFiles)}: start the newer release again`,
   );
 }

@@ -61,6 +61,9 @@ export function noSpaceError(): Error {
   return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
 }
 
+/** The code of the error for a lock that another process holds. */
+export const LOCK_HELD = "ELOCKED";
+
 /** Creates the error for an operation on a store that has been closed. */
 export function storeClosedError(operation: string, path: string): DiskError {
   return new DiskError(operation, path, new Error("the store is closed"));

@@ -2,9 +2,11 @@
 export class SnapshotError extends Error {
   override readonly name = "SnapshotError";
   readonly file: string;
+  readonly reason: string;
 
   constructor(reason: string, file: string) {
     super(`snapshot ${file}: ${reason}`);
     this.file = file;
+    this.reason = reason;
   }
 }

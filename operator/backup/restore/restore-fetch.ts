@@ -6,7 +6,7 @@ import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapshot.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
 import type { RestoredMarker } from "../../types/restore/restored-marker.ts";
-import type { CheckedSnapshot, ExpectedSnapshot } from "../snapshot/check-snapshot.ts";
+import { corruptSnapshotError, type CheckedSnapshot, type ExpectedSnapshot } from "../snapshot/check-snapshot.ts";
 import { fetchStoredSnapshot } from "../snapshot/fetch-stored-snapshot.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
@@ -131,8 +131,7 @@ async function fetchAndRestore(
     });
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
-    const reason = error.message.replace(`snapshot ${error.file}: `, "");
-    throw new JobError("Damaged", `${expected.name} is corrupt: ${reason}; use another backup`, { cause: error });
+    throw corruptSnapshotError(expected.name, error.reason, error);
   }
   return checked;
 }

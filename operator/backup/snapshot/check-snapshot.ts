@@ -64,7 +64,7 @@ export async function checkContent(
     return summary;
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
-    throw corruptSnapshotError(name, error.message.replace(`snapshot ${error.file}: `, ""), error);
+    throw corruptSnapshotError(name, error.reason, error);
   }
 }
 

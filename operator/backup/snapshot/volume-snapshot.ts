@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { hexId } from "../../../server/base/ids.ts";
 import { messageOf } from "../../../server/base/message-of.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
-import { dataFolder, DataFolderError } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder, NewerFormatError } from "../../../server/data-dir/data-folder.ts";
 import { readStoppedMember } from "../../../server/data-dir/restore/read-stopped-member.ts";
 import type { SnapshotSource } from "../../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
@@ -47,7 +47,7 @@ export async function createVolumeSnapshot(
     if (error instanceof DiskError && error.isFull) throw error;
     if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
     const reason = messageOf(error);
-    if (error instanceof DataFolderError && reason.includes("a newer release"))
+    if (error instanceof NewerFormatError)
       throw new JobError("Foreign", `the operator is too old to read the volume: ${reason}`, { cause: error });
     throw new JobError("VolumeUnreadable", `the volume cannot be read: ${reason}`, { cause: error });
   } finally {

@@ -61,9 +61,9 @@ export async function reconcileRehearsal(
     await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
   if (!spec.rehearsal) return { requeueAfterMs: Infinity };
 
-  const times = scheduleTimes({ ...spec.rehearsal, timeZone: spec.timeZone }, nowMs, nowMs);
+  const times = scheduleTimes({ ...spec.rehearsal, timeZone: spec.timeZone }, nowMs, nowMs, "spec.rehearsal.schedule");
   if (times.kind === "Invalid") {
-    const message = times.problem.replace("spec.schedule", "spec.rehearsal.schedule");
+    const message = times.problem;
     return { report: pendingReport(schedule, nowMs, { reason: "InvalidSchedule", message }), requeueAfterMs: Infinity };
   }
   const { nextMs } = times;

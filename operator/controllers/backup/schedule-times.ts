@@ -14,7 +14,12 @@ export interface ScheduleSpec {
  * Evaluates a cron schedule: returns the due times after `fromMs`, oldest first, and the next time. A time in the hour
  * that daylight saving time skips is due as soon as that hour is over. A fixed time in the repeated hour is due once.
  */
-export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number): ScheduleTimes {
+export function scheduleTimes(
+  spec: ScheduleSpec,
+  fromMs: number,
+  nowMs: number,
+  field = "spec.schedule",
+): ScheduleTimes {
   const { schedule, timeZone } = spec;
   if (!isTimeZone(timeZone))
     return invalid(`unknown time zone "${timeZone}": set spec.timeZone to an IANA name such as Europe/Berlin`);
@@ -22,11 +27,11 @@ export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number)
     // With `sloppyRanges`, 5/10 means 5-59/10, as it does for CronJobs.
     const cron = new Cron(schedule, { timezone: timeZone, mode: "5-part", sloppyRanges: true, paused: true });
     const next = cron.nextRun(new Date(nowMs));
-    if (!next) return invalid(`spec.schedule "${schedule}" never matches: no such date exists`);
+    if (!next) return invalid(`${field} "${schedule}" never matches: no such date exists`);
     return { kind: "Times", dueMs: dueTimes(cron, fromMs, nowMs), nextMs: next.getTime() };
   } catch (error) {
     const reason = (error instanceof Error ? error.message : String(error)).replace(/^\w+: /, "");
-    return invalid(`spec.schedule "${schedule}" is invalid: ${reason}`);
+    return invalid(`${field} "${schedule}" is invalid: ${reason}`);
   }
 }
 

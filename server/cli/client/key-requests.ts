@@ -7,7 +7,7 @@ import { CommandError, ExitCode } from "../command-error.ts";
 import { StandardOutput } from "../io/standard-output.ts";
 import type { CommandOptions } from "./client-options.ts";
 import { DEFAULT_ENDPOINT } from "./connection-flags.ts";
-import { isTimeout, withClient } from "./with-client.ts";
+import { isConnectionRefused, isTimeout, withClient } from "./with-client.ts";
 
 /** Selects a single key or, if `isPrefix` is set, all keys that begin with `key`. */
 export interface KeySelector {
@@ -67,7 +67,7 @@ async function request<T>(
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     if (kind === "write" && isTimeout(error)) error.message += " The write may still take effect.";
-    else if (error.message.startsWith(`${DEFAULT_ENDPOINT}: connection refused`))
+    else if (options.endpoints.join(",") === DEFAULT_ENDPOINT && isConnectionRefused(error))
       error.message += ' "kvorum dev" starts a throwaway cluster.';
     throw error;
   }

@@ -1,3 +1,4 @@
+import { ConnectTimeoutError } from "../../client/calls.ts";
 import { Client, Code, RpcError, type ClientOptions } from "../../client/client.ts";
 import { CompactedError } from "../../client/compacted-error.ts";
 import { WatchRefusedError } from "../../client/watch-refused-error.ts";
@@ -9,11 +10,14 @@ const DIAGNOSIS_TIMEOUT_MS = 1000;
 const NO_LEADER_MESSAGE =
   "the cluster has no leader. Start enough members for a quorum, or check the network between them.";
 
+/** Matches the system's error codes, which gRPC reports only in its message. */
+const CONNECTION_REFUSED = /ECONNREFUSED|ENOENT/;
+
 /**
  * Maps patterns in gRPC's error messages to explanations. The first match wins, and `$&` stands for the matched text.
  */
 const ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED|ENOENT/, "connection refused. Check that the member is running, and check --endpoints."],
+  [CONNECTION_REFUSED, "connection refused. Check that the member is running, and check --endpoints."],
   [/ENOTFOUND|Name resolution failed/, "the host name does not resolve. Check --endpoints."],
   [/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, "the host is unreachable. Check --endpoints and the network."],
   [
@@ -33,7 +37,6 @@ const ERROR_EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
     "the member's certificate does not name this host. Use one of its names in --endpoints.",
   ],
   [/etcdserver: user name is empty/, "$&. Log in with --user."],
-  [/does not respond/, "the connection was not accepted in time. Check --endpoints and the network."],
   [
     /No connection established|Failed to connect/,
     "the connection failed. Check --endpoints, and whether the cluster expects TLS (https://, --cacert, --cert, --key).",
@@ -54,7 +57,7 @@ export async function withClient<T>(options: ClientOptions, use: (client: Client
       throw error;
     const isUnavailable =
       error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED);
-    const cause = isTimeout(error) ? await diagnoseTimeout(options) : explainFailure(error.message);
+    const cause = isTimeout(error) ? await diagnoseTimeout(options) : explainFailure(error);
     throw new CommandError(isUnavailable ? `${options.endpoints.join(",")}: ${cause}` : cause, ExitCode.error, {
       cause: error,
     });
@@ -71,7 +74,15 @@ export function isTimeout(error: unknown): boolean {
   );
 }
 
-function explainFailure(message: string): string {
+/** Checks whether a command failed because nothing listens at its endpoint. */
+export function isConnectionRefused({ cause }: CommandError): boolean {
+  return cause instanceof RpcError && cause.code === Code.UNAVAILABLE && CONNECTION_REFUSED.test(cause.message);
+}
+
+function explainFailure(error: Error): string {
+  if (error instanceof ConnectTimeoutError)
+    return "the connection was not accepted in time. Check --endpoints and the network.";
+  const { message } = error;
   for (const [pattern, cause] of ERROR_EXPLANATIONS) {
     const [matched] = pattern.exec(message) ?? [];
     if (matched !== undefined) return cause.replace("$&", matched);

@@ -5,7 +5,7 @@ import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { DataFormat, dataFolder, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";
 import { CommandError } from "../command-error.ts";
 
@@ -91,7 +91,7 @@ async function acquireLock(
     try {
       return await nodeDisk.lock(join(root, "lock"));
     } catch (error) {
-      if (!(error instanceof DiskError) || !error.message.endsWith("held by another process")) throw error;
+      if (!(error instanceof DiskError) || error.code !== LOCK_HELD) throw error;
       if (nodeClock.monotonicMs() >= deadlineMs)
         throw new CommandError(`data directory ${root} is in use by a running member: ${advice}`, 1, { cause: error });
     }

@@ -3,7 +3,7 @@ import { hexId, type Index } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
-import { DataFolderError } from "../data-folder.ts";
+import { DataFolderError, NewerFormatError } from "../data-folder.ts";
 import type { DataOrigin } from "./data-origin.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import { parseHexId } from "../permits/permit.ts";
@@ -108,7 +108,7 @@ function parseFields(content: string): Fields {
   const { format } = fields as Fields;
   if (typeof format !== "number") throw new SyntaxError("the format field is missing or invalid");
   if (format > FORMAT_VERSION) {
-    throw new DataFolderError(
+    throw new NewerFormatError(
       `${MARKER_FILE} has format ${String(format)}, written by a newer release: start the newer release again`,
     );
   }

@@ -1,6 +1,6 @@
 import * as fs from "node:fs/promises";
 import type { DiskLock } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { openDatabase, callLeveldown } from "../leveldb/leveldown-database.ts";
 
 /**
@@ -19,8 +19,10 @@ export async function holdProcessLock(folder: string): Promise<DiskLock> {
     const database = await openDatabase(folder, MINIMAL_OPTIONS);
     return { release: () => callLeveldown<void>("unlock", folder, (done) => database.close(done)) };
   } catch (error) {
-    if (isLockHeldError(error))
-      throw new DiskError("lock", folder, new Error("held by another process", { cause: error }));
+    if (isLockHeldError(error)) {
+      const cause = Object.assign(new Error("held by another process", { cause: error }), { code: LOCK_HELD });
+      throw new DiskError("lock", folder, cause);
+    }
     throw error instanceof DiskError ? error : new DiskError("lock", folder, error);
   }
 }

@@ -71,6 +71,7 @@ test("a lock is refused to a second process and to a second caller until it is r
   const lock = await nodeDisk.lock(path);
   expect(lockInAnotherProcess(path)).toMatch(/^DiskError lock .*held by another process/);
   await expect(nodeDisk.lock(path)).rejects.toThrow("held by another process");
+  await expect(nodeDisk.lock(path)).rejects.toMatchObject({ code: "ELOCKED" });
   await lock.release();
   expect(lockInAnotherProcess(path)).toBe("locked");
 });

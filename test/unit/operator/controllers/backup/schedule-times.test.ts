@@ -72,6 +72,11 @@ describe("scheduleTimes", () => {
     expect(formatScheduleTimes(schedule, zone, from, now)).toBe(expected);
   });
 
+  test("names the field that holds an invalid schedule", () => {
+    const { problem } = scheduleTimes({ schedule: "0 0 31 2 *", timeZone: "UTC" }, 0, 0, "spec.rehearsal.schedule");
+    expect(problem).toMatch(/^spec\.rehearsal\.schedule "0 0 31 2 \*"/);
+  });
+
   test("returns only the newest 100 times after a long gap", () => {
     const result = scheduleTimes(
       { schedule: "* * * * *", timeZone: "UTC" },
