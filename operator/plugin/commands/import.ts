@@ -4,6 +4,7 @@ import type { AccessPeer } from "../../types/cluster-spec/access-schema.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { CLUSTER_NAME_MAX } from "../../types/cluster/etcd-cluster.ts";
 import { ENDPOINT_PATTERN } from "../../types/backup/external-schema.ts";
+import { findCondition } from "../../types/condition.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";
@@ -146,7 +147,8 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
     progress: async (): Promise<Progress> => {
       const currentBackup = await session.client.get(backupKind, backupKey);
       const backupState = backupProgress(currentBackup);
-      if (backupState.state === "Failed" && backupState.message.includes("tlsServerName"))
+      const failure = findCondition(currentBackup.status?.conditions, "Failed");
+      if (backupState.state === "Failed" && failure?.reason === "CertificateRefused")
         return { state: "Failed", message: `${backupState.message}. ${TLS_FLAGS_ADVICE}` };
       if (backupState.state !== "Done") return backupState;
       const restoreState = restoreProgress(await session.client.get(restoreKind, restoreKey));

@@ -44,25 +44,37 @@ export function addRecover(program: Command, open: OpenSession): void {
   });
 }
 
-/**
- * Chooses the surviving member to recover from. The message of the RecoveryPossible condition has one sentence for each
- * survivor, with the best candidate first.
- */
-function chooseSurvivor(
-  { metadata: { name }, status }: EtcdCluster,
-  requestedMember: string | undefined,
-): { readonly member: string; readonly description: string } {
+interface Survivor {
+  readonly member: string;
+  readonly description: string;
+}
+
+/** Chooses the surviving member to recover from: the requested one, or else the one with the most recent data. */
+function chooseSurvivor({ metadata: { name }, status }: EtcdCluster, requestedMember: string | undefined): Survivor {
   const condition = findCondition(status?.conditions, "RecoveryPossible");
   if (condition?.status !== "True")
     throw new PluginError(`cannot recover ${name}: ${condition?.message ?? "the operator has not seen it yet"}`);
-  const survivors = condition.message.split(". ").flatMap((description) => {
-    const member = /^(\S+) has revision /.exec(description)?.[1];
-    return member === undefined ? [] : [{ member, description }];
-  });
+  const ranked = (status?.members ?? [])
+    .flatMap(({ name: member, survivor }) =>
+      survivor ? [{ member, description: survivor.message, rank: survivor.rank }] : [],
+    )
+    .toSorted((a, b) => a.rank - b.rank);
+  const survivors = ranked.length > 0 ? ranked : survivorsInMessage(condition.message);
   const chosen = survivors.find(({ member }) => member === (requestedMember ?? member));
   if (chosen) return chosen;
   const names = survivors.map(({ member }) => member).join(", ");
   throw new PluginError(`${requestedMember ?? "it"} is not a survivor: set --member to one of ${names}`);
+}
+
+/**
+ * The fallback for an operator or a CRD that predates `status.members[].survivor`. The message of RecoveryPossible has
+ * one sentence for each survivor, with the best candidate first.
+ */
+function survivorsInMessage(message: string): readonly Survivor[] {
+  return message.split(". ").flatMap((description) => {
+    const member = /^(\S+) has revision /.exec(description)?.[1];
+    return member === undefined ? [] : [{ member, description }];
+  });
 }
 
 function recoveryProgress(original: EtcdCluster, current: EtcdCluster, recovery: object): Progress {

@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
-import { RESTARTS_DELAYED_TEXT } from "../../types/cluster/condition-reason.ts";
-import { findCondition } from "../../types/condition.ts";
+import { quotaBytes, quotaFromCommand } from "../../resources/pod/server-arguments.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
 import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";
-import type { OpenSession } from "../session.ts";
+import type { MemberPod, OpenSession } from "../session.ts";
 
 const FAILURE_REASONS = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
 
@@ -33,14 +33,23 @@ export function addRestart(program: Command, open: OpenSession): void {
       progress: async () => {
         const current = await rereadCluster(session, cluster);
         const statefulSet = await session.client.find(statefulSetKind, session.key(object.metadata.name));
-        const isDone = (await session.pods(name)).every(({ metadata }) => !originalUids.has(metadata.uid));
+        const pods = await session.pods(name);
+        const isDone = pods.every(({ metadata }) => !originalUids.has(metadata.uid));
         if (!isDone && statefulSet?.spec?.template.metadata?.annotations?.[ANNOTATIONS.restartedAt] !== requestedAt)
           return canceledProgress(current, "the restart was undone, or replaced by a later one");
         const result = isDone ? `all members of ${name} have restarted` : undefined;
-        const isDelayed =
-          !isDone && findCondition(current.status?.conditions, "Ready")?.message.includes(RESTARTS_DELAYED_TEXT);
+        const isDelayed = !isDone && pods.some((pod) => awaitsHigherQuota(current, pod));
         return clusterProgress(current, isDelayed ? [...FAILURE_REASONS, "ExpansionStalled"] : FAILURE_REASONS, result);
       },
     });
   });
+}
+
+/**
+ * Checks whether the spec raises a pod's quota. The operator then restarts no pod until the volumes are large enough,
+ * so a stalled expansion blocks the restart. Otherwise the operator restarts the pods despite the expansion.
+ */
+function awaitsHigherQuota({ spec }: EtcdCluster, pod: MemberPod): boolean {
+  const preservedBytes = quotaFromCommand(pod.spec?.containers.flatMap(({ command = [] }) => command) ?? []);
+  return preservedBytes !== undefined && quotaBytes(spec, { preservedBytes }) > preservedBytes;
 }

@@ -4,6 +4,7 @@ import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
+import { findCondition } from "../../types/condition.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { finalBackupName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";
@@ -18,6 +19,9 @@ import type { OpenSession, Session } from "../session.ts";
 
 export const RESTORE_NAME_MAX = 63;
 const RESTORED_SUFFIX = "-restored";
+/** The operator's messages refer to fields of the objects, and this command sets those fields from its flags. */
+const SOURCE_FLAGS_ADVICE =
+  "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
 
 interface Flags extends ChangeFlags {
   readonly backup?: string;
@@ -82,7 +86,12 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
     cluster: original,
     writes: [...writes, { kind: restoreKind, object }],
     ...(inPlaceCluster && { dataLossWarning: describeDataLoss(inPlaceCluster, flags.to ?? backup) }),
-    progress: async () => withFlagAdvice(restoreProgress(await session.client.get(restoreKind, metadata))),
+    progress: async () => {
+      const current = await session.client.get(restoreKind, metadata);
+      const { state, message } = restoreProgress(current);
+      const needsAdvice = state === "Failed" && (await hasSearchFailed(session, current));
+      return { state, message: needsAdvice ? `${message}. ${SOURCE_FLAGS_ADVICE}` : message };
+    },
   });
 }
 
@@ -110,14 +119,13 @@ function forThisNamespace(session: Session, original: EtcdCluster): EtcdCluster 
   return cluster;
 }
 
-/**
- * Appends advice about this command's flags to a failure message that concerns the restore's source. The operator's
- * message refers to fields of the objects, and this command sets those fields from its flags.
- */
-function withFlagAdvice({ state, message }: Progress): Progress {
-  const mentionsSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
-  const flags = "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
-  return { state, message: mentionsSource ? `${message}. ${flags}` : message };
+/** Checks whether a restore failed because the store has no backup or archive that matches its source. */
+async function hasSearchFailed(session: Session, { spec: { source }, status }: EtcdRestore): Promise<boolean> {
+  const backup = (source.backupRef ? await session.list(backupKind) : []).find(
+    ({ metadata }) => metadata.name === source.backupRef?.name,
+  );
+  const reason = findCondition((source.latest ? status : backup?.status)?.conditions, "Failed")?.reason;
+  return reason === "BackupNotFound" || reason === "TargetNotCovered";
 }
 
 /**
@@ -200,10 +208,7 @@ export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  // The status message may have further sentences about the data that an in-place restore replaced.
-  const sentences = [
-    `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on`,
-    ...message.split(". ").slice(1),
-  ];
-  return { state: "Done", message: sentences.join(". ") };
+  const result = `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on`;
+  // After an in-place restore, the status message also describes the data that was replaced.
+  return { state: "Done", message: spec.inPlace ? `${result}. ${message}` : result };
 }

@@ -1,12 +1,13 @@
 import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { ClusterConditionType, EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
+import { RUNBOOKS, runbookSuffix } from "../../types/cluster/runbook.ts";
 import { evenSizeWarning } from "../../types/cluster/even-size.ts";
 import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { relativeTime } from "../output.ts";
 
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
-const RUNBOOK_SEPARATOR = "; see docs/runbooks/";
 
 /** Something that needs the user's attention. */
 export interface Problem {
@@ -68,13 +69,14 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
   return PROBLEM_CONDITIONS.flatMap(([type, problemStatus]) => {
     const condition = findCondition(status?.conditions, type);
     if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
-    const [message = "", runbook] = condition.message.split(RUNBOOK_SEPARATOR);
+    const reason = condition.reason as ClusterReason;
+    const runbook = RUNBOOKS[reason];
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
       Paused: "Set spec.paused to false.",
     };
-    const remedy = remedies[condition.reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
-    return [{ reason: condition.reason, message, remedy }];
+    const remedy = remedies[reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
+    return [{ reason, message: condition.message.replaceAll(runbookSuffix(reason), ""), remedy }];
   });
 }
 

@@ -87,9 +87,3 @@ export const CLUSTER_REASONS = {
 
 /** The reason of a cluster's condition. */
 export type ClusterReason = keyof typeof CLUSTER_REASONS;
-
-/**
- * The phrase that a condition's message contains while all pod restarts are waiting for a volume expansion. The kubectl
- * plugin searches for this phrase.
- */
-export const RESTARTS_DELAYED_TEXT = "and no pod is restarted meanwhile";

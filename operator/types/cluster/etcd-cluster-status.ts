@@ -85,6 +85,15 @@ const MEMBER = {
     lastContactTime: time(
       "When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.",
     ),
+    survivor: {
+      type: "object",
+      description: "Present if a recovery can rebuild the cluster from this member, while RecoveryPossible is True.",
+      required: ["rank", "message"],
+      properties: {
+        rank: int32("The member's place among the survivors. The one with the most recent data has rank 1."),
+        message: text("The data that the member has, and the revisions that a recovery from it would lose."),
+      },
+    },
     raftTerm: int64("The member's Raft term."),
     raftIndex: int64("The index of the last committed entry in the member's Raft log."),
     message: text("Why the member is unhealthy, or what it is waiting for."),

@@ -34,3 +34,9 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   TakeOverBlocked: "takeover-blocked.md",
   TlsNeeded: "tls-needed.md",
 };
+
+/** Returns the text that ends the message of a condition with this reason. It is empty if there is no runbook. */
+export function runbookSuffix(reason: ClusterReason): string {
+  const page = RUNBOOKS[reason];
+  return page === undefined ? "" : `; see docs/runbooks/${page}`;
+}

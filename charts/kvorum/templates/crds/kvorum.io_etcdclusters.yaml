@@ -2551,6 +2551,21 @@ spec:
                         type: string
                         format: date-time
                         description: When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.
+                      survivor:
+                        type: object
+                        description: Present if a recovery can rebuild the cluster from this member, while RecoveryPossible is True.
+                        required:
+                          - rank
+                          - message
+                        properties:
+                          rank:
+                            type: integer
+                            format: int32
+                            description: The member's place among the survivors. The one with the most recent data has rank 1.
+                          message:
+                            type: string
+                            maxLength: 4096
+                            description: The data that the member has, and the revisions that a recovery from it would lose.
                       raftTerm:
                         type: integer
                         format: int64

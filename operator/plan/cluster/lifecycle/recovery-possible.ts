@@ -1,5 +1,6 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
+import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import type { Decision } from "../decision.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
@@ -44,6 +45,25 @@ export function recoveryPossible(
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
 
+/**
+ * Adds `survivor` to the rows of the members that the cluster can be rebuilt from. The field belongs to the rows
+ * because every release rewrites them. After a rollback, an older operator would preserve a stale top-level field.
+ */
+export function withSurvivors(
+  rows: readonly MemberStatus[],
+  observation: Observation,
+  decision: Decision,
+): readonly MemberStatus[] {
+  const lostAt = quorumLostAt(observation, decision);
+  if (lostAt === undefined || recoveryPossible(observation, decision).status !== "True") return rows;
+  const ranked = survivors(observation);
+  return rows.map((row) => {
+    const index = ranked.findIndex(({ name }) => name === row.name);
+    const pod = ranked[index];
+    return pod ? { ...row, survivor: { rank: index + 1, message: describeSurvivor(observation, pod, lostAt) } } : row;
+  });
+}
+
 function noSurvivorMessage(observation: Observation): string {
   const ordinals = observation.pods.filter((pod) => !hasFreshVolume(pod)).map(({ ordinal }) => ordinal);
   const problems = [...ordinals, ...ordinalsWithoutPod(observation)].map((ordinal) =>
@@ -56,7 +76,7 @@ function noSurvivorMessage(observation: Observation): string {
 
 /**
  * Describes a surviving voter and the revisions that it lacks. The status records revisions once a minute, so the
- * reported loss is a lower bound.
+ * reported loss is a lower bound. If an older CRD prunes `survivor`, the plugin relies on the first three words.
  */
 function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;

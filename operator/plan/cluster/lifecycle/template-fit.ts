@@ -1,4 +1,4 @@
-import { RESTARTS_DELAYED_TEXT } from "../../../types/cluster/condition-reason.ts";
+import { MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
@@ -7,8 +7,6 @@ import { hasQuorum } from "../quorum.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 import { sizedVoters, sizeText } from "../space/member-space.ts";
 import { awaitExpansion } from "../storage/await-expansion.ts";
-
-const MEBIBYTE = 2 ** 20;
 
 /**
  * Delays a rollout until the members' data fits the quota and the memory limit of the new pod template, and the volumes
@@ -34,14 +32,6 @@ export function isTemplateHeld(observation: Observation): boolean {
 export function templateTooSmall(observation: Observation): string | undefined {
   const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.desiredLimits ?? {};
   return dataTooLarge(observation, "Rollout", quotaBytes) ?? indexTooLarge(observation, lowerMemoryBytes);
-}
-
-/**
- * Returns the size of the key index at which a member with this memory limit raises NOSPACE. A test compares this
- * formula with the server's.
- */
-export function indexLimitBytes(memoryBytes: number): number {
-  return Math.max((memoryBytes * 7) / 8 - 96 * MEBIBYTE, memoryBytes / 4) / 2;
 }
 
 /** Builds a decision to leave all pods running, because a restart would be harmful. */
@@ -74,12 +64,12 @@ function awaitVolumes(observation: Observation, quotaBytes: number): Decision | 
     return expansion?.stage !== "FileSystemPending" && (quantityValue(capacity) ?? 0) < 2 * quotaBytes;
   });
   const waiting = isRaised ? awaitExpansion({ ...observation, claims }) : undefined;
-  const explanation = `the quota of ${sizeText(quotaBytes)} waits for that, ${RESTARTS_DELAYED_TEXT}`;
+  const explanation = `the quota of ${sizeText(quotaBytes)} waits for that, and no pod is restarted meanwhile`;
   return waiting && { ...waiting, message: `${waiting.message}; ${explanation}` };
 }
 
 function indexTooLarge(observation: Observation, memoryBytes = Infinity): string | undefined {
-  const limitBytes = indexLimitBytes(memoryBytes);
+  const limitBytes = storeLimits(memoryBytes, true).dataMemoryBytes * MAX_INDEX_SHARE;
   const full = sizedVoters(observation).find(({ space }) => (space?.indexBytes ?? 0) >= limitBytes);
   if (!full) return undefined;
   const sizes = `has ${sizeText(full.space?.indexBytes ?? 0)}, and the new memory limit allows ${sizeText(limitBytes)}`;

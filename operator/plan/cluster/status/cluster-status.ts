@@ -3,7 +3,7 @@ import { setCondition, timestamp, type Condition, type ConditionUpdate } from ".
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
-import { RUNBOOKS } from "../../../types/cluster/runbook.ts";
+import { runbookSuffix } from "../../../types/cluster/runbook.ts";
 import { truncateMessage } from "../../backup/status-message.ts";
 import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
@@ -16,7 +16,7 @@ import { voters } from "../quorum.ts";
 import { autoGrowSize, smallestClaimSize } from "../space/auto-grow.ts";
 import { spaceCondition } from "../space/space-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
-import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
+import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
@@ -83,7 +83,7 @@ export function clusterStatus(
       ...plaintextConnections(observation, shouldRefreshStats ? undefined : previousStatus.tls?.plainConnections),
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
-    members: memberStatuses,
+    members: withSurvivors(memberStatuses, observation, decision),
     ...highestRevision(previousStatus, memberStatuses),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: operationStatus(decision.operation) }),
@@ -142,11 +142,7 @@ function highestRevision(
  * server reject the status.
  */
 function withRunbook(update: ConditionUpdate & { readonly reason: ClusterReason }): ConditionUpdate {
-  const page = RUNBOOKS[update.reason];
-  return {
-    ...update,
-    message: truncateMessage(update.message) + (page === undefined ? "" : `; see docs/runbooks/${page}`),
-  };
+  return { ...update, message: truncateMessage(update.message) + runbookSuffix(update.reason) };
 }
 
 function endpointsStatus(

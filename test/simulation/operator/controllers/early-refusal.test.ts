@@ -1,8 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/template-fit.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
@@ -70,14 +68,6 @@ describe("limits that do not fit the data or the volumes", () => {
     await simulation.settle({ resources: { limits: { memory: "300Mi" } } });
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
-
-  test.each([64, 128, 256, 512, 8192])(
-    "the operator computes the same index limit as the server for %i MiB",
-    (mebibytes) => {
-      const bytes = mebibytes * MEBIBYTE;
-      expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * MAX_INDEX_SHARE);
-    },
-  );
 });
 
 describe("lower limits while the members' sizes are unknown", () => {

@@ -4,7 +4,9 @@ import { Readable, Writable } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
-import { RESTARTS_DELAYED_TEXT } from "../../../../operator/types/cluster/condition-reason.ts";
+import { backupReadiness } from "../../../../operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "../../../../operator/plan/plan.ts";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { RESOURCES, StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
@@ -18,6 +20,7 @@ import {
   etcdCluster,
 } from "../../../support/operator/operator-objects.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { observed, pod, running, unreachable } from "../plan/observed.ts";
 
 const READY = { type: "Ready", status: "True", reason: "ClusterAvailable", message: "serves" };
 const member = (name, role, raftIndex) => ({
@@ -86,6 +89,8 @@ function setStatusOnCreate(kind, resource, status) {
   });
 }
 
+const failedStatus = (reason) => ({ phase: "Failed", conditions: [{ type: "Failed", status: "True", reason }] });
+
 function createVerifiedBackup(name, completedAt, spec = {}) {
   create("backups", etcdBackup(spec, name), {
     phase: "Verified",
@@ -145,7 +150,11 @@ describe("status", () => {
 
   test.each([
     ["PolicyPending", "waiting", /^Policy: +waiting\n[^]*Nothing needs attention/m],
-    ["PolicyInvalid", "wrong; see docs/runbooks/p.md", /^Policy: +not applied[^]*: wrong\n +Follow docs\/runbooks\/p/m],
+    [
+      "PolicyInvalid",
+      "wrong; see docs/runbooks/policy-invalid.md",
+      /^Policy: +not applied[^]*: wrong\n +Follow docs\/runbooks\/policy-invalid/m,
+    ],
   ])("shows a policy that is not applied, with the reason %s", async (reason, message, expected) => {
     objects.create("schedules", etcdBackupSchedule());
     const conditions = [READY, { type: "PolicyApplied", status: "False", reason, message }];
@@ -303,9 +312,20 @@ describe("restore", () => {
     );
   });
 
-  test("adds the matching flag to a failure message that suggests setting a field", async () => {
-    setStatusOnCreate("EtcdRestore", "restores", { phase: "Failed", message: "set fromArchive.clusterUID" });
-    expect((await run("restore x --to 7")).stderr).toContain("--source-uid");
+  test.each([
+    ["x --to 7", "BackupFailed", true],
+    ["x", "BackupNotFound", true],
+    ["x", "StoreRefused", false],
+  ])("if restore %s fails with %s, the error names the source's flags: %s", async (flags, reason, expected) => {
+    setStatusOnCreate("EtcdBackup", "backups", failedStatus("TargetNotCovered"));
+    setStatusOnCreate("EtcdRestore", "restores", failedStatus(reason));
+    expect((await run(`restore ${flags}`)).stderr.includes("--source-uid")).toBe(expected);
+  });
+
+  test("an in-place restore passes on what the operator reports about the previous data", async () => {
+    const message = "The archive has the previous data up to revision 9";
+    setStatusOnCreate("EtcdRestore", "restores", { phase: "Completed", restoredRevision: 70, message });
+    expect((await run("restore x --in-place -y")).stdout).toContain(`x is restored, from revision 70 on. ${message}\n`);
   });
 
   test.each([
@@ -321,6 +341,18 @@ describe("restore", () => {
   });
 });
 
+const survivor = (ordinal, raftTerm, raftIndex) =>
+  pod(ordinal, { process: running(ordinal, { healthy: false, raftTerm, raftIndex, revision: raftIndex - 10 }) });
+
+/** Returns the planner's status after the loss of four of seven members. x-3 has the most data, then x-1. */
+function plannedStatus() {
+  const lostPods = [2, 4, 5, 6].map((ordinal) => unreachable(ordinal));
+  const pods = [survivor(0, 5, 40), survivor(1, 4, 60), survivor(3, 3, 80), ...lostPods];
+  const observation = observed(7, { members: undefined, pods });
+  const options = { shouldRefreshStats: true, backups: backupReadiness({ backups: [], schedules: [] }) };
+  return clusterStatus(observation, plan(observation), objects.get("clusters", "x"), options);
+}
+
 describe("recover", () => {
   const message =
     "x-2 has revision 9, term 2; later revisions would be lost. x-1 has revision 8, term 2. If the other members cannot return";
@@ -329,7 +361,31 @@ describe("recover", () => {
     conditions: [{ type: "RecoveryPossible", status: "True", message }],
   };
 
-  test("selects the best survivor, identifies the outage, and counts a repeat as a new attempt", async () => {
+  test.each([
+    ["as it is", (status) => status],
+    [
+      "with other messages",
+      (status) => ({
+        ...status,
+        conditions: status.conditions.map((condition) => ({ ...condition, message: "x-0 has revision 1" })),
+      }),
+    ],
+    [
+      "pruned by an older CRD",
+      (status) => ({ ...status, members: status.members.map((row) => ({ ...row, survivor: undefined })) }),
+    ],
+  ])("selects the most advanced survivor from the planner's status, %s", async (_title, change) => {
+    objects.setStatus("clusters", "x", change(plannedStatus()));
+    expect((await run("recover x -y --member x-2")).stderr).toContain("one of x-3, x-1, x-0");
+    expect((await run("recover x -y --no-wait")).stderr).toMatch(
+      /^x-3 has revision 70, term 3, .*\(none observed\)\.$/m,
+    );
+    expect(writes().map(({ body }) => body.spec.recovery)).toMatchObject([
+      { member: "x-3", quorumLostAt: "2026-01-02T03:04:05Z" },
+    ]);
+  });
+
+  test("selects the best survivor in an older operator's message, identifies the outage, and counts a repeat as a new attempt", async () => {
     objects.setStatus("clusters", "x", quorumLostStatus);
     expect((await run("recover x -y --no-wait")).stderr).toContain(
       "x-2 has revision 9, term 2; later revisions would be lost",
@@ -564,6 +620,12 @@ describe("audit", () => {
 const dryRunImport = (flags) => run(`import y --endpoints https://a:1 ${flags} --dry-run`);
 
 describe("import", () => {
+  test.each(["CertificateRefused", "LoginRefused"])("names the TLS flags only if they can fix %s", async (reason) => {
+    setStatusOnCreate("EtcdBackup", "backups", failedStatus(reason));
+    const { stderr } = await run("import y --endpoints https://a:1");
+    expect(stderr.includes("--source-server-name")).toBe(reason === "CertificateRefused");
+  });
+
   test.each([
     ["--size 1Gi", [true, false, false]],
     ["--client-namespaces web", [true, true, false]],
@@ -650,10 +712,16 @@ describe("a command on a cluster whose expansion has stalled", () => {
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 0, stdout });
   });
 
-  test("restart fails if a pending quota increase delays all restarts", async () => {
-    stallExpansion(`the quota of 4Gi waits for that, ${RESTARTS_DELAYED_TEXT}`);
-    objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
-    const stderr = expect.stringContaining("ExpansionStalled: the quota");
+  test.each([
+    ["fails if a pending quota increase delays all restarts", "4Gi", "error: ExpansionStalled: the quota"],
+    ["keeps waiting if the pods already have the quota", "1Gi", "error: timed out"],
+  ])("restart %s", async (_title, quotaBackendBytes, message) => {
+    stallExpansion("the quota of 4Gi waits for that");
+    objects.patch("clusters", "x", { spec: { server: { quotaBackendBytes } } });
+    objects.setStatus("clusters", "x", { observedGeneration: objects.get("clusters", "x").metadata.generation });
+    const spec = { containers: [{ command: [`--quota-backend-bytes=${2 ** 30}`] }] };
+    objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") }, spec });
+    const stderr = expect.stringContaining(message);
     expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 1, stderr });
   });
 });
