@@ -26,8 +26,11 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   const readyMessage = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
   const waiting = { kind: "Wait", phase: "Joining", ...progress } as const;
   const available = findCondition(status.conditions, "Available");
-  if (available?.reason !== "NoSpace")
-    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${readyMessage}${progressSuffix(cluster)}` };
+  if (available?.reason !== "NoSpace") {
+    const message = `${metadata.name}: ${readyMessage}${progressSuffix(cluster)}`;
+    const hasStartTime = findCondition(status.conditions, "Ready")?.reason === "LearnerCatchingUp";
+    return { ...waiting, reason: "Joining", message, ...(hasStartTime && { hasStartTime }) };
+  }
   const alarm = "the restore completes when the alarm NOSPACE is disarmed";
   return {
     ...waiting,

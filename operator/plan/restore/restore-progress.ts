@@ -31,6 +31,8 @@ export interface RestoreProgress extends JobProblem {
   readonly phase: Exclude<Phase, "Completed" | "Failed">;
   readonly clusterUid?: string;
   readonly restoredRevision?: number;
+  /** Set if the message quotes another object's status, which already says when the wait began. */
+  readonly hasStartTime?: true;
 }
 
 /** The next action for an EtcdRestore. Every step is safe to repeat, even after a crash at any point. */
@@ -63,7 +65,7 @@ export type RestoreStep =
 export function sourceStep({ source }: RestoreObservation): RestoreStep {
   switch (source.kind) {
     case "Wait":
-      return { kind: "Wait", phase: "Validating", reason: source.reason, message: source.message };
+      return { ...source, kind: "Wait", phase: "Validating" };
     case "Fail":
       return { kind: "Fail", reason: source.reason, message: source.message };
     case "Search":

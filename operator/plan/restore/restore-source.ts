@@ -1,8 +1,9 @@
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { FoundBackup } from "../../types/jobs/job-result.ts";
+import { findCondition } from "../../types/condition.ts";
 import { finalBackupName } from "../../types/names.ts";
-import type { JobOutcome } from "../backup/job-outcome.ts";
+import { START_DELAY_REASONS, type JobOutcome } from "../backup/job-outcome.ts";
 
 /** How long a restore waits for an object that it refers to, which may have been created at the same time. */
 const MISSING_LIMIT_MS = 30_000;
@@ -16,7 +17,7 @@ export type ResolvedSource =
   | { readonly kind: "Resolved"; readonly snapshot: RestoreSnapshot; readonly found?: string }
   /** A Job has to search the store. `SearchAgain` means that the last Job's result can no longer be read. */
   | { readonly kind: "Search" | "SearchAgain" }
-  | { readonly kind: "Wait" | "Fail"; readonly reason: string; readonly message: string };
+  | { readonly kind: "Wait" | "Fail"; readonly reason: string; readonly message: string; readonly hasStartTime?: true };
 
 /** The observed state of the objects that a restore refers to. */
 export interface RestoreSourceObjects {
@@ -114,6 +115,7 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
         kind: "Wait",
         reason: "BackupNotComplete",
         message: `EtcdBackup ${name} is not complete yet: ${message}`,
+        ...(reportsStartTime(backup) && { hasStartTime: true }),
       };
     case "Failed": {
       const failed = `EtcdBackup ${name} failed, so there is nothing to restore: ${message}`;
@@ -134,6 +136,12 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
         objects,
       );
   }
+}
+
+/** Checks whether an unfinished backup's message has a start time. It has none while the Job waits for a pod. */
+function reportsStartTime({ status }: EtcdBackup): boolean {
+  if (START_DELAY_REASONS.has(findCondition(status?.conditions, "Failed")?.reason ?? "")) return false;
+  return status?.phase === "Pending" || status?.startedAt !== undefined;
 }
 
 /**

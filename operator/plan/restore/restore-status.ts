@@ -21,10 +21,10 @@ export function resolvedStatus(restore: EtcdRestore, snapshot: RestoreSnapshot, 
 /** Builds the status of a restore that is in progress. */
 export function progressStatus(
   restore: EtcdRestore,
-  { phase, reason, message, clusterUid, restoredRevision }: RestoreProgress,
+  { phase, reason, message, clusterUid, restoredRevision, hasStartTime }: RestoreProgress,
   nowMs: number,
 ): EtcdRestoreStatus {
-  const waitMessage = waitingSince(restore.status?.message, message, nowMs);
+  const waitMessage = hasStartTime ? truncateMessage(message) : waitingSince(restore.status?.message, message, nowMs);
   return withConditions(
     restore,
     {
