@@ -150,6 +150,8 @@ export const ANNOTATIONS = {
   snapshot: "kvorum.io/snapshot",
   /** On an unscheduled EtcdBackup that a schedule created: the reason why its archive needed the backup. */
   takenFor: "kvorum.io/taken-for",
+  /** The same reason as a code, by which the operator limits the rate of such backups. */
+  takenForReason: "kvorum.io/taken-for-reason",
   /** On the Job of a rehearsal: the EtcdBackup that it restores. */
   rehearsalOf: "kvorum.io/rehearsal-of",
   /** On an EtcdBackup: the scheduled time that it was created for, as RFC 3339. */

@@ -5,8 +5,17 @@ import { lastGap, lastArchivedRevision, restorableWindows, type Gap, type Restor
 /** The auth revision of a new cluster. The auth revision counts changes to users and roles. */
 const FIRST_AUTH_REVISION = 1;
 
+const BACKUP_CAUSES = {
+  NoBackup: "the archive needs a backup to start from",
+  Gap: "the archive has a gap, and needs a backup to continue from",
+  AuthChanged: "users or roles have changed, and only a backup holds them",
+} as const;
+
 /** The part of an archiver's report that is derived from the store's contents. */
-export type ArchiveState = Pick<ArchiverState, "archive" | "backupCause" | "gapCause" | "isInterrupted">;
+export type ArchiveState = Pick<
+  ArchiverState,
+  "archive" | "backupReason" | "backupCause" | "gapCause" | "isInterrupted"
+>;
 
 /**
  * Returns the range that can be restored for one timeline (one continuous revision history of a cluster), and whether
@@ -24,7 +33,7 @@ export function archiveState(catalog: Catalog, authRevision: number | undefined)
   const window = restorableWindows(catalog).findLast(({ first }) => first <= lastRevision);
   const gap = lastGap(catalog);
   const isInterrupted = lastRevision > 0 && window?.last !== lastRevision;
-  const backupCause = unscheduledBackupCause(catalog, { isInterrupted, hasGap: gap !== undefined, authRevision });
+  const backupReason = unscheduledBackupReason(catalog, { isInterrupted, hasGap: gap !== undefined, authRevision });
   return {
     archive: {
       clusterID: catalog.timeline.clusterId,
@@ -34,7 +43,7 @@ export function archiveState(catalog: Catalog, authRevision: number | undefined)
     },
     ...(isInterrupted && { isInterrupted }),
     ...(gap && { gapCause: describeGapCause(catalog, gap) }),
-    ...(backupCause !== undefined && { backupCause }),
+    ...(backupReason && { backupReason, backupCause: BACKUP_CAUSES[backupReason] }),
   };
 }
 
@@ -65,23 +74,17 @@ function describeGapCause({ segments, unreadable }: Catalog, gap: Gap): string {
     ({ key, first, last }) => first <= gap.last && last >= gap.first && unreadable.has(key),
   );
   if (!unreadableSegment) return "a compaction overtook the archiver, or their segments were deleted";
-  return `the segment ${unreadableSegment.key} cannot be read: ${unreadable.get(unreadableSegment.key) ?? ""}`;
+  return `the segment ${unreadableSegment.key} cannot be read: ${unreadable.get(unreadableSegment.key)?.message ?? ""}`;
 }
 
-/**
- * Returns the reason why the archive needs an unscheduled backup, if it needs one. The operator rate-limits these
- * backups separately for each message.
- */
-function unscheduledBackupCause(
+/** Returns the reason why the archive needs an unscheduled backup, if it needs one. */
+function unscheduledBackupReason(
   catalog: Catalog,
   state: { readonly isInterrupted: boolean; readonly hasGap: boolean; readonly authRevision: number | undefined },
-): string | undefined {
+): ArchiverState["backupReason"] {
   const { bases } = withoutUnreadableFiles(catalog);
   const [lastRevision, newestBackup] = [lastArchivedRevision(catalog), bases.at(-1)];
-  if (state.isInterrupted && (newestBackup?.revision ?? 0) < lastRevision)
-    return state.hasGap
-      ? "the archive has a gap, and needs a backup to continue from"
-      : "the archive needs a backup to start from";
+  if (state.isInterrupted && (newestBackup?.revision ?? 0) < lastRevision) return state.hasGap ? "Gap" : "NoBackup";
   const isOutdated = newestBackup && (newestBackup.authRevision ?? FIRST_AUTH_REVISION) < (state.authRevision ?? 0);
-  return isOutdated ? "users or roles have changed, and only a backup holds them" : undefined;
+  return isOutdated ? "AuthChanged" : undefined;
 }

@@ -8,6 +8,7 @@ import type { ArchiveStore } from "./archive-store.ts";
 import { withoutUnreadableFiles, readCatalogs } from "./catalog.ts";
 import { lastArchivedRevision } from "./coverage.ts";
 import { Inventory } from "./inventory.ts";
+import { carriedMarks } from "./open-segment.ts";
 import { Recorder, type RecorderStart } from "./recorder.ts";
 import { pointAtTime } from "./resolve-target.ts";
 import type { Timeline } from "./segment-name.ts";
@@ -163,7 +164,7 @@ export class Archiver {
     );
     for (const segment of newestFirst.slice(0, MAX_RESUME_CANDIDATES)) {
       const header = await this.#inventory.verify(segmentStore, segment);
-      if (header) return { revision: header.last, marks: header.marks.slice(header.first > header.last ? 0 : -1) };
+      if (header) return { revision: header.last, marks: carriedMarks(header) };
     }
     return catalog.segments.length === 0 ? undefined : { revision: lastArchivedRevision(catalog), marks: [] };
   }
@@ -181,7 +182,8 @@ export class Archiver {
       const isScanDue = nowMs - lastScanMs >= scanIntervalMs;
       const isListingDue =
         nowMs - lastListingMs >= (scanIntervalMs * inventory.catalog.segments.length) / LISTED_SEGMENTS_PER_SCAN;
-      if (isScanDue || this.#archiveState().backupCause !== undefined)
+      let state = this.#archiveState();
+      if (isScanDue || state.backupReason !== undefined) {
         await store.attempt("scan", async (segmentStore) => {
           await inventory.listBackups(segmentStore);
           if (!isScanDue) return;
@@ -192,10 +194,11 @@ export class Archiver {
           await inventory.deleteExpired(segmentStore, earlierCatalogs, retentionMs, signal);
           await inventory.scrub(segmentStore);
         });
-      const { archive, isInterrupted } = this.#archiveState();
+        state = this.#archiveState();
+      }
       // The newest restorable range has no end time until a mark is stored. Store the next mark right away, because on
       // an idle cluster that would otherwise take minutes.
-      if (!isInterrupted && archive.time === undefined) this.#recorder?.sealAtNextMark();
+      if (!state.isInterrupted && state.archive.time === undefined) this.#recorder?.sealAtNextMark();
       await pause(Math.min(BACKUP_POLL_MS, scanIntervalMs));
     }
   }

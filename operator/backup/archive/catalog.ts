@@ -11,10 +11,14 @@ import {
   type Timeline,
 } from "./segment-name.ts";
 
-/**
- * The cause that is recorded for an unreadable file if the listing shows the file in cold storage, such as S3 Glacier.
- */
-export const IN_ARCHIVE_TIER = "it is in the store's archive tier";
+/** Why a file cannot be read. */
+export interface UnreadableCause {
+  readonly message: string;
+  /** Set if the listing shows the file in cold storage, such as S3 Glacier. A read may succeed nevertheless. */
+  readonly isInArchiveTier?: true;
+}
+
+const IN_ARCHIVE_TIER: UnreadableCause = { message: "it is in the store's archive tier", isInArchiveTier: true };
 
 /**
  * The segments and backups that a store holds for one timeline. A timeline is one continuous revision history of a
@@ -31,7 +35,7 @@ export interface Catalog {
    */
   readonly bases: readonly Manifest[];
   /** The keys of the segments and base backups that cannot be read, each with the cause. */
-  readonly unreadable: ReadonlyMap<string, string>;
+  readonly unreadable: ReadonlyMap<string, UnreadableCause>;
   /** The reasons why backups of this EtcdCluster were skipped, one for each backup whose manifest cannot be used. */
   readonly skipped: readonly string[];
 }
@@ -94,7 +98,8 @@ export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBack
     if (manifest?.clusterID !== clusterId || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
     bases.push({ ...manifest, key });
     if (snapshot?.isArchived) unreadable.set(key, IN_ARCHIVE_TIER);
-    if (snapshot?.size !== manifest.sizeBytes) unreadable.set(key, "its size differs from that in its manifest");
+    if (snapshot?.size !== manifest.sizeBytes)
+      unreadable.set(key, { message: "its size differs from that in its manifest" });
   }
   return {
     ...folder,
@@ -116,5 +121,5 @@ export function withoutUnreadableFiles(catalog: Catalog): Catalog {
 function emptyFolder(timeline: Timeline) {
   const segments: StoredSegment[] = [];
   const untimed: StoredUntimedSpan[] = [];
-  return { timeline, segments, untimed, unreadable: new Map<string, string>() };
+  return { timeline, segments, untimed, unreadable: new Map<string, UnreadableCause>() };
 }

@@ -1,7 +1,7 @@
 import { readEncryptionKeys } from "../encryption/encryption-keys.ts";
 import { toJobError } from "../job/job-error.ts";
 import { listBackups, type ListedBackup } from "../operations/list-backups.ts";
-import { backupPrefix, buildCatalog, listArchive, type Catalog } from "./catalog.ts";
+import { backupPrefix, buildCatalog, listArchive, type Catalog, type UnreadableCause } from "./catalog.ts";
 import { expiredKeys } from "./expiry.ts";
 import type { SegmentHeader } from "./segment-format.ts";
 import type { StoredSegment, StoredUntimedSpan, Timeline } from "./segment-name.ts";
@@ -33,11 +33,11 @@ export class Inventory {
   /** The public keys (age recipients) of the store's encryption keys. */
   #recipients: readonly string[] = [];
   /** The files that the last listing showed to be unavailable, by key, each with the cause. */
-  #unavailable: ReadonlyMap<string, string> = new Map();
+  #unavailable: Catalog["unreadable"] = new Map();
   /**
    * The corrupt segments by key, each with the cause. An entry stays until the scrub reads the segment successfully.
    */
-  readonly #damaged = new Map<string, string>();
+  readonly #damaged = new Map<string, UnreadableCause>();
   #scrubQueue: StoredSegment[] = [];
   #remainingScrubBytes = 0;
   #lastDeletionErrorCode: string | undefined;
@@ -81,12 +81,12 @@ export class Inventory {
     for (const listedSegment of currentFolder?.segments ?? []) {
       const { key, size } = listedSegment;
       missingKeys.delete(key);
-      if ((this.#segments.get(key)?.size ?? size) !== size) this.#damaged.set(key, "its size has changed");
+      if ((this.#segments.get(key)?.size ?? size) !== size) this.#damaged.set(key, { message: "its size has changed" });
       this.#segments.set(key, listedSegment);
     }
     for (const span of currentFolder?.untimed ?? []) this.#untimed.set(span.key, span);
     const unavailable = new Map(currentFolder?.unreadable);
-    for (const key of missingKeys) unavailable.set(key, "it was deleted from the store");
+    for (const key of missingKeys) unavailable.set(key, { message: "it was deleted from the store" });
     this.#unavailable = unavailable;
     this.#catalog = undefined;
     return folders.filter((folder) => folder !== currentFolder).map((folder) => buildCatalog(folder, this.#backups));
@@ -150,7 +150,7 @@ export class Inventory {
     } catch (error) {
       if (!(error instanceof UnreadableFilesError)) throw error;
       if (!this.#damaged.has(key)) this.#log(error.message);
-      this.#damaged.set(key, error.causes.get(key) ?? error.message);
+      this.#damaged.set(key, { message: error.causes.get(key) ?? error.message });
       this.#catalog = undefined;
       return undefined;
     }
@@ -168,7 +168,7 @@ export class Inventory {
     );
     const undecryptable = catalog.bases
       .filter(({ encryptedFor }) => encryptedFor !== undefined && !this.#recipients.includes(encryptedFor))
-      .map(({ key }) => [key, "none of the store's keys can decrypt it"] as const);
+      .map(({ key }) => [key, { message: "none of the store's keys can decrypt it" }] as const);
     return { ...catalog, unreadable: new Map([...catalog.unreadable, ...undecryptable]) };
   }
 }

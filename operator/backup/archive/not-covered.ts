@@ -1,6 +1,6 @@
 import { JobError } from "../job/job-error.ts";
 import type { Catalog } from "./catalog.ts";
-import { findBaseBackup, latestCatalog, restorableWindows } from "./coverage.ts";
+import { latestCatalog, restorableWindows } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";
 
 /**
@@ -25,20 +25,19 @@ export function timeNotCoveredError(
   timeMs: number,
   marks: readonly (readonly [Catalog, Mark])[] = [],
 ): JobError {
-  const boundaries = catalogs
-    .flatMap(restorableWindows)
+  const windows = new Map(catalogs.map((catalog) => [catalog, restorableWindows(catalog)]));
+  const boundaries = [...windows.values()]
+    .flat()
     .flatMap(({ times, untimed }) => (times ? [times, ...untimed] : []))
     .flatMap(({ fromMs, toMs }) => [fromMs, toMs]);
   const restorableMarkTimes = marks.flatMap(([catalog, [ms, revision]]) =>
-    findBaseBackup(catalog, revision) ? [ms] : [],
+    windows.get(catalog)?.some(({ first, last }) => first <= revision && revision <= last) ? [ms] : [],
   );
   const times = nearestValues([...boundaries, ...restorableMarkTimes], timeMs);
   // If no later time can be restored, also suggest the last restorable revision. The newest writes may have no mark
   // yet, and can then be restored only by revision.
   const latest = times.some((ms) => ms > timeMs) ? undefined : latestCatalog(catalogs);
-  const lastRevisionTexts = (latest ? restorableWindows(latest).slice(-1) : []).map((window) =>
-    revisionText(window.last),
-  );
+  const lastRevisionTexts = ((latest && windows.get(latest)) ?? []).slice(-1).map(({ last }) => revisionText(last));
   return notCoveredError(catalogs, reason, [...times.map((ms) => new Date(ms).toISOString()), ...lastRevisionTexts]);
 }
 
@@ -70,7 +69,7 @@ export function describeUnreadableFiles(catalogs: readonly Catalog[]): string {
   const causes = new Set(catalogs.flatMap(({ skipped }) => skipped));
   const files = catalogs.flatMap(({ unreadable }) => [...unreadable]);
   const [key, cause] = files.at(-1) ?? [];
-  const example = key === undefined ? [...causes].at(-1) : `${key}: ${cause ?? ""}`;
+  const example = key === undefined ? [...causes].at(-1) : `${key}: ${cause?.message ?? ""}`;
   if (example === undefined) return "";
   const count = causes.size + files.length;
   return count === 1

@@ -112,10 +112,7 @@ export class OpenSegment {
     const { last } = this;
     const marks = this.#marks.filter(([, revision]) => revision <= last);
     const sealed = { first: this.#first, last, rows: this.#rows, marks };
-    // Each segment begins with the last mark of the previous segment, so that every segment has a time. If the sealed
-    // segment has no rows, all of its marks are carried over, because losing that segment would leave no gap in the
-    // revisions that a listing could reveal.
-    if (this.hasRows) this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
+    this.#marks = [...carriedMarks(sealed), ...this.#marks.slice(marks.length)];
     [this.#first, this.#rows, this.bytes] = [last + 1, [], 0];
     return sealed;
   }
@@ -126,4 +123,13 @@ export class OpenSegment {
     this.#marks = this.#marks.filter((mark) => mark[1] >= revision);
     this.dropPartialResponse();
   }
+}
+
+/**
+ * Returns the marks of a segment with which the next one begins. That is the last mark, so that every segment has a
+ * time. A segment without rows passes on all of its marks, because losing it would leave no gap in the revisions that a
+ * listing could reveal.
+ */
+export function carriedMarks({ first, last, marks }: Omit<SealedSegment, "rows">): readonly Mark[] {
+  return first > last ? marks : marks.slice(-1);
 }

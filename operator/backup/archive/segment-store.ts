@@ -1,6 +1,6 @@
 import { decrypterFor, encrypterFor, isWrongKey } from "../encryption/age-cipher.ts";
 import { readEncryptionKeys } from "../encryption/encryption-keys.ts";
-import { hasAgeHeader } from "../encryption/detect-encryption.ts";
+import { DAMAGE_CAVEAT, hasAgeHeader } from "../encryption/detect-encryption.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import { bytesSource, type ObjectStore } from "../store/object-store.ts";
@@ -56,9 +56,7 @@ async function decrypt({ keyFile, dependencies }: SegmentStore, stored: Uint8Arr
   if (keyFile === undefined) throw new JobError("KeyNotFound", missingKeyMessage);
   const decrypter = decrypterFor((await readEncryptionKeys(dependencies, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
-    // age cannot distinguish a damaged file key from one that was encrypted for another recipient.
-    if (isWrongKey(error))
-      throw new JobError("KeyNotFound", `${missingKeyMessage}. If no key is missing there, the file is damaged`);
+    if (isWrongKey(error)) throw new JobError("KeyNotFound", missingKeyMessage + DAMAGE_CAVEAT);
     const { message } = error as Error;
     throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
   });

@@ -1,5 +1,5 @@
 import { isObjectError, JobError, toJobError } from "../job/job-error.ts";
-import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
+import type { Catalog } from "./catalog.ts";
 
 /** The maximum number of retries after a failed read. Each retry excludes at least one more file. */
 const MAX_FAILURES = 16;
@@ -41,7 +41,7 @@ export async function retryWithoutUnreadable<T>(
   // A listing does not show whether an object has been restored from Glacier, so files in an archive tier are tried
   // until one of them turns out to be unavailable.
   let shouldTryArchiveTier = catalogs.some(({ unreadable }) =>
-    [...unreadable.values()].some((cause) => cause === IN_ARCHIVE_TIER),
+    [...unreadable.values()].some(({ isInArchiveTier }) => isInArchiveTier),
   );
   for (;;) {
     try {
@@ -69,11 +69,11 @@ function withFailedFilesMarked(
 ): Catalog {
   const causes = new Map(failures.flatMap((failure) => [...failure.causes]));
   const unreadable = new Map(
-    [...catalog.unreadable].filter(([, cause]) => !shouldTryArchiveTier || cause !== IN_ARCHIVE_TIER),
+    [...catalog.unreadable].filter(([, cause]) => !shouldTryArchiveTier || !cause.isInArchiveTier),
   );
   for (const { key } of [...catalog.segments, ...catalog.bases]) {
-    const cause = causes.get(key);
-    if (cause !== undefined) unreadable.set(key, cause);
+    const message = causes.get(key);
+    if (message !== undefined) unreadable.set(key, { message });
   }
   return { ...catalog, unreadable };
 }

@@ -30,3 +30,6 @@ export function hasAgeHeader(bytes: Uint8Array): boolean {
 export function shortRecipient(recipient: string): string {
   return recipient.length <= 80 ? recipient : `${recipient.slice(0, 32)}…${recipient.slice(-8)}`;
 }
+
+/** Ends the error for a missing key. age cannot distinguish a damaged file key from one for another recipient. */
+export const DAMAGE_CAVEAT = ". If no key is missing there, the file is damaged";

@@ -8,7 +8,7 @@ import {
   type ExpectedSnapshot,
 } from "./check-snapshot.ts";
 import { download } from "../store/download.ts";
-import { detectEncryption, shortRecipient } from "../encryption/detect-encryption.ts";
+import { DAMAGE_CAVEAT, detectEncryption, shortRecipient } from "../encryption/detect-encryption.ts";
 import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
@@ -95,7 +95,7 @@ async function decryptSnapshot(
     throw corruptSnapshotError(expected.name, `it cannot be decrypted (${error.message})`, error);
   }
   const advice = "append its key to key.txt in the store's encryption Secret";
-  // age cannot distinguish a damaged file key from one for another recipient. A matching checksum rules out damage.
-  const caveat = expected.sha256 === undefined ? ". If no key is missing there, the file is damaged" : "";
+  // A matching checksum rules out damage.
+  const caveat = expected.sha256 === undefined ? DAMAGE_CAVEAT : "";
   throw new JobError("KeyNotFound", `${message}, and none of the store's keys can decrypt it: ${advice}${caveat}`);
 }

@@ -72,10 +72,15 @@ export function archiveStatus(
   return { archive, condition: archivingCondition(observed, archiver.state) };
 }
 
-/** Returns the reason to take an unscheduled backup now, or undefined if none is due. */
-export function extraBackupCause(observed: ObservedSchedule, archiver: ObservedArchiver): string | undefined {
+/** Returns the annotations of the unscheduled backup to take now, which say why. Returns undefined if none is due. */
+export function extraBackupCause(
+  observed: ObservedSchedule,
+  archiver: ObservedArchiver,
+): Readonly<Record<string, string>> | undefined {
   if (!("state" in archiver) || observed.active.length > 0 || archiver.state.problem) return undefined;
-  return extraBackupDueMs(observed, archiver.state) <= observed.nowMs ? archiver.state.backupCause : undefined;
+  const { backupCause, backupReason } = archiver.state;
+  if (backupCause === undefined || extraBackupDueMs(observed, archiver.state) > observed.nowMs) return undefined;
+  return { [ANNOTATIONS.takenFor]: backupCause, ...(backupReason && { [ANNOTATIONS.takenForReason]: backupReason }) };
 }
 
 /** Checks whether the archive lacks a recovery window only because the archiver has not discovered a new backup yet. */
@@ -86,14 +91,15 @@ export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver:
 
 /**
  * Returns the earliest time for an unscheduled backup. The archiver first gets time to discover recent backups, and
- * backups for the same cause are rate-limited.
+ * backups for the same reason are rate-limited. An older release gives no reason, and that counts as the same one.
  */
-function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive }: ArchiverState): number {
+function extraBackupDueMs({ backups }: ObservedSchedule, { backupReason, archive }: ArchiverState): number {
+  const isSameReason = (reason: string | undefined): boolean => !reason || !backupReason || reason === backupReason;
   const times = backups
     .filter(({ status }) => (status?.clusterID ?? archive.clusterID) === archive.clusterID)
     .flatMap(({ metadata: { annotations, creationTimestamp = "" }, status }) => [
       Date.parse(status?.verifiedAt ?? "") + BACKUP_DISCOVERY_MS,
-      annotations?.[ANNOTATIONS.takenFor] === backupCause
+      annotations?.[ANNOTATIONS.takenFor] !== undefined && isSameReason(annotations[ANNOTATIONS.takenForReason])
         ? Date.parse(creationTimestamp) + EXTRA_BACKUP_INTERVAL_MS
         : 0,
     ]);

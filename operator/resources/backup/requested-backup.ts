@@ -53,9 +53,13 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
  * Builds an unscheduled backup that a schedule's archive of changes needs. The retention policy counts it like any
  * other backup.
  */
-export function unscheduledBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
+export function unscheduledBackup(
+  schedule: EtcdBackupSchedule,
+  timeMs: number,
+  annotations: Readonly<Record<string, string>>,
+): RequestedBackup {
   const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
-  return { ...backup, metadata: { ...metadata, annotations: { [ANNOTATIONS.takenFor]: cause } } };
+  return { ...backup, metadata: { ...metadata, annotations } };
 }
 
 /**

@@ -52,8 +52,12 @@ async function createArchivingSchedule(spec = {}) {
 test("takes an unscheduled backup for an archive that has none, at most once in 15 minutes", async () => {
   await createArchivingSchedule();
   expect(archivingCondition().reason).toBe("ArchiverNotRunning");
-  await reportArchiveState({}, { backupCause: "a gap" });
-  await simulation.advanceDays(0.005);
+  await reportArchiveState({}, { backupReason: "Gap", backupCause: "a gap" });
+  await simulation.advanceDays(0.001);
+  await reportArchiveState({}, { backupReason: "Gap", backupCause: "a gap, in other words" });
+  await simulation.advanceDays(0.001);
+  await reportArchiveState({}, { backupCause: "a gap, as an older archiver reports it" });
+  await simulation.advanceDays(0.003);
   expect([backups().length, archivingCondition().reason]).toEqual([1, "WaitingForBackup"]);
   await simulation.advanceDays(0.006);
   expect(backups()).toHaveLength(2);
@@ -102,10 +106,10 @@ const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T
 test("a gap in the archive sets Archiving to False, raises one event, and triggers a backup even right after the initial backup", async () => {
   const events = collectEvents(simulation);
   await createArchivingSchedule();
-  await reportArchiveState({}, { backupCause: "a start", isInterrupted: true });
+  await reportArchiveState({}, { backupReason: "NoBackup", backupCause: "a start", isInterrupted: true });
   await simulation.advanceDays(0.001);
   await reportArchiveState(WINDOW);
-  const gap = { backupCause: "a gap", gapCause: "it was deleted", isInterrupted: true };
+  const gap = { backupReason: "Gap", backupCause: "a gap", gapCause: "it was deleted", isInterrupted: true };
   await reportArchiveState({ ...WINDOW, lastGap: "revisions 10 to 20" }, gap);
   await simulation.advanceDays(0.001);
   expect([backups().length, archivingCondition().status, scheduleStatus().archive.revision]).toEqual([2, "False", 9]);

@@ -100,7 +100,7 @@ async function buildStore({ stored, untimed, bases }, lost) {
     segments.push({ first, last, timeMs: marks.at(-1)?.[0] ?? 0, key, size: bytes.length });
   }
   const keys = [...segments, ...bases].map(({ key }) => key);
-  const unreadable = new Map(lost.map((number) => [keys[number % keys.length], "lost"]));
+  const unreadable = new Map(lost.map((number) => [keys[number % keys.length], { message: "lost" }]));
   const read = async (key) => (unreadable.has(key) ? expect.unreachable(`${key} was read`) : files.get(key));
   return { from: { store: { read } }, catalog: { timeline: {}, segments, untimed, bases, unreadable, skipped: [] } };
 }

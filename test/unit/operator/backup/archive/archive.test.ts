@@ -115,7 +115,11 @@ test("a recoverable window extends from a backup to the next gap in the archive"
 });
 
 const catalogWithLostSegment = (at) =>
-  catalog({ segments: SEGMENTS.slice(0, 4), bases: [], unreadable: new Map([[SEGMENTS[at].key, "lost"]]) });
+  catalog({
+    segments: SEGMENTS.slice(0, 4),
+    bases: [],
+    unreadable: new Map([[SEGMENTS[at].key, { message: "lost" }]]),
+  });
 
 test("an unreadable segment is a gap, unless another archiver stored its revisions too", () => {
   expect([0, 1, 2, 3].map((at) => lastGap(catalogWithLostSegment(at)))).toEqual([
