@@ -12,9 +12,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { caExpiresSoon } from "../../certificates/provided-ca.ts";
 import { hasProvidedCa, isProvidedCaCurrent } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
-import { observeCa } from "./observe-ca.ts";
-import { mustReplaceInheritedCA, takeOverCAUpdate } from "./takeover-cas.ts";
-import { writeCertificate } from "./write-certificate.ts";
+import { dueCAChange, writeCertificate } from "./write-certificate.ts";
 
 /** Compares one of a cluster's certificate Secrets with its desired state. */
 export function certificateState(
@@ -26,11 +24,7 @@ export function certificateState(
   if (!secret) return "Missing";
   if (desired.providedSecret !== undefined)
     return isProvidedCertificateCurrent(dependencies, cluster, desired, secret.data) ? "AsWanted" : "Different";
-  const isCAChangeDue = (): boolean =>
-    observeCa(dependencies, cluster).isAnnouncementComplete ||
-    takeOverCAUpdate(cluster, secret.data) !== undefined ||
-    mustReplaceInheritedCA(cluster, secret.data);
-  if (desired.purpose === "Authority" && isCAChangeDue()) return "Different";
+  if (desired.purpose === "Authority" && dueCAChange(dependencies, cluster, secret.data)) return "Different";
   if (hasProvidedCa(cluster, desired)) {
     const isCopied = isProvidedCaCurrent(dependencies, cluster, secret.data);
     return isCopied && !caExpiresSoon(secret.data, dependencies.clock.unixMs()) ? "AsWanted" : "Different";

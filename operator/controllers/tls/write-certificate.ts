@@ -78,17 +78,32 @@ export async function writeCertificate(
   informers.secrets.remember(await createObject(dependencies, secretKind, object, inherited, SHORT_CALL_LIMITS));
 }
 
+/** A change to the CA's Secret: new values for some of its entries, or a new CA. */
+type CAChange =
+  { readonly kind: "Update"; readonly entries: Readonly<Record<string, string>> } | { readonly kind: "Replace" };
+
+/** Returns the change that the CA's Secret needs even if its certificate is valid. */
+export function dueCAChange(
+  dependencies: Pick<ControllerDependencies, "informers" | "clock">,
+  cluster: EtcdCluster,
+  caSecret: SecretData | undefined,
+): CAChange | undefined {
+  const entries = observeCa(dependencies, cluster).isAnnouncementComplete
+    ? announcementCompleteData(dependencies.clock.unixMs())
+    : takeOverCAUpdate(cluster, caSecret);
+  if (entries) return { kind: "Update", entries };
+  return mustReplaceInheritedCA(cluster, caSecret) ? { kind: "Replace" } : undefined;
+}
+
 async function caSecretData(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   desired: DesiredCertificate,
   reusableData: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
-  if (observeCa(dependencies, cluster).isAnnouncementComplete)
-    return announcementCompleteData(dependencies.clock.unixMs());
-  const update = takeOverCAUpdate(cluster, reusableData);
-  if (update) return update;
-  const currentCA = mustReplaceInheritedCA(cluster, reusableData) ? undefined : reusableData;
+  const change = dueCAChange(dependencies, cluster, reusableData);
+  if (change?.kind === "Update") return change.entries;
+  const currentCA = change?.kind === "Replace" ? undefined : reusableData;
   const newData = hasProvidedCa(cluster, desired)
     ? await importProvidedCA(dependencies, cluster)
     : await issuedData(dependencies, cluster, desired, currentCA);

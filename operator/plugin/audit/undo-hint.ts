@@ -1,3 +1,4 @@
+import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import type { AuditKey, CallLine } from "../../../server/policy/audit-line.ts";
 import { keyOfText } from "../../../server/policy/key-text.ts";
 import { hiddenKeyCount, moreKeys } from "./audit-text.ts";
@@ -23,7 +24,7 @@ export function undoHint(lines: readonly CallLine[], askedPrefix: string, comman
   const hidden = hiddenKeyCount(deletion);
   return [
     "\nTo see what would undo the last deletion:\n",
-    `  ${command} --prefix ${shellWord(prefix)} --to ${String(deletion.revision - 1)}\n`,
+    `  ${command} --prefix ${shellQuote(prefix)} --to ${String(deletion.revision - 1)}\n`,
     isWide ? "This prefix is wide, and also brings back the keys that later calls deleted under it.\n" : "",
     hidden > 0
       ? `The call changed ${moreKeys(hidden)}, not shown. To undo all of it, you may need a wider prefix.\n`
@@ -47,8 +48,4 @@ function commonPrintablePrefix([first = "", ...others]: readonly string[]): stri
   for (const other of others) while (!other.startsWith(prefix)) prefix = prefix.slice(0, -1);
   // The category C includes half of a surrogate pair, which the loop may leave.
   return /^[^\p{C}\uFFFD]*/u.exec(prefix)?.[0] ?? "";
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -38,8 +38,10 @@ const TENANT_FIELDS = ["prefix", "eachUnder", "user"];
 export function redactedLog(
   log: string,
   shouldInclude: (entry: Record<string, unknown>) => boolean = () => true,
+  maxLines = Infinity,
 ): string {
   return withoutAuditLines(log)
+    .slice(-maxLines)
     .flatMap((line) => {
       const entry = parseLogLine(line);
       if (!entry) return [CRASH_LINE.test(line) ? line : REDACTED];

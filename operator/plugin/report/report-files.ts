@@ -14,7 +14,6 @@ import { backupKind, backupScheduleKind, backupStoreKind, restoreKind } from "..
 import type { ResourceKind } from "../../kube/resource-kind.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
-import { withoutAuditLines } from "../../types/without-audit-lines.ts";
 import { readPodLog } from "../members/pod-log.ts";
 import { serialize } from "../output.ts";
 import type { MemberPod, Session } from "../session.ts";
@@ -117,7 +116,7 @@ class Report {
         readPodLog(this.#session, pod, { container, previous: isPrevious, tailLines }),
       );
       if (log === undefined) continue;
-      this.files.set(path, redactedLog(withoutAuditLines(log).slice(-MAX_LOG_LINES).join("\n"), shouldInclude));
+      this.files.set(path, redactedLog(log, shouldInclude, MAX_LOG_LINES));
     }
   }
 

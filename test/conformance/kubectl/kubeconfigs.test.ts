@@ -251,7 +251,7 @@ test.each([
 ])("the plugin %s", async (_title, bytes, message) => {
   kubeconfig();
   const { stderr } = await waitForResult(
-    start(["sh", "-c", `kubectl kvorum etcdctl y -- del "$(printf '/b/${bytes}')"`]),
+    start(["sh", "-c", `unset npm_command; kubectl kvorum etcdctl y -- del "$(printf '/b/${bytes}')"`]),
   );
   expect(stderr).toContain(message);
 });

@@ -1,8 +1,9 @@
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, since, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, unhealthyPodMessage, volumeMemberId, hasFreshVolume, isHealthy, podAt } from "../member-pod.ts";
-import type { Member, Pod } from "../observation.ts";
+import type { Member, Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
 import { joinOperationType } from "./joining.ts";
@@ -102,18 +103,31 @@ function advanceLearner(context: LearnerContext, inFlight: Operation): Decision 
   if (!pod || pod.terminating)
     return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.pod, inFlight);
   if (holdsRemovedData(observation, pod)) return recycle(observation, pod, inFlight);
-  const isOutdated = observation.statefulSet?.templateObserved === true && !pod.upToDate;
-  const isFresh = hasFreshVolume(pod);
-  if (isOutdated || (isFresh && claimAt(observation, ordinal)?.terminating === true)) {
-    const message = `restarting ${name} before it joins: ${isOutdated ? "its pod template is outdated" : "its PVC is being deleted"}`;
-    return act({ kind: "DeletePod", name, uid: pod.uid }, "LearnerCatchingUp", message, inFlight);
-  }
-  if (isFresh) {
+  const restart = restartIfOutdated(observation, pod, "LearnerCatchingUp", inFlight);
+  if (restart) return restart;
+  if (hasFreshVolume(pod)) {
+    if (claimAt(observation, ordinal)?.terminating === true)
+      return restartBeforeJoining(pod, "its PVC is being deleted", "LearnerCatchingUp", inFlight);
     const message = `${name} is joining as learner ${joining.id}`;
     const step = { kind: "GrantJoin", pod: name, podUid: pod.uid, memberId: joining.id } as const;
     return act(step, "LearnerCatchingUp", message, { ...inFlight, podUid: pod.uid });
   }
   return wait("LearnerCatchingUp", unhealthyPodMessage(observation, ordinal), RETRY_MS.memberProcess, inFlight);
+}
+
+/** Restarts a pod that is about to join, if its pod template is outdated. */
+export function restartIfOutdated(
+  { statefulSet }: Observation,
+  pod: Pod,
+  reason: ClusterReason,
+  inFlight: Operation,
+): Decision | undefined {
+  if (statefulSet?.templateObserved !== true || pod.upToDate) return undefined;
+  return restartBeforeJoining(pod, "its pod template is outdated", reason, inFlight);
+}
+
+function restartBeforeJoining({ name, uid }: Pod, cause: string, reason: ClusterReason, inFlight: Operation): Decision {
+  return act({ kind: "DeletePod", name, uid }, reason, `restarting ${name} before it joins: ${cause}`, inFlight);
 }
 
 /** Requests the learner's promotion. The server refuses until the learner has caught up. */

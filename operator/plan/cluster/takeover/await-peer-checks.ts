@@ -1,7 +1,8 @@
 import { withoutCurrentTime } from "../../../types/without-current-time.ts";
 import type { Decision } from "../decision.ts";
-import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { podAt } from "../member-pod.ts";
+import { restartIfOutdated } from "../membership/learner.ts";
 import type { Observation } from "../observation.ts";
 import { sourceMembers } from "./source-members.ts";
 
@@ -16,12 +17,10 @@ export function awaitPeerChecks(observation: Observation, ordinal: number): Deci
   const recordedUrls = observation.takeOver?.tls?.peerURLs;
   const pod = podAt(observation, ordinal);
   if (!recordedUrls || pod?.process.kind !== "Waiting") return undefined;
-  const { name, uid, process } = pod;
+  const { name, process } = pod;
   const joining = operationFor(observation, "ScaleUp", name);
-  if (observation.statefulSet?.templateObserved === true && !pod.upToDate) {
-    const message = `restarting ${name} before it joins: its pod template is outdated`;
-    return act({ kind: "DeletePod", name, uid }, "TakingOver", message, joining);
-  }
+  const restart = restartIfOutdated(observation, pod, "TakingOver", joining);
+  if (restart) return restart;
   if (!process.peerChecks) {
     const message = `${name} runs a release that cannot join an etcd with TLS: remove spec.version and spec.image.digest`;
     return wait("TakeOverBlocked", message, RETRY_MS.pod, joining);
