@@ -52,6 +52,9 @@ rbac:
   create: true
   # Add Kvorum's kinds to the built-in view, edit and admin ClusterRoles.
   aggregate: true
+  # Let the operator read Nodes and PersistentVolumes, through a ClusterRole. Without it, the status says less about
+  # nodes. If this is null, it is on when the release has other ClusterRoles: with aggregate, or for all namespaces.
+  readNodes: null
 
 resources:
   requests:

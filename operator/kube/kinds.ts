@@ -5,6 +5,8 @@ import type {
   V1Job,
   V1Lease,
   V1NetworkPolicy,
+  V1Node,
+  V1PersistentVolume,
   V1PersistentVolumeClaim,
   V1Pod,
   V1PodDisruptionBudget,
@@ -14,7 +16,7 @@ import type {
   V1StatefulSet,
 } from "@kubernetes/client-node";
 import type { Stored } from "./kube-object.ts";
-import { namespacedKind, type ResourceKind } from "./resource-kind.ts";
+import { clusterScopedKind, namespacedKind, type ResourceKind } from "./resource-kind.ts";
 
 /** The built-in Kubernetes kinds that the operator uses. */
 export const podKind: ResourceKind<Stored<V1Pod>> = namespacedKind("v1", "Pod", "pods");
@@ -57,6 +59,14 @@ export const coreEventKind: ResourceKind<Stored<CoreV1Event>> = namespacedKind("
  * backup store.
  */
 export const deploymentKind: ResourceKind = namespacedKind("apps/v1", "Deployment", "deployments");
+
+/** The kinds that the operator reads only if it is allowed to. */
+export const nodeKind: ResourceKind<Stored<V1Node>> = clusterScopedKind("v1", "Node", "nodes");
+export const volumeKind: ResourceKind<Stored<V1PersistentVolume>> = clusterScopedKind(
+  "v1",
+  "PersistentVolume",
+  "persistentvolumes",
+);
 
 /** cert-manager's Certificate kind. The operator never watches it, because cert-manager may not be installed. */
 export const certificateKind: ResourceKind = namespacedKind("cert-manager.io/v1", "Certificate", "certificates");

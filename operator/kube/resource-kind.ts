@@ -28,6 +28,15 @@ export function namespacedKind<T extends KubeObject>(
   return { apiVersion, kind, plural, isNamespaced: true };
 }
 
+/** Defines a kind whose objects have no namespace. */
+export function clusterScopedKind<T extends KubeObject>(
+  apiVersion: string,
+  kind: string,
+  plural: string,
+): ResourceKind<T> {
+  return { apiVersion, kind, plural, isNamespaced: false };
+}
+
 /** Returns the URL path of a target, relative to the API server's address. */
 export function resourcePath(kind: ResourceKind, { namespace, name, subresource }: ResourceTarget): string {
   if (kind.isNamespaced && name !== undefined && !namespace) {

@@ -24,11 +24,16 @@ import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts"
 const EXAMPLES = join(CHART, "examples");
 const WATCHED_NAMESPACES = ["team-a", "team-b"];
 const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
-const ALL_NAMESPACES = /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/;
+const ALL_NAMESPACES =
+  /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-)/;
 
 /** Valid values, each with a pattern that the rendered manifests must match. */
 const VALID_VALUES: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
-  ["the default values", [], /^(?![^]*kind: ClusterRoleBinding\n)[^]*--watch-namespaces=default\n/],
+  [
+    "the default values",
+    [],
+    /^(?![^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-))[^]*--watch-namespaces=default\n/,
+  ],
   ["all namespaces", ["watchAllNamespaces=true"], ALL_NAMESPACES],
   ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
   ["no admission policies", ["guardNamespaces=false"], /^(?![^]*Admission)/],
@@ -64,6 +69,10 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
     ["rbac.aggregate=true"],
     /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/,
   ],
+  ["access to nodes, also with the values of an older chart", ["rbac.readNodes=null"], /resources: \[nodes\]/],
+  ["no access to nodes", ["rbac.readNodes=false"], /^(?![^]*resources: \[nodes\])/],
+  ["no ClusterRole for a user who may create none", ["rbac.aggregate=false"], /^(?![^]*kind: ClusterRole)/],
+  ["access to nodes as the only ClusterRole", ["rbac.aggregate=false,rbac.readNodes=true"], /resources: \[nodes\]/],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
   ["alerts", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],

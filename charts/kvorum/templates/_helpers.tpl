@@ -135,6 +135,28 @@ annotations:
   verbs: [list, create, patch]
 {{- end -}}
 
+{{/*
+Not empty if the operator may read Nodes and PersistentVolumes. Unless rbac.readNodes decides, that is so if the release
+has ClusterRoles anyway. A user who may create none can then still install and upgrade it.
+*/}}
+{{- define "kvorum.readsNodes" -}}
+{{- if kindIs "bool" .Values.rbac.readNodes -}}
+{{- if .Values.rbac.readNodes }}true{{ end -}}
+{{- else if or .Values.rbac.aggregate (include "kvorum.watchesAll" .) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* The operator's optional permissions outside namespaces. list finds a Node by its hostname label. */}}
+{{- define "kvorum.nodeRules" -}}
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get, list]
+- apiGroups: [""]
+  resources: [persistentvolumes]
+  verbs: [get]
+{{- end -}}
+
 {{- define "kvorum.allRules" -}}
 {{ include "kvorum.rules" . }}
 {{- if (.Values.certManager).enabled }}

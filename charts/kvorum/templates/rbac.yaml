@@ -90,6 +90,32 @@ subjects:
   - kind: ServiceAccount
     name: {{ $account }}
     namespace: {{ .Release.Namespace }}
+{{- if include "kvorum.readsNodes" . }}
+{{- /* Releases in different namespaces may have the same name. */}}
+{{- $nodes := printf "%s-nodes-%s" $name .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $nodes }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
+rules:
+  {{- include "kvorum.nodeRules" . | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $nodes }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $nodes }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $account }}
+    namespace: {{ .Release.Namespace }}
+{{- end }}
 {{- if .Values.rbac.aggregate }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,5 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
+import { NodeReader } from "../../kube/node-reader.ts";
 import { keyOf, parseKey } from "../../kube/object-key.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { backupReadiness, type BackupReadiness } from "../../plan/backup/backup-readiness.ts";
@@ -50,9 +51,11 @@ export class EtcdClusterController {
   readonly #unresponsive = new UnresponsiveTracker();
   readonly #progress = new ProgressTracker();
   readonly #authentication = new ExpiringCache<AuthState>(AUTH_CACHE_TTL_MS);
+  readonly #nodes: NodeReader;
 
   constructor(dependencies: ControllerDependencies) {
     this.#dependencies = dependencies;
+    this.#nodes = new NodeReader(dependencies.client, dependencies.clock);
   }
 
   /** Advances the cluster with this key (`namespace/name`) by at most one step. */
@@ -70,6 +73,7 @@ export class EtcdClusterController {
       unresponsive: this.#unresponsive,
       progress: this.#progress,
       authentication: this.#authentication,
+      nodes: this.#nodes,
     };
     const observed = await observeCluster(this.#dependencies, cached, trackers);
     const decision = plan(observed.observation);

@@ -7,6 +7,7 @@ import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 import type { Expansion, UnboundClaim } from "./storage/claim-state.ts";
 import type { ObjectKind } from "./object-kind.ts";
+import type { ObservedNode } from "./observed-node.ts";
 import type { ObservedPolicy } from "./observed-policy.ts";
 import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
@@ -305,6 +306,8 @@ export interface Pod {
   readonly problem?: string;
   /** Why the API server would refuse the pod that replaces this one. Checked only while a restart may be next. */
   readonly replacementRefusal?: string;
+  /** The node that the pod is bound to. */
+  readonly node?: ObservedNode;
   /** Whether no node has been found for the pod. */
   readonly isUnscheduled?: boolean;
   /** Whether its container has exited with an error before. */
@@ -385,6 +388,10 @@ export interface Claim {
   readonly size?: string;
   /** The size that the volume has. Undefined until the claim is bound. */
   readonly capacity?: string;
+  /** The only node from which the volume can be used. Undefined if it has none, or if the volume was not read. */
+  readonly node?: ObservedNode;
+  /** The only zone in which the volume can be used. */
+  readonly zone?: string;
   readonly unbound?: UnboundClaim;
   readonly expansion?: Expansion;
   /** Why the API server would refuse the claim that replaces this one. Checked only while its renewal may be next. */

@@ -17,11 +17,13 @@ const HELPERS = readFileSync(join(repositoryRoot, "charts/kvorum/templates/_help
  * kvorum.io/etcdclusters/status`.
  */
 export const CHART_ROLE = grantsAfter('define "kvorum.rules"');
-const ROLE_WITH_CERT_MANAGER = new Set([...CHART_ROLE, ...grantsAfter("certManager")]);
+/** The permissions that `rbac.readNodes` adds. */
+export const NODE_ROLE = grantsAfter('define "kvorum.nodeRules"');
+const ALL_PERMISSIONS = new Set([...CHART_ROLE, ...NODE_ROLE, ...grantsAfter("certManager")]);
 
 /** Throws if the operator has made a call that the chart's Role does not allow. */
 export function requireChartRole(calls: Iterable<string>): void {
-  const denied = [...new Set(calls)].filter((call) => !ROLE_WITH_CERT_MANAGER.has(call));
+  const denied = [...new Set(calls)].filter((call) => !ALL_PERMISSIONS.has(call));
   if (denied.length > 0)
     throw new Error(`the chart's Role does not allow ${denied.join(", ")}: add it to kvorum.rules in _helpers.tpl`);
 }

@@ -1,4 +1,5 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import type { NodeReader } from "../../../kube/node-reader.ts";
 import type {
   Cluster,
   ClusterObject,
@@ -37,6 +38,7 @@ import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
+import { withNodes } from "./with-nodes.ts";
 import { observeExternalAddresses } from "./observe-external-addresses.ts";
 import { observePolicy } from "./observe-policy.ts";
 import { observeRecovery } from "./observe-recovery.ts";
@@ -70,6 +72,7 @@ export interface ObserverTrackers {
   readonly unresponsive: UnresponsiveTracker;
   readonly progress: ProgressTracker;
   readonly authentication: ExpiringCache<AuthState>;
+  readonly nodes: NodeReader;
 }
 
 /**
@@ -79,7 +82,7 @@ export interface ObserverTrackers {
 export async function observeCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { refusals, authentication, ...podTrackers }: ObserverTrackers,
+  { refusals, authentication, nodes, ...podTrackers }: ObserverTrackers,
 ): Promise<Observed> {
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
@@ -112,16 +115,10 @@ export async function observeCluster(
   const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, policyConfig });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
+  const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };
   const observation: Observation = {
     nowMs,
-    cluster: {
-      ...clusterSettings(cluster, objects),
-      isRestricted,
-      outside: externalAddresses,
-      tls,
-      ...(auth && { auth }),
-      ...(deletion && { deletion }),
-    },
+    cluster: { ...settings, ...(auth && { auth }), ...(deletion && { deletion }) },
     recorded,
     statefulSet: statefulSet && {
       ...statefulSet,
@@ -142,7 +139,8 @@ export async function observeCluster(
     refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
-  const checked = await withDryRuns(dependencies.client, cluster, objects, observation);
+  const located = await withNodes(nodes, objects, observation);
+  const checked = await withDryRuns(dependencies.client, cluster, objects, located);
   const preferredClient = observedTakeover && (() => sourceClient(observedTakeover, pods));
   return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };
 }
