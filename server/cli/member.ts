@@ -4,6 +4,7 @@ import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/values/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
+import { nodeClock } from "../host/node-clock.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
@@ -31,11 +32,13 @@ import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { peerChecker } from "../main/pod/peer-checks.ts";
 import { identityResponse } from "../main/pod/phase.ts";
+import { ServicePresence } from "../main/pod/service-presence.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { setUpTls } from "../main/listeners/tls.ts";
 import { createTracer } from "../main/create-tracer.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
+import { PodAddresses } from "../transport/pod-addresses.ts";
 
 interface MemberFlags {
   readonly clusterUid: string;
@@ -63,6 +66,7 @@ interface SupervisedMember {
   readonly config: Config;
   readonly key: PermitKey;
   readonly peerSecurity: PeerSecurity;
+  readonly podAddresses: PodAddresses;
   readonly healthUrl: ServerUrl | undefined;
   /** The peer URLs that the pod tests while it waits for a permit. */
   readonly checkedPeerUrls: readonly string[] | undefined;
@@ -123,7 +127,9 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
       for (const { message, fields } of warnings) logger.warn(message, fields);
       const peerSecurity = PEER_SECURITY[pod.tls];
       const checkedPeerUrls = process.env["KVORUM_CHECK_PEERS"]?.split(",");
-      await superviseMember({ recipient, config, key, peerSecurity, healthUrl, checkedPeerUrls }, logger, onStep);
+      const podAddresses = new PodAddresses(pod.peerHostSuffix, nodeClock);
+      const member = { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls };
+      await superviseMember(member, logger, onStep);
     });
 }
 
@@ -132,7 +138,7 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
  * its client URLs, or is waiting for the operator.
  */
 async function superviseMember(
-  { recipient, config, key, peerSecurity, healthUrl, checkedPeerUrls }: SupervisedMember,
+  { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls }: SupervisedMember,
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
@@ -154,9 +160,10 @@ async function superviseMember(
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Do not serve requests until `MemberRun.open` has inspected the volume, because the operator acts on the
     // responses.
-    const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version);
+    const links = { peerServer, podAddresses, presence: new ServicePresence(nodeClock) };
+    const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
     const clientHttp = new ClientHttp({ config, logger, sources });
-    const ports = { clientPort, clientHttp, peerServer, peerTls };
+    const ports = { clientPort, clientHttp, peerTls, ...links };
     const run = await MemberRun.open({
       recipient,
       config,

@@ -6,6 +6,8 @@ import type { HttpHandler } from "./access-control.ts";
 /** URLs are limited because Node takes seconds to parse a one-megabyte query. */
 const MAX_URL_LENGTH = 8 * 1024;
 
+const PEER_LINKS_CHECK = "peer_links";
+
 /** The data sources for health probes and metrics scrapes. */
 export interface ProbeSources {
   readonly health: (options: {
@@ -13,6 +15,8 @@ export interface ProbeSources {
     readonly excludedAlarms: ReadonlySet<string>;
   }) => Promise<CheckResult>;
   readonly check: (name: CheckName, probe: "livez" | "readyz") => Promise<CheckResult>;
+  /** An additional check of /readyz, which only a member in a pod has. */
+  readonly checkPeerLinks?: (() => CheckResult) | undefined;
   /** The Prometheus text and its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
 }
@@ -100,20 +104,22 @@ async function serveProbe(
   query: URLSearchParams,
   response: ServerResponse,
 ): Promise<void> {
-  const all: readonly CheckName[] = CHECK_NAMES[probe];
+  const checks = new Map<string, () => CheckResult | Promise<CheckResult>>(
+    CHECK_NAMES[probe].map((name) => [name, () => sources.check(name, probe)]),
+  );
+  if (probe === "readyz" && sources.checkPeerLinks) checks.set(PEER_LINKS_CHECK, sources.checkPeerLinks);
   const excluded = new Set(query.getAll("exclude"));
-  const selected =
-    requestedCheck === undefined
-      ? all.filter((name) => !excluded.has(name))
-      : all.filter((name) => name === requestedCheck);
+  const selected = [...checks].filter(([name]) =>
+    requestedCheck === undefined ? !excluded.has(name) : name === requestedCheck,
+  );
   if (selected.length === 0 && requestedCheck !== undefined) {
     send(response, 404, "text/plain; charset=utf-8", "404 page not found\n");
     return;
   }
   const lines: string[] = [];
   let isHealthy = true;
-  for (const name of selected) {
-    const result = await sources.check(name, probe);
+  for (const [name, check] of selected) {
+    const result = await check();
     isHealthy &&= result.isHealthy;
     lines.push(result.isHealthy ? `[+]${name} ok\n` : `[-]${name} failed: ${result.reason}\n`);
   }

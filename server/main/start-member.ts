@@ -24,6 +24,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
 import { peerCalls } from "../transport/peer-calls.ts";
 import { PeerClient } from "../transport/peer-client.ts";
+import type { PodAddresses } from "../transport/pod-addresses.ts";
 import { earlyPeers } from "./listeners/early-peers.ts";
 import { bootstrapConfig } from "./bootstrap-config.ts";
 import type { PeerServer } from "./listeners/peer-server.ts";
@@ -51,6 +52,7 @@ export interface MemberOptions {
 export interface Supervision {
   /** The identity that the member must have if it joins a running cluster. */
   readonly joinsAs: MemberIdentity | undefined;
+  readonly podAddresses: PodAddresses;
   readonly lock: NodeDependencies["lock"];
   readonly beforeParticipating: (member: MemberIdentity) => Promise<void>;
   /** Called when the cluster has removed this member. An unsupervised member exits instead. */
@@ -88,14 +90,15 @@ export async function startMember({
   const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, reservedSpace);
   const tls = withServerName(peerClientTls(peerTls, logger), serverName);
   const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + providedConfig.electionTimeoutMs;
-  const callClient = new PeerClient({ tls, security: peerTls.security, localAddress, clock, dialTimeoutMs });
+  const addresses = { localAddress, podAddresses: supervision?.podAddresses };
+  const callClient = new PeerClient({ tls, security: peerTls.security, ...addresses, clock, dialTimeoutMs });
   const storeOptions = { reservedSpace, onUnreadable: onFatal };
   const settings = {
     localPeerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionTimeoutMs: config.electionTimeoutMs,
     etcdVersion: config.compatibility.version,
     memberFolder: folder.member,
-    localAddress,
+    ...addresses,
     serverName,
   };
   const node = await startNode(

@@ -2,10 +2,12 @@ import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import type { AgentOptions as HttpAgentOptions, ClientRequest, IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { IncomingHttpHeaders } from "node:http";
+import type { LookupFunction } from "node:net";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
+import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
 
 /**
  * etcd closes a connection after 5 idle seconds. This client closes it earlier, so that no request is sent on a closing
@@ -28,6 +30,8 @@ export interface PeerClientOptions {
   readonly security?: PeerSecurity | undefined;
   /** The source address of connections. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
+  /** The addresses that take precedence over DNS, if the member runs in a pod. */
+  readonly podAddresses?: PodAddresses | undefined;
   readonly clock: Clock;
   readonly dialTimeoutMs: number;
 }
@@ -116,10 +120,27 @@ export class PeerClient {
     const address = Object.values(target.options).join(":");
     const useTls = this.#schemes.shouldUseTls(address, target.isTls);
     const { localAddress } = this.#options;
-    const options = { ...target.options, method, path, headers, ...(localAddress !== undefined && { localAddress }) };
+    const learned = this.#learnedAddress(target);
+    const options = {
+      ...target.options,
+      method,
+      path,
+      headers,
+      ...(localAddress !== undefined && { localAddress }),
+      ...(learned && { lookup: learned.lookup }),
+    };
     const request = useTls ? requestHttps({ ...options, agent: https }) : requestHttp({ ...options, agent: http });
     this.#setDialTimeout(request, useTls ? "secureConnect" : "connect");
+    if (learned) onWrongAddress(request, learned.forget);
     return { request, attempt: this.#trackScheme(request, address, useTls) };
+  }
+
+  #learnedAddress({ options }: Target): { readonly lookup: LookupFunction; readonly forget: () => void } | undefined {
+    const { podAddresses } = this.#options;
+    if (!podAddresses || !("host" in options)) return undefined;
+    const address = podAddresses.addressOf(options.host);
+    if (address === undefined) return undefined;
+    return { lookup: fixedLookup(address), forget: () => podAddresses.forget(options.host, address) };
   }
 
   /**
@@ -190,6 +211,24 @@ interface Attempt {
 interface StartedRequest {
   readonly request: ClientRequest;
   readonly attempt: Attempt;
+}
+
+/** The status with which a member rejects a request that is meant for another member or cluster. */
+const WRONG_RECIPIENT_STATUS = 412;
+
+/** Calls `listener` if nothing accepts the request's connection, or if another server does. */
+function onWrongAddress(request: ClientRequest, listener: () => void): void {
+  request.once("socket", (socket) => {
+    if (!socket.connecting) return;
+    socket.once("close", listener).once("connect", () => socket.off("close", listener));
+  });
+  // A rejected certificate has no error code. Other failed handshakes are normal while the peers change their TLS mode.
+  request.once("error", ({ code }: NodeJS.ErrnoException) => {
+    if (code === undefined) listener();
+  });
+  request.once("response", ({ statusCode }) => {
+    if (statusCode === WRONG_RECIPIENT_STATUS) listener();
+  });
 }
 
 /** The system's error code for a connection timeout. */

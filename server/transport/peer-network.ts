@@ -10,12 +10,14 @@ import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confch
 import { EntryType, MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import { isLocalMessage, isLocalTarget } from "../raft/local-target.ts";
 import type { PeerSecurity } from "./dial-schemes.ts";
+import { formatLivePeers, LIVE_PEERS_HEADER, type LivePeers } from "./live-peers.ts";
 import { EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import { networkMetrics, type NetworkMetrics } from "./network-metrics.ts";
 import { PeerClient, type PeerTls } from "./peer-client.ts";
 import { PeerDataCheck, type PeerDataCheckOptions } from "./safeguards/peer-data-check.ts";
 import { Peer } from "./peer.ts";
+import type { PodAddresses } from "./pod-addresses.ts";
 import type { StreamKind } from "./stream-writer.ts";
 
 /** As in etcd, the dial timeout is one second plus the election timeout. */
@@ -42,6 +44,8 @@ export interface PeerNetworkOptions
   readonly security?: PeerSecurity | undefined;
   /** The source address of connections to peers. By default, the system chooses it. */
   readonly localAddress?: string | undefined;
+  /** Set if the member runs in a pod. It then learns its peers' addresses, and passes them on. */
+  readonly podAddresses?: PodAddresses | undefined;
   readonly metrics?: Metrics | undefined;
 }
 
@@ -78,7 +82,8 @@ export class PeerNetwork implements Network {
       },
     });
     const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + options.electionTimeoutMs;
-    this.#client = new PeerClient({ tls, security, localAddress, clock, dialTimeoutMs });
+    const { podAddresses } = options;
+    this.#client = new PeerClient({ tls, security, localAddress, podAddresses, clock, dialTimeoutMs });
     this.metrics = networkMetrics(options.metrics);
     for (const peer of options.peers) this.addPeer(peer);
     this.#ticker = clock.every(LINK_HEARTBEAT_MS / 2, () => {
@@ -169,6 +174,19 @@ export class PeerNetwork implements Network {
     return this.#peers.get(id)?.attachedStreams ?? [];
   }
 
+  /**
+   * Returns those of the given members that may be alive, but whose streams to and from this member have never all been
+   * open. A member counts as dead if this member is not in contact with it, and its peers have reported the same.
+   */
+  unlinkedPeers(ids: readonly NodeId[]): readonly NodeId[] {
+    const reports = [...this.#peers.values()].map(({ link }) => link.livePeers).filter((live) => live !== undefined);
+    return ids.filter((id) => {
+      const peer = this.#peers.get(id);
+      if (!peer || peer.link.wasEstablished) return false;
+      return peer.isLive || reports.length === 0 || reports.some((live) => live.has(id));
+    });
+  }
+
   /** Returns the bytes that are buffered for the peer. */
   pendingBytesTo(id: NodeId): number {
     return this.#peers.get(id)?.pendingBytes ?? 0;
@@ -192,6 +210,7 @@ export class PeerNetwork implements Network {
   attach(id: NodeId, kind: StreamKind, response: ServerResponse): boolean {
     const peer = this.#peers.get(id);
     if (!peer?.isStarted || !this.#options.handlers.isKnown(id)) return false;
+    if (this.#options.podAddresses) response.setHeader(LIVE_PEERS_HEADER, formatLivePeers(this.#livePeers()));
     peer.attach(kind, response);
     if (kind === "message") this.#options.handlers.onPeerConnected(id);
     return true;
@@ -231,6 +250,22 @@ export class PeerNetwork implements Network {
     this.#client.close();
   }
 
+  #livePeers(): LivePeers {
+    const live = [...this.#peers.values()].filter((peer) => peer.isStarted && peer.isLive);
+    return new Map(live.map(({ id, link }) => [id, link.sourceAddress]));
+  }
+
+  /**
+   * Takes the addresses that a peer has listed, for the members that this member is not in contact with. Two restarted
+   * members that each resolve the other to its old address can find each other only through a third.
+   */
+  #learnAddresses(livePeers: LivePeers): void {
+    for (const [id, address] of livePeers) {
+      const peer = this.#peers.get(id);
+      if (peer && !peer.isLive && address !== undefined) peer.learnAddress(address);
+    }
+  }
+
   #makePeer(address: PeerAddress): Peer {
     const { handlers, clock, logger } = this.#options;
     return new Peer({
@@ -240,7 +275,11 @@ export class PeerNetwork implements Network {
       identity: this.identity,
       dataCheck: this.dataCheck,
       client: this.#client,
+      podAddresses: this.#options.podAddresses,
       metrics: this.metrics,
+      onLivePeers: (livePeers) => {
+        this.#learnAddresses(livePeers);
+      },
       onMessage: (message) => {
         this.deliver(message);
       },

@@ -6,13 +6,16 @@ import type { PeerAddress, SnapshotBody } from "../ports/network.ts";
 import type { DataMismatch } from "../ports/peer-handlers.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import { DialBackoff } from "./dial-backoff.ts";
+import { parseLivePeers, type LivePeers } from "./live-peers.ts";
 import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
+import { PeerLink } from "./peer-link.ts";
 import { PeerStatus } from "./peer-status.ts";
 import { isRemovalReport, Pipeline, describeRejection } from "./pipeline.ts";
+import { sourceAddress, type PodAddresses } from "./pod-addresses.ts";
 import { Prober } from "./prober.ts";
 import { ProposalWithdrawal } from "./proposal-withdrawal.ts";
 import { sendSnapshot } from "./snapshot-sender.ts";
@@ -25,10 +28,12 @@ export interface PeerOptions {
   readonly dataCheck: PeerDataCheck;
   readonly address: PeerAddress;
   readonly client: PeerClient;
+  readonly podAddresses: PodAddresses | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: NetworkMetrics;
   readonly onMessage: (message: Message) => void;
+  readonly onLivePeers: (peers: LivePeers) => void;
   readonly onUnreachable: () => void;
   readonly onRemoved: () => void;
   readonly onDataMismatch: (mismatch: DataMismatch) => void;
@@ -45,6 +50,7 @@ const STREAM_KINDS: readonly StreamKind[] = ["msgapp", "message"];
  */
 export class Peer {
   readonly id: NodeId;
+  readonly link: PeerLink;
   readonly #options: PeerOptions;
   readonly #urls: UrlPicker;
   readonly #status: PeerStatus;
@@ -63,6 +69,7 @@ export class Peer {
     const { identity, dataCheck, address, client, clock, logger, metrics } = options;
     this.#options = options;
     this.id = address.id;
+    this.link = new PeerLink(clock);
     this.#urls = new UrlPicker(address.peerUrls);
     this.#status = new PeerStatus({ selfId: identity.selfId, peerId: address.id, clock, logger, metrics });
     this.#dialBackoff = new DialBackoff({
@@ -113,6 +120,11 @@ export class Peer {
     return this.#status.activeSinceMs;
   }
 
+  /** Whether this member is in contact with the peer, in either direction. */
+  get isLive(): boolean {
+    return this.activeSinceMs !== undefined || (this.#writers.message.isAttached && this.link.isRecentlyAttached);
+  }
+
   /** Whether any of the peer's streams has delivered data since this process last paused. */
   get isSeenSincePause(): boolean {
     return this.#hasReceivedSince(this.#lastPauseEndMs);
@@ -155,6 +167,11 @@ export class Peer {
         clock,
         onRemoved,
         onDataMismatch,
+        onAccepted: (headers) => {
+          const livePeers = parseLivePeers(headers);
+          this.link.onAccepted(kind, livePeers);
+          if (livePeers) this.#options.onLivePeers(livePeers);
+        },
         onEnded: () => {
           if (kind === "message") onDisconnected();
         },
@@ -180,9 +197,19 @@ export class Peer {
     this.#dialBackoff.retryNow();
   }
 
+  /** Dials the peer's pod at this address from now on, instead of the one that DNS returns. */
+  learnAddress(address: string): void {
+    if (!this.#options.podAddresses?.learn(this.#urls.urls, address)) return;
+    for (const reader of this.#readers) reader.cancelConnecting();
+    this.#dialBackoff.retryNow();
+  }
+
   /** Attaches a stream that the peer has opened, so that messages for the peer are written to `response`. */
   attach(kind: StreamKind, response: ServerResponse): void {
+    const address = sourceAddress(response.req.socket);
+    this.link.onAttached(kind, address);
     this.#writers[kind].attach(response);
+    if (address !== undefined) this.learnAddress(address);
     this.#dialBackoff.retryNow();
     this.#options.logger.info("established TCP streaming connection with remote peer", {
       "stream-writer-type": kind,

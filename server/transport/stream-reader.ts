@@ -1,4 +1,4 @@
-import type { ClientRequest, IncomingMessage } from "node:http";
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { hexId, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { DataMismatch } from "../ports/peer-handlers.ts";
@@ -36,6 +36,8 @@ export interface StreamReaderOptions {
   /** Called when the peer reports that this member was removed. */
   readonly onRemoved: () => void;
   readonly onDataMismatch: (mismatch: DataMismatch) => void;
+  /** Called with the response's headers when the peer has accepted the stream. */
+  readonly onAccepted: (headers: IncomingHttpHeaders) => void;
   /** Called when an established stream has closed. */
   readonly onEnded: () => void;
 }
@@ -78,6 +80,11 @@ export class StreamReader {
     const attempt = this.#attempt;
     if (attempt && this.#options.clock.monotonicMs() - attempt.lastReceivedMs > SILENCE_DEADLINE_MS)
       this.#fail(attempt, `no data received for ${String(SILENCE_DEADLINE_MS)} ms`);
+  }
+
+  /** Cancels an attempt that is still connecting, because it may hang at the peer's old address until its timeout. */
+  cancelConnecting(): void {
+    if (this.#attempt?.request.socket?.connecting) this.#fail(this.#attempt, "the peer connects from a new address");
   }
 
   close(): void {
@@ -183,6 +190,7 @@ export class StreamReader {
     response.on("close", () => {
       this.#fail(attempt, "the peer closed the stream");
     });
+    this.#options.onAccepted(response.headers);
   }
 
   #fail(attempt: Attempt, reason: string, isRefused = false): void {

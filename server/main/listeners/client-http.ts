@@ -34,6 +34,7 @@ export class ClientHttp {
   readonly all: HttpHandler;
   readonly #access: AccessControlOptions;
   readonly #isGatewayEnabled: boolean;
+  #closesConnections = false;
   #active: { readonly gateway: Gateway; readonly node: Node } | undefined;
 
   constructor({ config, logger, sources }: ClientHttpOptions) {
@@ -48,12 +49,13 @@ export class ClientHttp {
         logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host });
       },
     };
-    const { health, check, metrics } = sources;
+    const { health, check, checkPeerLinks, metrics } = sources;
     // /debug/vars is left out, because it would expose the flags to clients that have presented no certificate.
-    this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, metrics })));
-    this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check })));
+    this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, checkPeerLinks, metrics })));
+    this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, checkPeerLinks })));
     const nonGatewayHandler = httpHandler(sources);
     const all = withCleanPathRedirect((request, response) => {
+      if (this.#closesConnections && request.httpVersionMajor === 1) response.setHeader("Connection", "close");
       const active = this.#active;
       const isGateway = active !== undefined && Gateway.handlesPath(request.url ?? "/");
       return isGateway ? active.gateway.handle(request, response) : nonGatewayHandler(request, response);
@@ -65,6 +67,11 @@ export class ClientHttp {
   serveGateway(node: Node, methods: readonly BoundMethod[], options: JsonCallOptions): void {
     if (!this.#isGatewayEnabled) return;
     this.#active = { node, gateway: new Gateway(methods, options) };
+  }
+
+  /** Tells each HTTP/1 client to close its connection after the next response, because the member is about to stop. */
+  disableKeepAlive(): void {
+    this.#closesConnections = true;
   }
 
   stopGateway(): void {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { hexId } from "../../base/ids.ts";
+import { hexId, type NodeId } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { Consensus } from "../../consensus/consensus.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
@@ -12,6 +12,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { peerHttpHandler, type PeerHandler } from "../../transport/peer-http.ts";
 import { PeerNetwork } from "../../transport/peer-network.ts";
+import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import { KnownLogs } from "../../data-dir/safeguards/known-logs.ts";
 import { memberPeerHandler } from "../pod/member-endpoints.ts";
 import { PeerPort } from "./peer-port.ts";
@@ -35,6 +36,7 @@ export interface PeerSettings {
   readonly electionTimeoutMs: number;
   /** The source address of outgoing connections. If undefined, the system chooses. */
   readonly localAddress: string | undefined;
+  readonly podAddresses: PodAddresses | undefined;
   /** The name that peer certificates must have instead of their host names. */
   readonly serverName: string | undefined;
   /** The directory in which the member records what it knows about its peers. */
@@ -80,6 +82,11 @@ export class PeerServer {
   async prepare(settings: PeerSettings): Promise<NodeDependencies["openLog"]> {
     const knownLogs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
     return (start, components) => this.#openConsensus(start, components, settings, knownLogs);
+  }
+
+  /** Returns those of the given members that may be alive, but have never had a link to this member. */
+  unlinkedPeers(ids: readonly NodeId[]): readonly NodeId[] {
+    return this.#serving?.network.unlinkedPeers(ids) ?? ids;
   }
 
   /** Closes all peer connections. */

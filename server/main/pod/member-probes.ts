@@ -1,7 +1,10 @@
+import type { CheckResult } from "../../api/admin/health-checks.ts";
 import type { HttpSources } from "../../gateway/http-handler.ts";
 import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
+import type { PeerServer } from "../listeners/peer-server.ts";
 import { nodeHttpSources } from "../node-services.ts";
 import type { Phase } from "./phase.ts";
+import type { ServicePresence } from "./service-presence.ts";
 
 /**
  * Returns the data sources for the health, version and metrics endpoints of an operator-managed member, in every phase.
@@ -13,6 +16,7 @@ export function memberHttpSources(
   currentPhase: () => Phase,
   metrics: ScrapableMetrics,
   etcdVersion: string,
+  links: Links,
 ): HttpSources {
   const sources = (): HttpSources => {
     const phase = currentPhase();
@@ -24,8 +28,21 @@ export function memberHttpSources(
     version: () => sources().version(),
     health: (options) => sources().health(options),
     check: (name, probe) => sources().check(name, probe),
+    checkPeerLinks: () => checkPeerLinks(currentPhase(), links),
     metrics: () => metrics.text(),
   };
+}
+
+interface Links {
+  readonly peerServer: Pick<PeerServer, "unlinkedPeers">;
+  readonly presence: ServicePresence;
+}
+
+function checkPeerLinks(phase: Phase, { peerServer, presence }: Links): CheckResult {
+  if (phase.kind !== "running") return { isHealthy: false, reason: phase.message };
+  if (phase.node.isLearner) return { isHealthy: false, reason: "the member is not a voter yet" };
+  const voters = phase.node.machine.membership.members.filter(({ isLearner }) => !isLearner);
+  return presence.checkLinks(peerServer.unlinkedPeers(voters.map(({ id }) => id)));
 }
 
 function waitingSources(message: string, metrics: ScrapableMetrics, etcdVersion: string): HttpSources {

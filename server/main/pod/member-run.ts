@@ -26,11 +26,13 @@ import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts
 import type { DiskLock } from "../../ports/disk.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
+import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
 import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
 import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import type { Phase } from "./phase.ts";
+import type { ServicePresence } from "./service-presence.ts";
 import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
@@ -74,6 +76,8 @@ export interface MemberRunOptions extends MethodDependencies {
   readonly clientPort: ClientPort;
   readonly clientHttp: ClientHttp;
   readonly peerTls: PeerTlsSettings;
+  readonly podAddresses: PodAddresses;
+  readonly presence: ServicePresence;
   readonly guard: ClientGuard;
   readonly onFatal: (error: unknown) => void;
   readonly onStep: (step: MemberStep) => void;
@@ -168,12 +172,18 @@ export class MemberRun {
     return undefined;
   }
 
-  /** Shuts down gracefully: transfers leadership, lets running calls finish, and flushes and closes the data. */
+  /**
+   * Shuts down gracefully: transfers leadership, serves until the pod has left the Service, lets running calls finish,
+   * and flushes and closes the data. gRPC clients get GOAWAY only after that wait, or they could reconnect to this pod.
+   */
   async stop(): Promise<void> {
     this.#isStopping = true;
     const node = this.#node;
     this.#node = undefined;
     if (node) {
+      this.#options.clientHttp.disableKeepAlive();
+      await Promise.all([node.transferLeadershipAway(), this.#options.presence.waitForExit()]);
+      // The member may have won an election in the meantime.
       await node.transferLeadershipAway();
       await this.#options.clientPort.stop(STOP_GRACE_MS);
       await node.stop();
@@ -271,6 +281,7 @@ export class MemberRun {
       onFatal,
       supervision: {
         joinsAs: ownerMember(owner),
+        podAddresses: this.#options.podAddresses,
         // This process already holds the lock, and keeps it across start attempts.
         lock: async () => ({ release: async () => undefined }),
         beforeParticipating: (member) => this.#beforeParticipating(owner, member),

@@ -15,6 +15,7 @@ import type { PeerTls } from "../../../server/transport/peer-client.ts";
 import { PEER_SERVER_OPTIONS, peerHttpHandler } from "../../../server/transport/peer-http.ts";
 import { guardRequests } from "../../../server/grpc/guarded-requests.ts";
 import { PeerNetwork } from "../../../server/transport/peer-network.ts";
+import type { PodAddresses } from "../../../server/transport/pod-addresses.ts";
 import { recordingGuard } from "../harness/strict-guard.ts";
 
 export const CLUSTER = 0xddf4329fc855aa38n;
@@ -121,6 +122,9 @@ type EarlyRequest = [request: IncomingMessage, response: ServerResponse];
 export interface TestMemberOptions {
   readonly peers?: readonly PeerAddress[];
   readonly clock?: Clock;
+  /** The loopback address on which the member listens, and from which it connects. */
+  readonly host?: string;
+  readonly podAddresses?: PodAddresses | undefined;
   readonly makeHandlers?: (id: NodeId) => RecordingHandlers;
   readonly tls?: { readonly server: TlsServerOptions; readonly client: PeerTls };
 }
@@ -155,6 +159,8 @@ export class TestMember {
       logger: silentLogger,
       electionTimeoutMs: 1000,
       tls: options.tls?.client,
+      localAddress: options.host,
+      podAddresses: options.podAddresses,
     });
     server.on("connection", (socket: Socket) => {
       this.sockets.add(socket);
@@ -185,7 +191,7 @@ export class TestMember {
     // Queue the requests that arrive before the ID is known, because etcd would not retry them.
     const earlyRequests: EarlyRequest[] = [];
     server.on("request", (...exchange: EarlyRequest) => earlyRequests.push(exchange));
-    await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+    await new Promise<void>((resolve) => server.listen(port, options.host ?? "127.0.0.1", resolve));
     const resolvedId = typeof id === "bigint" ? id : await id(urlOf(server, options));
     return new TestMember(resolvedId, server, options, earlyRequests);
   }
@@ -212,8 +218,8 @@ export class TestMember {
   }
 }
 
-function urlOf(server: Server, { tls }: TestMemberOptions): string {
-  return `${tls ? "https" : "http"}://127.0.0.1:${(server.address() as AddressInfo).port}`;
+function urlOf(server: Server, { tls, host = "127.0.0.1" }: TestMemberOptions): string {
+  return `${tls ? "https" : "http"}://${host}:${(server.address() as AddressInfo).port}`;
 }
 
 /** Starts two members that are connected to each other. */
