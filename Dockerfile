@@ -45,7 +45,7 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc
 COPY LICENSE tsconfig.json tsconfig.build.json ./
-COPY tools/build.ts tools/
+COPY tools/build.ts tools/repository-root.ts tools/
 COPY tools/build tools/build
 COPY server server
 COPY operator operator
