@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { addresses, apiUrl, kubeconfigPath, nodeName, pkiFolder } from "./layout.ts";
+import { addresses, apiUrl, kubeconfigPath, pkiFolder, type NodeLayout } from "./layout.ts";
 
 const VALIDITY_DAYS = "365";
 const openssl = (...args: readonly string[]): void => {
@@ -20,12 +20,10 @@ const newKeyFlags = (name: string): readonly string[] => [
 /** The API server's clients, each with the certificate subject that determines its permissions. */
 const CLIENTS = {
   admin: "/O=system:masters/CN=admin",
-  node: `/O=system:nodes/CN=system:node:${nodeName}`,
   "controller-manager": "/CN=system:kube-controller-manager",
   scheduler: "/CN=system:kube-scheduler",
   proxy: "/CN=system:kube-proxy",
 } as const;
-export type Client = keyof typeof CLIENTS;
 
 /** Creates the CA, the certificates and the kubeconfigs of one cluster. */
 export function makeCertificates(): void {
@@ -48,14 +46,21 @@ export function makeCertificates(): void {
     (name) => `DNS:${name}`,
   );
   issueCertificate("apiserver", "/CN=kube-apiserver", ["IP:127.0.0.1", `IP:${apiService}`, `IP:${node}`, ...names]);
-  for (const client of Object.keys(CLIENTS) as readonly Client[]) {
-    issueCertificate(client, CLIENTS[client], client === "node" ? [`DNS:${nodeName}`, `IP:${node}`] : []);
-    writeFileSync(clientKubeconfigPath(client), kubeconfig(client), { mode: 0o600 });
-  }
+  for (const [client, subject] of Object.entries(CLIENTS)) addClient(client, subject, []);
+}
+
+/** Creates a kubelet's certificate, and its kubeconfig under the node's name. */
+export function makeNodeCertificate({ name, address }: NodeLayout): void {
+  addClient(name, `/O=system:nodes/CN=system:node:${name}`, [`DNS:${name}`, `IP:${address}`]);
+}
+
+function addClient(client: string, subject: string, alternativeNames: readonly string[]): void {
+  issueCertificate(client, subject, alternativeNames);
+  writeFileSync(clientKubeconfigPath(client), kubeconfig(client), { mode: 0o600 });
 }
 
 /** Returns the path of a client's kubeconfig. The administrator's kubeconfig is the one that users work with. */
-export function clientKubeconfigPath(client: Client): string {
+export function clientKubeconfigPath(client: string): string {
   return client === "admin" ? kubeconfigPath : join(pkiFolder, `${client}.kubeconfig`);
 }
 
@@ -76,7 +81,7 @@ function readBase64(file: string): string {
  * Returns a kubeconfig with embedded credentials, so that it works wherever it is copied. It is JSON, which is valid
  * YAML.
  */
-function kubeconfig(client: Client): string {
+function kubeconfig(client: string): string {
   const name = "kvorum-throwaway";
   return `${JSON.stringify(
     {

@@ -1,12 +1,19 @@
-import { addresses } from "./layout.ts";
+import { addresses, nodeName } from "./layout.ts";
 import { COREDNS_IMAGE } from "./program-image.ts";
+
+/** How long DNS answers are cached. A cluster with workers has the time of Kubernetes' own add-on. */
+export const ONE_NODE_DNS_TTL_SECONDS = 5;
+export const WORKERS_DNS_TTL_SECONDS = 30;
 
 /** The provisioner's name, as it appears on claims and volumes. */
 export const PROVISIONER = "kvorum.io/folder";
 
+/** The storage class whose volumes follow their pod to any node. The volumes of the other classes stay on one node. */
+export const ROAMING_CLASS = "roaming";
+
 /** Returns the objects to create in a new cluster: cluster DNS and the storage classes. */
 export function clusterObjects(): readonly object[] {
-  return [...storageClasses(), ...dnsRbacObjects(), ...dnsObjects()];
+  return [...storageClasses(), ...dnsRbacObjects(), ...dnsObjects(ONE_NODE_DNS_TTL_SECONDS)];
 }
 
 function storageClasses(): readonly object[] {
@@ -23,6 +30,7 @@ function storageClasses(): readonly object[] {
       metadata: { name: "standard", annotations: { "storageclass.kubernetes.io/is-default-class": "true" } },
     },
     { ...common, metadata: { name: "expandable" }, allowVolumeExpansion: true },
+    { ...common, metadata: { name: ROAMING_CLASS } },
   ];
 }
 
@@ -58,19 +66,20 @@ function dnsRbacObjects(): readonly object[] {
  * CoreDNS forwards no queries. The cluster resolves only its own names, so nothing in it depends on the outside
  * network.
  */
-const COREFILE = `.:53 {
+const corefile = (ttlSeconds: number): string => `.:53 {
   errors
   health
   ready
   kubernetes cluster.local in-addr.arpa ip6.arpa {
-    ttl 5
+    ttl ${String(ttlSeconds)}
   }
-  cache 5
+  cache ${String(ttlSeconds)}
   reload
 }
 `;
 
-function dnsObjects(): readonly object[] {
+/** Returns CoreDNS, which runs on the first node and caches its answers for the given time. */
+export function dnsObjects(ttlSeconds: number): readonly object[] {
   const container = {
     name: "coredns",
     image: COREDNS_IMAGE,
@@ -82,6 +91,7 @@ function dnsObjects(): readonly object[] {
   };
   const spec = {
     serviceAccountName: corednsMetadata.name,
+    nodeName,
     dnsPolicy: "Default",
     priorityClassName: "system-cluster-critical",
     containers: [container],
@@ -89,12 +99,15 @@ function dnsObjects(): readonly object[] {
   };
   const port = { port: 53, targetPort: 53 };
   return [
-    { apiVersion: "v1", kind: "ConfigMap", metadata: corednsMetadata, data: { Corefile: COREFILE } },
+    { apiVersion: "v1", kind: "ConfigMap", metadata: corednsMetadata, data: { Corefile: corefile(ttlSeconds) } },
     {
       apiVersion: "apps/v1",
       kind: "Deployment",
       metadata: corednsMetadata,
-      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+      spec: {
+        selector: { matchLabels: labels },
+        template: { metadata: { labels, annotations: { ttl: String(ttlSeconds) } }, spec },
+      },
     },
     {
       apiVersion: "v1",

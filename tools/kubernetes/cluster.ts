@@ -12,11 +12,12 @@ import { programImage } from "./program-image.ts";
 export { down, type DownOptions } from "./down.ts";
 export { builtImageId } from "./image.ts";
 export { kubectl, kubectlPath, kubectlWithInput } from "./kubectl.ts";
-export { runInMachine } from "./machine.ts";
-export { addresses, kubeconfigPath, logFolder, nodeName, volumesFolder } from "./layout.ts";
+export { addresses, kubeconfigPath, logFolder, nodeName, volumesFolder, WORKERS, type Worker } from "./layout.ts";
 export { runningStore } from "./running-store.ts";
 export { startClusterProgram, stopClusterProgram } from "./programs.ts";
 export { up, type UpOptions } from "./up.ts";
+export { cutOff, reconnect } from "./worker-network.ts";
+export { addedWorkers, deleteWorker, drain, powerOff, startWorkers } from "./workers.ts";
 export { pollUntil } from "./poll-until.ts";
 
 /** The path of a Helm 3 release that supports the cluster's Kubernetes version. */

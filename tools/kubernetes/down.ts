@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
 import { restoreKernelSettings } from "./kernel-settings.ts";
-import { stopMachine } from "./machine.ts";
+import { PRIVATE_FOLDERS, stopMachine } from "./machine.ts";
 import { withFileLock } from "./file-lock.ts";
-import { linkName, stateFolder } from "./layout.ts";
+import { firstNode, linkName, stateFolder, WORKERS } from "./layout.ts";
 import { podCgroupsHaveProcesses, removePodCgroups } from "./pod-cgroups.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 
@@ -27,13 +27,15 @@ export async function down(options: DownOptions = {}): Promise<void> {
 export async function removeCluster({ log = console.log }: DownOptions = {}): Promise<void> {
   if (!existsSync(stateFolder)) return;
   const startMs = performance.now();
-  const wasRunning = await stopMachine();
+  for (const worker of WORKERS) await stopMachine(worker);
+  const wasRunning = await stopMachine(firstNode);
   removeLink();
   if (!podCgroupsHaveProcesses()) removePodCgroups();
+  for (const worker of WORKERS) removePodCgroups(worker);
   restoreKernelSettings();
   unmountLeftovers();
   rmSync(stateFolder, { recursive: true, force: true });
-  for (const folder of ["/var/log/containers", "/var/log/pods", "/var/lib/cni"]) removeIfEmpty(folder);
+  for (const folder of PRIVATE_FOLDERS.filter((path) => path !== "/run")) removeIfEmpty(folder);
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   log(`${wasRunning ? "the cluster is gone" : "removed what was left of a cluster"} (${seconds} s)`);
 }

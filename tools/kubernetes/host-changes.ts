@@ -8,7 +8,7 @@ export function hostChanges(): string {
   const packages = missingPackages();
   return [
     "The cluster runs in Linux namespaces of its own. These changes to the host are undone when it is removed:",
-    `  the folder ${stateFolder}, and the cgroup kubepods`,
+    `  the folder ${stateFolder}, and the cgroup kubepods, with one more for each worker`,
     `  the interface ${linkName}, with a route to ${addresses.range}`,
     `  the kubelet's kernel settings: ${SETTINGS.map((name) => name.replaceAll("/", ".")).join(", ")}`,
     "These stay:",

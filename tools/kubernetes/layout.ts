@@ -12,7 +12,6 @@ export const kubeconfigPath = join(stateFolder, "kubeconfig");
 export const volumesFolder = join(stateFolder, "volumes");
 export const logFolder = join(stateFolder, "log");
 export const pkiFolder = join(stateFolder, "pki");
-export const containerdSocket = join(stateFolder, "containerd", "containerd.sock");
 
 /**
  * The cluster's addresses. They all lie in one range, so the host needs only one route. The host reaches pods and
@@ -24,6 +23,8 @@ export const addresses = {
   host: "10.250.0.254",
   node: "10.250.0.1",
   linkPrefixLength: 24,
+  /** The first node's address on the bridge that links the workers. */
+  bridge: "10.250.1.1",
   pods: "10.250.64.0/20",
   services: "10.250.128.0/20",
   apiService: "10.250.128.1",
@@ -34,3 +35,47 @@ export const addresses = {
 export const linkName = "kvorum0";
 export const nodeName = "node1";
 export const apiUrl = `https://${addresses.node}:6443`;
+
+/** The name, the addresses and the files of one node. */
+export interface NodeLayout {
+  readonly name: string;
+  readonly address: string;
+  /** The node's part of `addresses.pods`. */
+  readonly pods: string;
+  readonly folder: string;
+  /** The cgroup under which kubelet creates `kubepods`. The nodes share the host's cgroups, so each needs its own. */
+  readonly cgroup: string;
+}
+
+/** A node that tests can add to the cluster, and take away again. */
+export interface Worker extends NodeLayout {
+  readonly zone: string;
+  readonly macAddress: string;
+}
+
+/** The node that runs the control plane. Until a worker is added, it runs every pod. */
+export const firstNode: NodeLayout = {
+  name: nodeName,
+  address: addresses.node,
+  pods: "10.250.64.0/21",
+  folder: stateFolder,
+  cgroup: "/",
+};
+
+/** The workers that a cluster can have: `node2` to `node9`. They take the three zones in turn. */
+export const WORKERS: readonly Worker[] = [2, 3, 4, 5, 6, 7, 8, 9].map((number, index) => {
+  const name = `node${String(number)}`;
+  return {
+    name,
+    address: `10.250.1.${String(number)}`,
+    pods: `10.250.${String(70 + number)}.0/24`,
+    folder: join(stateFolder, name),
+    cgroup: `/kvorum-${name}`,
+    zone: `zone-${"abc".charAt(index % 3)}`,
+    macAddress: `02:00:00:00:01:0${String(number)}`,
+  };
+});
+
+export function containerdSocket({ folder }: NodeLayout): string {
+  return join(folder, "containerd", "containerd.sock");
+}

@@ -1,46 +1,59 @@
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { PAUSE_COMMAND } from "./packages.ts";
-import { addresses, linkName, logFolder, nodeName, stateFolder } from "./layout.ts";
+import { addresses, firstNode, linkName, type NodeLayout } from "./layout.ts";
 import { pidIfRunning, processIdentity } from "./process-identity.ts";
 import { pollUntil } from "./poll-until.ts";
 
 /**
- * The node runs in a "machine": a set of Linux namespaces with their own processes, mounts, network and host name. When
+ * Each node runs in a "machine": a set of Linux namespaces with their own processes, mounts, network and host name. When
  * the machine's init process exits, even in a crash, all of its processes, mounts, bridges, addresses and packet filter
  * rules disappear.
  */
 const COMMAND_TIMEOUT_MS = 60_000;
 const START_TIMEOUT_MS = 60_000;
-const pidFile = join(stateFolder, "machine.pid");
+const pidFile = ({ folder }: NodeLayout): string => join(folder, "machine.pid");
+const logFile = ({ folder }: NodeLayout): string => join(folder, "log", "machine.log");
 
 /** Folders in which programs leave files. The machine mounts a private tmpfs on each. */
-const PRIVATE_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
+export const PRIVATE_FOLDERS = [
+  "/run",
+  "/var/lib/cni",
+  "/var/lib/kubelet",
+  "/var/log/containers",
+  "/var/log/pods",
+] as const;
 
 const SETUP_SCRIPT = `set -e
 mount --make-rshared /
 for folder in ${PRIVATE_FOLDERS.join(" ")}; do mount -t tmpfs tmpfs "$folder"; done
-hostname ${nodeName}
+hostname "$0"
 ip link set lo up
-exec "$0" "$@"
+echo 1 > /proc/sys/net/ipv4/ip_forward
+exec "$@"
 `;
 
 /** Returns the host PID of the machine's init process, or undefined if no machine is running. */
-export function machinePid(): number | undefined {
-  const parent = unsharePid();
+export function machinePid(node = firstNode): number | undefined {
+  const parent = unsharePid(node);
   return parent === undefined ? undefined : onlyChildPid(parent);
 }
 
-/** Creates the machine and connects it to the host with a veth pair. */
-export async function startMachine(): Promise<void> {
+/** Creates the first node's machine, and connects it to the host with a veth pair. */
+export async function startFirstMachine(): Promise<void> {
   requireFreeAddressRange();
-  for (const folder of [...PRIVATE_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
+  connectToHost(await startMachine(firstNode));
+}
+
+/** Creates a machine without a network. Returns the host PID of its init process. */
+export async function startMachine(node: NodeLayout): Promise<number> {
+  for (const folder of [...PRIVATE_FOLDERS, dirname(logFile(node))]) mkdirSync(folder, { recursive: true });
   const namespaces = ["--pid", "--net", "--mount", "--uts", "--ipc", "--mount-proc", "--propagation", "slave"];
-  const log = openSync(join(logFolder, "machine.log"), "a");
+  const log = openSync(logFile(node), "a");
   const parent = spawn(
     "unshare",
-    [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP_SCRIPT, ...PAUSE_COMMAND],
+    [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP_SCRIPT, node.name, ...PAUSE_COMMAND],
     {
       detached: true,
       stdio: ["ignore", log, log],
@@ -49,32 +62,33 @@ export async function startMachine(): Promise<void> {
   closeSync(log);
   parent.unref();
   if (parent.pid === undefined) throw new Error("unshare, of Debian's package util-linux, does not start");
-  writeFileSync(pidFile, processIdentity(parent.pid) ?? "");
-  connectToHost(await pollUntil("the machine's init process is running", START_TIMEOUT_MS, readyInitPid));
+  writeFileSync(pidFile(node), processIdentity(parent.pid) ?? "");
+  return pollUntil("the machine's init process is running", START_TIMEOUT_MS, () => readyInitPid(node));
 }
 
 /** Kills the machine and all its processes. Returns whether a machine was running. */
-export async function stopMachine(): Promise<boolean> {
-  const parent = unsharePid();
+export async function stopMachine(node: NodeLayout): Promise<boolean> {
+  const parent = unsharePid(node);
   if (parent === undefined) return false;
   const pid = onlyChildPid(parent);
   process.kill(pid ?? parent, "SIGKILL");
   await pollUntil("the machine has stopped", COMMAND_TIMEOUT_MS, () =>
-    unsharePid() === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
+    unsharePid(node) === undefined && (pid === undefined || processIdentity(pid) === undefined) ? true : undefined,
   );
   return true;
 }
 
 /** Returns the command line that runs a command inside the machine. */
-export function inMachine(command: readonly string[]): readonly [program: string, ...args: string[]] {
-  const pid = machinePid();
+export function inMachine(node: NodeLayout, command: readonly string[]): readonly [program: string, ...args: string[]] {
+  const pid = machinePid(node);
+  if (pid === undefined && node !== firstNode) throw new Error(`${node.name} is not running`);
   if (pid === undefined) throw new Error("no cluster is running: start one with `node tools/kubernetes/main.ts up`");
   return ["nsenter", "--target", String(pid), "--pid", "--net", "--mount", "--uts", "--ipc", "--", ...command];
 }
 
 /** Runs a short command inside the machine and returns its standard output. */
-export function runInMachine(...command: readonly string[]): string {
-  const [program, ...args] = inMachine(command);
+export function runInMachine(node: NodeLayout, ...command: readonly string[]): string {
+  const [program, ...args] = inMachine(node, command);
   return run(program, ...args);
 }
 
@@ -91,10 +105,9 @@ function connectToHost(pid: number): void {
   run("ip", "link", "add", linkName, "type", "veth", "peer", "name", "eth0", "netns", String(pid));
   run("ip", "address", "add", `${host}/${String(linkPrefixLength)}`, "dev", linkName);
   run("ip", "link", "set", linkName, "up");
-  runInMachine("ip", "address", "add", `${node}/${String(linkPrefixLength)}`, "dev", "eth0");
-  runInMachine("ip", "link", "set", "eth0", "up");
-  runInMachine("ip", "route", "add", "default", "via", host);
-  runInMachine("sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward");
+  runInMachine(firstNode, "ip", "address", "add", `${node}/${String(linkPrefixLength)}`, "dev", "eth0");
+  runInMachine(firstNode, "ip", "link", "set", "eth0", "up");
+  runInMachine(firstNode, "ip", "route", "add", "default", "via", host);
   run("ip", "route", "add", range, "via", node);
 }
 
@@ -113,16 +126,16 @@ function requireFreeAddressRange(): void {
  * Returns the PID of the init process once it has executed the pause program, which means that the setup script has
  * finished.
  */
-function readyInitPid(): number | undefined {
-  const pid = machinePid();
-  if (pid === undefined) throw new Error(`see ${join(logFolder, "machine.log")}`);
+function readyInitPid(node: NodeLayout): number | undefined {
+  const pid = machinePid(node);
+  if (pid === undefined) throw new Error(`see ${logFile(node)}`);
   const command = readFileSync(`/proc/${String(pid)}/cmdline`, "utf8").split("\0")[0];
   return command === PAUSE_COMMAND[0] ? pid : undefined;
 }
 
 /** Returns the PID of the `unshare` process, which created the namespaces and waits for their init process. */
-function unsharePid(): number | undefined {
-  return existsSync(pidFile) ? pidIfRunning(readFileSync(pidFile, "utf8")) : undefined;
+function unsharePid(node: NodeLayout): number | undefined {
+  return existsSync(pidFile(node)) ? pidIfRunning(readFileSync(pidFile(node), "utf8")) : undefined;
 }
 
 function onlyChildPid(parent: number): number | undefined {

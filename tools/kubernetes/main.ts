@@ -1,6 +1,21 @@
-import { Command, Option } from "commander";
+import { Argument, Command, Option } from "commander";
 import { errorChainMessages } from "../error-chain-messages.ts";
-import { down, kubeconfigPath, kubectlPath, loadImage, loadS3Gateway, up } from "./cluster.ts";
+import {
+  cutOff,
+  deleteWorker,
+  down,
+  drain,
+  kubeconfigPath,
+  kubectlPath,
+  loadImage,
+  loadS3Gateway,
+  powerOff,
+  reconnect,
+  startWorkers,
+  up,
+  WORKERS,
+  type Worker,
+} from "./cluster.ts";
 import { STORES, type Store } from "./control-plane.ts";
 import { hostChanges } from "./host-changes.ts";
 import { status } from "./status.ts";
@@ -19,7 +34,17 @@ Try:
   alias kubectl=${kubectlPath}
   kubectl get pods --all-namespaces
   node tools/kubernetes/main.ts load-image      then name localhost/kvorum:dev with imagePullPolicy: Never
+  node tools/kubernetes/main.ts worker start node2 node3 node4
   node tools/kubernetes/main.ts down`;
+
+const WORKER_ACTIONS = {
+  start: (worker: Worker) => startWorkers([worker]),
+  drain,
+  "cut-off": cutOff,
+  reconnect,
+  "power-off": powerOff,
+  delete: deleteWorker,
+};
 
 const program = new Command("kubernetes")
   .description("A throwaway Kubernetes on this machine")
@@ -37,6 +62,17 @@ program
   .command("down")
   .description("stop the cluster, or clean up after a crash, and remove all its data")
   .action(() => down());
+program
+  .command("worker")
+  .description("add or change workers, which are nodes with their own kubelet. They take three zones in turn")
+  .addArgument(new Argument("<action>").choices(Object.keys(WORKER_ACTIONS)))
+  .addArgument(new Argument("<names...>").choices(WORKERS.map(({ name }) => name)))
+  .action(async (action: keyof typeof WORKER_ACTIONS, names: readonly string[]) => {
+    for (const worker of WORKERS.filter(({ name }) => names.includes(name))) {
+      await WORKER_ACTIONS[action](worker);
+      console.log(`${worker.name} in ${worker.zone}: ${action} is done`);
+    }
+  });
 program
   .command("status")
   .description("show the running programs and their log files")

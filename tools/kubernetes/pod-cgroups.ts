@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { firstNode, type NodeLayout } from "./layout.ts";
 
 /** The cgroup mount point. It is either the cgroup v2 hierarchy or, with v1, holds one folder per controller. */
 const ROOT = "/sys/fs/cgroup";
@@ -11,17 +12,33 @@ const NAME = "kubepods";
 
 /** Checks whether the pod cgroups contain processes, which means that another kubelet is running pods on this host. */
 export function podCgroupsHaveProcesses(): boolean {
-  return podCgroups().some((folder) => hasProcesses(folder));
+  return podCgroups(firstNode).some((folder) => hasProcesses(folder));
 }
 
 /** Removes the pod cgroups. They are empty once all of the node's processes have exited. */
-export function removePodCgroups(): void {
-  for (const folder of podCgroups()) remove(folder);
+export function removePodCgroups(node = firstNode): void {
+  // Several names under the root can link to one hierarchy.
+  for (const folder of podCgroups(node)) if (existsSync(folder)) remove(folder);
 }
 
-function podCgroups(): readonly string[] {
-  const controllers = existsSync(ROOT) ? readdirSync(ROOT).map((name) => join(ROOT, name)) : [];
-  return [ROOT, ...controllers].map((folder) => join(folder, NAME)).filter((folder) => existsSync(folder));
+/** Creates a worker's cgroup, which kubelet requires in every hierarchy. */
+export function createWorkerCgroup({ cgroup }: NodeLayout): void {
+  for (const hierarchy of hierarchies()) mkdirSync(join(hierarchy, cgroup), { recursive: true });
+  // With cgroup v1, a new cpuset has no CPU and no memory.
+  for (const file of ["cpuset.cpus", "cpuset.mems"].filter((name) => existsSync(join(ROOT, "cpuset", name))))
+    writeFileSync(join(ROOT, "cpuset", cgroup, file), readFileSync(join(ROOT, "cpuset", file)));
+}
+
+function podCgroups(node: NodeLayout): readonly string[] {
+  const name = node === firstNode ? NAME : node.cgroup;
+  return hierarchies()
+    .map((hierarchy) => join(hierarchy, name))
+    .filter((folder) => existsSync(folder));
+}
+
+function hierarchies(): readonly string[] {
+  if (existsSync(join(ROOT, "cgroup.procs"))) return [ROOT];
+  return existsSync(ROOT) ? readdirSync(ROOT).map((name) => join(ROOT, name)) : [];
 }
 
 function children(folder: string): readonly string[] {

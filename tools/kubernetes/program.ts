@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { logFolder, stateFolder } from "./layout.ts";
+import { firstNode, stateFolder } from "./layout.ts";
 import { runInMachine } from "./machine.ts";
 import { pollUntil } from "./poll-until.ts";
 
@@ -18,10 +18,10 @@ const pidFolder = join(stateFolder, "pid");
  */
 const START_SCRIPT = 'log=$1; pid=$2; shift 2; setsid "$@" >>"$log" 2>&1 </dev/null & echo $! >"$pid"';
 
-/** Starts a program inside the "machine", which is the set of Linux namespaces that the throwaway cluster runs in. */
-export function startProgram({ name, command }: Program): void {
-  mkdirSync(pidFolder, { recursive: true });
-  runInMachine("sh", "-c", START_SCRIPT, "sh", logFile(name), join(pidFolder, name), ...command);
+/** Starts a program inside the "machine", which is the set of Linux namespaces that a node runs in. */
+export function startProgram({ name, command }: Program, node = firstNode): void {
+  mkdirSync(join(node.folder, "pid"), { recursive: true });
+  runInMachine(node, "sh", "-c", START_SCRIPT, "sh", logFile(name, node), join(node.folder, "pid", name), ...command);
 }
 
 /**
@@ -41,8 +41,8 @@ export async function stopProgram(name: string, signalName: "TERM" | "KILL" = "T
 }
 
 /** Returns the path of a program's log. */
-export function logFile(name: string): string {
-  return join(logFolder, `${name}.log`);
+export function logFile(name: string, node = firstNode): string {
+  return join(node.folder, "log", `${name}.log`);
 }
 
 function readPid(name: string): number | undefined {
@@ -52,7 +52,7 @@ function readPid(name: string): number | undefined {
 
 function sendSignal(pid: number, name: string): boolean {
   try {
-    runInMachine("sh", "-c", 'kill "-$0" "$1"', name, String(pid));
+    runInMachine(firstNode, "sh", "-c", 'kill "-$0" "$1"', name, String(pid));
     return true;
   } catch {
     return false;

@@ -1,12 +1,22 @@
 import { apiServer, controllerManager, scheduler, storeProgram, type Store } from "./control-plane.ts";
 import { runningStore } from "./running-store.ts";
+import { firstNode } from "./layout.ts";
 import { containerd, kubelet, kubeProxy } from "./node.ts";
 import { startProgram, stopProgram, type Program } from "./program.ts";
 import { provisioner } from "./provisioner-program.ts";
 
-/** Returns all programs of a cluster. */
+/** Returns the programs of the first node. */
 export function programs(store: Store): readonly Program[] {
-  return [storeProgram(store), containerd, apiServer, controllerManager, scheduler, kubelet, kubeProxy, provisioner];
+  return [
+    storeProgram(store),
+    containerd(firstNode),
+    apiServer,
+    controllerManager,
+    scheduler,
+    kubelet(firstNode),
+    kubeProxy(firstNode),
+    provisioner,
+  ];
 }
 
 /** Stops one of the cluster's programs, for failure tests. `TERM` allows a graceful shutdown, and `KILL` does not. */

@@ -1,5 +1,5 @@
 /**
- * The provisioner of the storage classes `standard` and `expandable`. It creates a folder for each claim, and removes
+ * The provisioner of all storage classes. It creates a folder for each claim, and removes
  * it when the claim is deleted.
  */
 import {

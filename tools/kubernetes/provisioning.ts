@@ -1,7 +1,6 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { join } from "node:path";
-import { PROVISIONER } from "./cluster-objects.ts";
-import { nodeName } from "./layout.ts";
+import { PROVISIONER, ROAMING_CLASS } from "./cluster-objects.ts";
 
 const CLAIM_PROVISIONER = "volume.kubernetes.io/storage-provisioner";
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";
@@ -23,6 +22,10 @@ export function pendingVolumeName({ metadata, spec }: V1PersistentVolumeClaim): 
  * applies the pod's fsGroup to the folder, as it does to a cloud disk.
  */
 export function volumeFor(claim: V1PersistentVolumeClaim, name: string, folder: string): V1PersistentVolume {
+  const node = claim.metadata?.annotations?.[SELECTED_NODE] ?? "";
+  // All nodes see the same folder, so only the affinity ties a volume to a node.
+  const nodes =
+    claim.spec?.storageClassName === ROAMING_CLASS ? { operator: "Exists" } : { operator: "In", values: [node] };
   return {
     apiVersion: "v1",
     kind: "PersistentVolume",
@@ -43,9 +46,7 @@ export function volumeFor(claim: V1PersistentVolumeClaim, name: string, folder: 
       local: { path: join(folder, name) },
       nodeAffinity: {
         required: {
-          nodeSelectorTerms: [
-            { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: [nodeName] }] },
-          ],
+          nodeSelectorTerms: [{ matchExpressions: [{ key: "kubernetes.io/hostname", ...nodes }] }],
         },
       },
     },

@@ -6,22 +6,23 @@ import { binFolder } from "../programs/go-binaries.ts";
 import { clusterBinaries } from "./binaries.ts";
 import { makeCertificates } from "./certificates.ts";
 import { clusterObjects } from "./cluster-objects.ts";
-import { isContainerdReady, importImages } from "./containerd-images.ts";
+import { importImages, waitForContainerd } from "./containerd-images.ts";
 import { apiServer, controllerManager, scheduler, storeProgram, type Store } from "./control-plane.ts";
 import { removeCluster } from "./down.ts";
 import { saveKernelSettings } from "./kernel-settings.ts";
 import { kubectl, kubectlWithInput } from "./kubectl.ts";
-import { startMachine } from "./machine.ts";
+import { startFirstMachine } from "./machine.ts";
 import { configureNode, containerd, kubelet, kubeProxy } from "./node.ts";
 import { withFileLock } from "./file-lock.ts";
 import { PAUSE_COMMAND, requirePackages } from "./packages.ts";
-import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./layout.ts";
+import { addresses, firstNode, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./layout.ts";
 import { podCgroupsHaveProcesses } from "./pod-cgroups.ts";
 import { COREDNS_IMAGE, PAUSE_IMAGE, programImage } from "./program-image.ts";
 import { isRunning, logFile, startProgram } from "./program.ts";
 import { provisioner, PROVISIONER_READY } from "./provisioner-program.ts";
 import { requireRootOnLinux } from "./require-root.ts";
 import { recordStore, runningStore } from "./running-store.ts";
+import { CONTROL_PLANE_TAINT } from "./workers.ts";
 import { pollUntil } from "./poll-until.ts";
 
 /** Options for starting a cluster. */
@@ -78,21 +79,22 @@ async function makeCluster({ store, log = console.log }: UpOptions): Promise<voi
 async function start(store: Store, logStep: (message: string) => void): Promise<void> {
   mkdirSync(volumesFolder, { recursive: true });
   makeCertificates();
-  configureNode();
+  configureNode(firstNode);
   saveKernelSettings();
-  await startMachine();
+  await startFirstMachine();
   recordStore(store);
   logStep("the process, mount and network namespaces are ready");
-  for (const program of [storeProgram(store), containerd, apiServer]) startProgram(program);
+  for (const program of [storeProgram(store), containerd(firstNode), apiServer]) startProgram(program);
   await Promise.all([loadProgramImages(logStep), waitForApiServer(logStep)]);
-  for (const program of [controllerManager, scheduler, kubelet, kubeProxy, provisioner]) startProgram(program);
+  for (const program of [controllerManager, scheduler, kubelet(firstNode), kubeProxy(firstNode), provisioner])
+    startProgram(program);
   const objects = { apiVersion: "v1", kind: "List", items: clusterObjects() };
   await kubectlWithInput(JSON.stringify(objects), "apply", "--server-side", "-f", "-");
   await Promise.all([waitForNode(logStep), waitForDns(logStep), waitForProvisioner(logStep)]);
 }
 
 async function loadProgramImages(logStep: (message: string) => void): Promise<void> {
-  await pollUntil("containerd responds", READY_TIMEOUT_MS, async () => (await isContainerdReady()) || undefined);
+  await waitForContainerd(firstNode);
   await importImages(programImage(PAUSE_COMMAND[0], PAUSE_IMAGE, PAUSE_COMMAND.slice(1)));
   await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
   logStep("containerd is running, with the pause and DNS images");
@@ -141,11 +143,11 @@ async function isHealthy(): Promise<boolean> {
   );
 }
 
-/** Checks whether the node is Ready and has no taints. */
+/** Checks whether the node is Ready, and has no taint but the one that it gets beside workers. */
 async function isNodeReady(): Promise<boolean> {
   const path = '{.spec.taints[*].key} {.status.conditions[?(@.type=="Ready")].status}';
   return kubectl("get", "node", nodeName, `--output=jsonpath=${path}`, "--request-timeout=5s").then(
-    (output) => output.trim() === "True",
+    (output) => output.replace(CONTROL_PLANE_TAINT, "").trim() === "True",
     () => false,
   );
 }

@@ -55,6 +55,16 @@ describe("the provisioner", () => {
     });
   });
 
+  test.each([
+    ["standard", { operator: "In", values: ["node1"] }],
+    ["roaming", { operator: "Exists" }],
+  ])("gives a volume of the class %s the node affinity %j", (storageClassName, expected) => {
+    const { spec } = volumeFor({ ...claim, spec: { ...claim.spec, storageClassName } }, "pvc-1-2-3", "/volumes");
+    expect(spec?.nodeAffinity?.required?.nodeSelectorTerms).toEqual([
+      { matchExpressions: [{ key: "kubernetes.io/hostname", ...expected }] },
+    ]);
+  });
+
   test("reclaims its volume when the claim is deleted", () => {
     expect(shouldReclaim(released)).toBe(true);
   });
