@@ -1,5 +1,13 @@
 import { errorChainMessages } from "../../tools/error-chain-messages.ts";
-import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
+import {
+  addedWorkers,
+  deleteWorker,
+  down,
+  kubeconfigPath,
+  loadImage,
+  runningStore,
+  up,
+} from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
 import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
@@ -8,6 +16,7 @@ import { KubeReader } from "./harness/kube-reader.ts";
 import { OperatorDeployment } from "./harness/operator-deployment.ts";
 import type { Scenario } from "./harness/scenario.ts";
 import { TestCase, type TestEnvironment } from "./harness/test-case.ts";
+import { addWorkers, removeWorkers, reviveWorkers } from "./harness/workers.ts";
 import { loadScenarios, MAIN_IDS } from "./scenarios.ts";
 
 const values = suiteCommand(
@@ -65,6 +74,7 @@ function selectScenarios(): readonly (readonly [id: string, scenario: Scenario])
 async function prepare(): Promise<TestEnvironment> {
   const startMs = performance.now();
   await up();
+  for (const worker of addedWorkers()) await deleteWorker(worker);
   const reader = await KubeReader.open(kubeconfigPath);
   const operator = new OperatorDeployment(reader);
   const image = values.installed ? KVORUM_IMAGE : await install(operator);
@@ -82,7 +92,7 @@ async function install(operator: OperatorDeployment): Promise<string> {
 async function runScenario(
   environment: TestEnvironment,
   id: string,
-  { title, needsS3 = false, run }: Scenario,
+  { title, needsS3 = false, needsWorkers = false, run }: Scenario,
   part: Verdicts,
 ): Promise<void> {
   console.log(`\n${id}: ${title}`);
@@ -90,6 +100,7 @@ async function runScenario(
   try {
     await test.open();
     if (needsS3) await test.startS3();
+    if (needsWorkers) await addWorkers(environment.operator);
     await run(test);
     await test.checkAllInvariants();
     const forbidden = await environment.operator.forbiddenCalls(test.namespace);
@@ -103,7 +114,10 @@ async function runScenario(
     .checkAllInvariants()
     .catch((error: unknown) => test.check(false, `the observer checked the invariants: ${formatError(error)}`));
   await test.close();
-  if (!values.keep) await test.remove();
+  if (values.keep) return;
+  if (needsWorkers) await reviveWorkers();
+  await test.remove();
+  if (needsWorkers) await removeWorkers(environment.operator);
 }
 
 function secondsSince(sinceMs: number): string {

@@ -20,6 +20,7 @@ export interface ContainerStatus {
 
 export interface Pod {
   readonly metadata: ObjectMeta;
+  readonly spec: { readonly nodeName?: string };
   readonly status?: {
     readonly phase?: string;
     readonly podIP?: string;

@@ -40,6 +40,13 @@ export class OperatorDeployment {
     );
   }
 
+  /** Replaces the operator's pod, so that the scheduler places it again. The old pod's node may be gone. */
+  async reschedule(): Promise<void> {
+    const selector = `--selector=app.kubernetes.io/instance=${RELEASE}`;
+    await kubectl(`--namespace=${NAMESPACE}`, "delete", "pods", selector);
+    await kubectl(`--namespace=${NAMESPACE}`, "rollout", "status", `deployment/${RELEASE}`);
+  }
+
   /** Returns to the previous revision of the Helm release. */
   rollBack(): Promise<void> {
     return helm("rollback", RELEASE);

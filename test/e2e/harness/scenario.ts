@@ -5,5 +5,7 @@ export interface Scenario {
   readonly title: string;
   /** Whether it needs an S3 server in its namespace. */
   readonly needsS3?: boolean;
+  /** Whether it needs three workers in three zones. They run every pod but the S3 server, including the operator. */
+  readonly needsWorkers?: boolean;
   readonly run: (test: TestCase) => Promise<void>;
 }
