@@ -12,11 +12,10 @@ import { HealthServer } from "../observability/health-server.ts";
 import { operatorLogger, type Logger } from "../observability/logger.ts";
 import { OperatorMetrics } from "../observability/operator-metrics.ts";
 import { Registry } from "../observability/registry.ts";
+import { LEASE_NAME } from "../types/names.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
 import { startControllers } from "./start-controllers.ts";
 
-/** The name of the Lease that the operators in one Kubernetes cluster use for leader election. */
-const LEASE_NAME = "kvorum-operator";
 const USER_AGENT = `kvorum-operator/${OPERATOR_VERSION} (${process.platform}/${process.arch})`;
 
 /** The options for starting an operator. */

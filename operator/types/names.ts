@@ -412,3 +412,6 @@ export function comparisonBackupName(cluster: string, clusterUid: string, ordina
 export function survivorBackupName(cluster: string, recoveryId: string, ordinal: number, fromVolume = false): string {
   return `${cluster.slice(0, 35).replace(/(?<!-)-+$/, "")}-recovery-${recoveryId}-${fromVolume ? "v" : ""}${String(ordinal)}`;
 }
+
+/** The name of the Lease that the operators in one Kubernetes cluster use for leader election. */
+export const LEASE_NAME = "kvorum-operator";

@@ -7,6 +7,7 @@ import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
 import { formatBytes } from "../output.ts";
 import type { OpenSession } from "../session.ts";
+import { warnIfStale } from "../status/stale-status.ts";
 
 interface Flags extends ChangeFlags {
   readonly store?: string;
@@ -24,6 +25,7 @@ export function addBackup(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (cluster: string, flags: Flags) => {
     const session = await open();
     const stored = await session.cluster(cluster);
+    await warnIfStale(session, stored);
     const metadata = session.key(flags.name ?? timestampedName(cluster, BACKUP_NAME_MAX));
     const spec = {
       clusterRef: { name: cluster },

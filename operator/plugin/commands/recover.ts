@@ -8,6 +8,7 @@ import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { clusterProgress, requireActive, rereadCluster, canceledProgress, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
+import { warnIfStale } from "../status/stale-status.ts";
 
 interface Flags extends ChangeFlags {
   readonly member?: string;
@@ -25,6 +26,7 @@ export function addRecover(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
     const cluster = await session.cluster(name);
+    await warnIfStale(session, cluster);
     requireActive(cluster);
     const { member, description } = chooseSurvivor(cluster, flags.member);
     const store = await chooseStore(session, name, flags.store);

@@ -7,6 +7,7 @@ import { addChangeFlags, makeChange, type ChangeFlags, type Write } from "../cha
 import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { warnIfStale } from "../status/stale-status.ts";
 
 type Claim = NonNullable<(typeof claimKind)["objects"]>;
 
@@ -29,6 +30,7 @@ export function addRenew(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (name: string, pods: readonly string[], flags: Flags) => {
     const session = await open();
     const cluster = await session.cluster(name);
+    await warnIfStale(session, cluster);
     const claims = selectClaims(await listClaims(session, cluster), pods);
     if (flags.cancel) {
       const writes = claims.map((claim) => renewAnnotationWrite(claim, undefined));

@@ -6,6 +6,7 @@ import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
 import { clusterProgress, requireActive, rereadCluster, canceledProgress } from "../follow.ts";
 import type { MemberPod, OpenSession } from "../session.ts";
+import { warnIfStale } from "../status/stale-status.ts";
 
 const FAILURE_REASONS = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
 
@@ -21,6 +22,7 @@ export function addRestart(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (name: string, flags: ChangeFlags) => {
     const session = await open();
     const cluster = await session.cluster(name);
+    await warnIfStale(session, cluster);
     requireActive(cluster);
     if (cluster.spec.replicas < 3) session.printNote(`warning: ${name} is briefly unavailable during each restart`);
     const object = await session.client.get(statefulSetKind, session.key(statefulSetName(name)));

@@ -1,12 +1,13 @@
 import { styleText } from "node:util";
 import type { Command } from "commander";
-import { isFault } from "../../kube/kube-error.ts";
 import { backupScheduleKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { scrapeMembers } from "../members/member-metrics.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
+import { expiredLease } from "../status/expired-lease.ts";
+import { ignoreForbidden } from "../status/stale-status.ts";
 import { statusText, type Colorize } from "../status/status-text.ts";
 
 /** Registers `kubectl kvorum status CLUSTER`. The command reads no Secret. */
@@ -30,19 +31,17 @@ export function addStatus(program: Command, open: OpenSession): void {
 /** Collects the inputs of the summary. Only the EtcdCluster is required, so a user with fewer permissions sees less. */
 export async function collectStatusInputs(session: Session, cluster: EtcdCluster): Promise<StatusInputs> {
   const { name } = cluster.metadata;
-  const [pods, schedules] = await Promise.all([
+  const [pods, schedules, lease] = await Promise.all([
     session.pods(name).catch(ignoreForbidden),
     session.list(backupScheduleKind).catch(ignoreForbidden),
+    expiredLease(session),
   ]);
   return {
     cluster,
-    pods: pods ?? [],
+    pods,
+    expiredLease: lease,
     schedules: schedules?.filter(({ spec }) => spec.clusterRef.name === name),
     scrapes: pods ? await scrapeMembers(session, pods) : { texts: new Map(), failures: ["you may not list pods"] },
     nowMs: Date.now(),
   };
-}
-
-function ignoreForbidden(error: unknown): undefined {
-  if (!isFault(error, "Forbidden")) throw error;
 }

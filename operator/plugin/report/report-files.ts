@@ -53,7 +53,7 @@ export async function reportFiles(session: Session, inputs: StatusInputs): Promi
   missing.push(...inputs.scrapes.failures);
   session.printNote("reading the objects and events");
   await report.addObjects();
-  for (const pod of inputs.pods) await report.addLogs(pod, MEMBER_CONTAINER);
+  for (const pod of inputs.pods ?? []) await report.addLogs(pod, MEMBER_CONTAINER);
   await report.addOperatorLogs();
   if (missing.length > 0) files.set("missing.txt", `${missing.join("\n")}\n`);
   for (const line of missing) session.printNote(`warning: ${line}`);

@@ -4,24 +4,23 @@ import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
-import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { metricValue, type Scrapes } from "../members/member-metrics.ts";
-import type { MemberPod } from "../session.ts";
+import { metricValue } from "../members/member-metrics.ts";
+import { currentHealth, type CurrentHealth } from "./current-health.ts";
 import { findProblems, type Problem } from "./problems.ts";
+import { staleStatus, type StatusEvidence } from "./stale-status.ts";
 
 /** The objects and metrics that the `status` command has read. */
-export interface StatusInputs {
-  readonly cluster: EtcdCluster;
-  readonly pods: readonly MemberPod[];
+export interface StatusInputs extends StatusEvidence {
   /** The cluster's schedules. Undefined if the user may not list them. */
   readonly schedules: readonly EtcdBackupSchedule[] | undefined;
-  readonly scrapes: Scrapes;
   readonly nowMs: number;
 }
 
 /** The summary of one member. An unknown value is undefined. */
 export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
   readonly role: MemberStatus["role"];
+  /** What the member's pod and metrics show now. Undefined if the user may not list pods. */
+  readonly current: CurrentHealth["state"] | undefined;
   readonly node: string | undefined;
   /** The number of committed log entries that the member has not applied yet. */
   readonly lagEntries: number | undefined;
@@ -36,7 +35,9 @@ export interface ClusterSummary {
   readonly name: string;
   readonly namespace: string;
   readonly ready: boolean;
-  /** The reason and the message of the Ready condition. */
+  /** Whether the cluster's status is stale. The members' health then comes from their pods and metrics alone. */
+  readonly stale: boolean;
+  /** The reason and the message of the Ready condition, or of the problem StatusStale. */
   readonly reason: string;
   readonly message: string;
   readonly replicas: number;
@@ -64,15 +65,23 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
   const ready = findCondition(status.conditions, "Ready");
   const policy = findCondition(status.conditions, "PolicyApplied");
   const nextBackups = inputs.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
+  const stale = staleStatus(inputs);
+  const members = memberRows(inputs, stale !== undefined).map((member) =>
+    memberSummary(inputs, member, stale !== undefined),
+  );
+  // After a loss of quorum, `status.leader` still names the last leader, so it is not shown.
+  const recordedLeader =
+    status.quorumLostAt === undefined && spec.replicas > 0 ? status.leader || undefined : undefined;
+  const isLeaderKnownNow = stale !== undefined || inputs.scrapes.texts.size > 0;
   return {
     name: metadata.name,
     namespace: metadata.namespace,
-    ready: ready?.status === "True",
-    reason: ready?.reason ?? "Unknown",
-    message: ready?.message ?? "the cluster has no status yet",
+    ready: ready?.status === "True" && !stale,
+    stale: stale !== undefined,
+    reason: (stale ?? ready)?.reason ?? "Unknown",
+    message: (stale ?? ready)?.message ?? "the cluster has no status yet",
     replicas: spec.replicas,
-    // After a loss of quorum, `status.leader` still names the last leader, so it is not shown.
-    leader: status.quorumLostAt === undefined && spec.replicas > 0 ? status.leader || undefined : undefined,
+    leader: isLeaderKnownNow ? members.find(({ role }) => role === "Leader")?.name : recordedLeader,
     version: status.version,
     etcdVersion: status.etcdVersion,
     endpoint: status.endpoints?.client,
@@ -83,23 +92,34 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     nextBackupAt: nextBackups?.toSorted()[0],
     archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
     policy: policy && { status: policy.status, reason: policy.reason, message: policy.message },
-    members: (status.members ?? []).map((member) => memberSummary(inputs, member)),
-    problems: findProblems(inputs.cluster, inputs.schedules, inputs.nowMs),
+    members,
+    problems: findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale),
     warnings: inputs.scrapes.failures,
   };
 }
 
-function memberSummary(inputs: StatusInputs, member: MemberStatus): MemberSummary {
-  const { name, phase, healthy, role } = member;
-  const pod = inputs.pods.find(({ metadata }) => metadata.name === name);
+/** Returns the rows of `status.members`. A stale status gets a row for each pod that it does not know. */
+function memberRows({ cluster, pods = [] }: StatusInputs, isStale: boolean): readonly MemberStatus[] {
+  const rows = cluster.status?.members ?? [];
+  const unlisted = pods.filter(({ metadata }) => isStale && !rows.some(({ name }) => name === metadata.name));
+  return [...rows, ...unlisted.map(({ metadata: { name } }) => ({ name, phase: "Waiting", healthy: false }) as const)];
+}
+
+function memberSummary(inputs: StatusInputs, member: MemberStatus, isStale: boolean): MemberSummary {
+  const { name, phase } = member;
+  const current = inputs.pods && currentHealth(name, inputs.pods, inputs.scrapes);
+  const healthy = isStale ? current?.state === "Healthy" : member.healthy;
+  const role = current?.role ?? (isStale ? undefined : member.role);
+  const pod = inputs.pods?.find(({ metadata }) => metadata.name === name);
   const metrics = inputs.scrapes.texts.get(name);
   return {
     name,
     role,
     phase,
     healthy,
+    current: current?.state,
     node: pod?.spec?.nodeName,
-    lagEntries: memberLag(inputs, member),
+    lagEntries: isStale && metrics === undefined ? undefined : memberLag(inputs, { ...member, ...(role && { role }) }),
     keys: metricValue(metrics, "etcd_debugging_mvcc_keys_total"),
     dbSizeBytes: metricValue(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,
     dbSizeInUseBytes: metricValue(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? member.dbSizeInUseBytes,

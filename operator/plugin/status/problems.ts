@@ -41,15 +41,18 @@ const IGNORED_REASONS = new Set([
   "PolicyPending",
 ]);
 
-/** Lists a cluster's problems and their remedies. */
+/** Lists a cluster's problems and their remedies. With a `stale` status, the conditions are marked as old. */
 export function findProblems(
   cluster: EtcdCluster,
   schedules: readonly EtcdBackupSchedule[] | undefined,
   nowMs: number,
+  stale: Problem | undefined,
 ): readonly Problem[] {
+  const prefix = stale ? "as last recorded, " : "";
   const allProblems = [
+    ...(stale ? [stale] : []),
     ...operatorProblems(cluster),
-    ...conditionProblems(cluster),
+    ...conditionProblems(cluster).map((problem) => ({ ...problem, message: prefix + problem.message })),
     ...certificateProblems(cluster, nowMs),
     ...(schedules ? backupProblems(cluster, schedules) : []),
     ...sizeProblems(cluster),

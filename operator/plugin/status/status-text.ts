@@ -10,16 +10,19 @@ const UNKNOWN = "-";
 /** Renders a summary as text for the terminal. */
 export function statusText(summary: ClusterSummary, nowMs: number, colorize: Colorize): string {
   const heading = ["MEMBER", "ROLE", "HEALTH", "LAG", "KEYS", "SIZE", "IN USE", "NODE"];
-  const members = summary.members.map((member) => memberRow(member, colorize));
+  const members = summary.members.map((member) => memberRow(member, summary.stale, colorize));
   const problems = summary.problems.map(({ reason, message, remedy }) => {
     return `${colorize("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
   });
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
+  const isUnconfirmed = summary.members.some(({ current }) => current === undefined);
   return [
     formatTable(overview(summary, nowMs, colorize)),
     members.length > 0 ? formatTable([heading, ...members]) : "",
     problems.length > 0 ? `${colorize("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
-    warnings[0] ?? "",
+    isUnconfirmed
+      ? "The health is as the operator last recorded it, because you may not list pods.\n"
+      : (warnings[0] ?? ""),
   ]
     .filter((part) => part !== "")
     .join("\n");
@@ -28,12 +31,14 @@ export function statusText(summary: ClusterSummary, nowMs: number, colorize: Col
 function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): readonly (readonly string[])[] {
   const { namespace, name, ready, reason, message, replicas, members, version, etcdVersion } = summary;
   const isExplained = summary.problems.some((problem) => problem.reason === reason);
-  const state = ready ? colorize("green", "Ready") : colorize("red", "Not ready");
-  const healthy = members.filter((member) => member.healthy).length;
+  const state = ready ? colorize("green", "Ready") : colorize("red", summary.stale ? "Unknown" : "Not ready");
+  const isKnown = !summary.stale || members.every(({ current }) => current !== undefined);
+  const healthy = isKnown ? String(members.filter((member) => member.healthy).length) : "an unknown number";
+  const leader = summary.leader ?? (summary.stale ? "unknown" : "none");
   return [
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
-    ["Members:", `${String(healthy)} of ${String(replicas)} healthy, leader ${summary.leader ?? "none"}`],
+    ["Members:", `${healthy} of ${String(replicas)} healthy, leader ${leader}`],
     ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
     ["Endpoint:", summary.endpoint ?? UNKNOWN],
     ["Space:", spaceText(summary)],
@@ -89,12 +94,13 @@ function archiveText({ recoverableFrom, time = "", revision, untimed }: ArchiveS
   return `any moment from ${recoverableFrom} to ${time} (revision ${String(revision)})${exception}`;
 }
 
-function memberRow(member: MemberSummary, colorize: Colorize): readonly string[] {
+function memberRow(member: MemberSummary, isStale: boolean, colorize: Colorize): readonly string[] {
   const { name, role, phase, healthy, lagEntries, keys, dbSizeBytes, dbSizeInUseBytes, node } = member;
+  const recorded = phase === "Running" ? "Unhealthy" : phase;
   return [
     name,
     role ?? UNKNOWN,
-    healthy ? colorize("green", "Healthy") : colorize("red", phase === "Running" ? "Unhealthy" : phase),
+    healthy ? colorize("green", "Healthy") : colorize("red", isStale ? (member.current ?? "Unknown") : recorded),
     ...[lagEntries, keys].map((count) => String(count ?? UNKNOWN)),
     ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : formatBytes(bytes))),
     node ?? UNKNOWN,

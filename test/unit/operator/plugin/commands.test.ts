@@ -133,7 +133,71 @@ describe("kubectl's conventions", () => {
 
 const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
 
+function createReadyPod(name) {
+  const metadata = { name, labels: memberSelector("x") };
+  create("pods", { apiVersion: "v1", kind: "Pod", metadata }, { conditions: [{ type: "Ready", status: "True" }] });
+}
+
+const setUnready = (name) => objects.setStatus("pods", name, { conditions: [{ type: "Ready", status: "False" }] });
+
+async function createLease(ageMs) {
+  const spec = { holderIdentity: "a", leaseDurationSeconds: 1, renewTime: new Date(Date.now() - ageMs).toISOString() };
+  const body = JSON.stringify({ metadata: { name: "kvorum-operator" }, spec });
+  await fetch(`${kube.url}/apis/coordination.k8s.io/v1/namespaces/system/leases`, { method: "POST", body });
+}
+
+describe("a stale status", () => {
+  beforeEach(() => {
+    for (const name of ["x-0", "x-1"]) createReadyPod(name);
+    objects.create("schedules", etcdBackupSchedule());
+  });
+
+  test("is detected from the pods by a user who may not read the Lease", async () => {
+    kube.fail(({ resource }) => (resource.endsWith("leases") ? { kind: "status", code: 403 } : undefined));
+    expect((await run("status x")).stdout).toContain("Nothing needs attention");
+    setUnready("x-0");
+    const { stdout } = await run("status x");
+    expect(stdout).toMatch(/^Status: +Unknown \(StatusStale\)\nMembers: +1 of 3 healthy, leader unknown/m);
+    expect(stdout).toMatch(/^x-0 +- +NotReady/m);
+    expect(stdout).toContain("StatusStale: the status is stale: it lists x-0 as healthy");
+    expect(JSON.parse((await run("status x -o=json")).stdout)).toMatchObject({ ready: false, stale: true });
+  });
+
+  test.each([
+    [300_000, /StatusStale: .*no operator is running.* system\/kvorum-operator/],
+    [0, /Nothing needs attention/],
+  ])("is judged by a Lease that was renewed %i ms ago", async (ageMs, expected) => {
+    await createLease(ageMs);
+    expect((await run("status x")).stdout).toMatch(expected);
+  });
+
+  test("is not assumed if the Lease only looks old because this machine's clock is ahead", async () => {
+    await createLease(300_000);
+    let renewals = 0;
+    kube.fail(({ resource }) => {
+      const spec = { leaseDurationSeconds: 1, renewTime: new Date(++renewals * 1000).toISOString() };
+      const body = JSON.stringify({ metadata: {}, items: [{ metadata: { name: "kvorum-operator" }, spec }] });
+      return resource.endsWith("leases") ? { kind: "status", code: 200, body } : undefined;
+    });
+    expect((await run("status x")).stdout).toContain("Nothing needs attention");
+  });
+
+  test("cannot be ruled out for a user who may not list pods", async () => {
+    kube.fail(({ resource }) => (resource === "v1/pods" ? { kind: "status", code: 403 } : undefined));
+    expect((await run("status x")).stdout).toContain("The health is as the operator last recorded it");
+  });
+
+  test.each(["restart", "renew", "recover", "backup"])("makes %s warn before it acts", async (command) => {
+    setUnready("x-0");
+    expect((await run(`${command} x --dry-run=client`)).stderr).toMatch(/^warning: the status is stale/);
+  });
+});
+
 describe("status", () => {
+  beforeEach(() => {
+    for (const name of ["x-0", "x-1"]) createReadyPod(name);
+  });
+
   test("warns of an even size, but not during a takeover", async () => {
     objects.patch("clusters", "x", { spec: { replicas: 4 } });
     expect((await run("status x")).stdout).toContain("EvenSize");
@@ -209,6 +273,7 @@ describe("backup", () => {
   });
 
   test("a failure and a timeout exit with 1, and --wait=false does not wait", async () => {
+    for (const name of ["x-0", "x-1"]) createReadyPod(name);
     expect(await run("backup x --name a --wait=false")).toEqual({
       code: 0,
       stdout: "etcdbackup/a created\n",
