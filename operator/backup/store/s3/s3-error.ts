@@ -16,6 +16,10 @@ const PERMISSIONS: Diagnosis = {
   fault: "AccessDenied",
   advice: "grant this permission to the user in the store's Secret, or to the role of its ServiceAccount",
 };
+const CREDENTIALS_AGENT: Diagnosis = {
+  fault: "Unavailable",
+  advice: "check that the Pod Identity agent runs on the node, and that the store's ServiceAccount has a role",
+};
 const REGION: Diagnosis = { fault: "Invalid", advice: "correct the store's region and endpoint" };
 const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
 const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
@@ -30,7 +34,6 @@ const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   NotFound: NOT_FOUND,
   NoSuchVersion: NOT_FOUND,
   PreconditionFailed: ALREADY_EXISTS,
-  ConditionalRequestConflict: ALREADY_EXISTS,
   AccessDenied: PERMISSIONS,
   AllAccessDisabled: PERMISSIONS,
   Forbidden: PERMISSIONS,
@@ -69,6 +72,8 @@ const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   RequestTimeout: RETRY,
   TimeoutError: RETRY,
   OperationAborted: RETRY,
+  // Another request for the key was in flight, such as our own earlier attempt. The object need not exist.
+  ConditionalRequestConflict: RETRY,
   // The upload was cleaned up while it was in progress. A new upload can succeed.
   NoSuchUpload: RETRY,
   IncompleteBody: RETRY,
@@ -102,7 +107,7 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error)) return error;
   const { names, status } = errorIdentifiers(error);
   const knownName = names.find((name) => Object.hasOwn(DIAGNOSIS_BY_NAME, name));
-  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : DIAGNOSIS_BY_NAME[knownName];
+  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : diagnoseName(knownName);
   if (!diagnosis) return error;
   const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
   const messageSuffix =
@@ -115,6 +120,15 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
     diagnosis,
     error,
   );
+}
+
+/**
+ * EKS names its Pod Identity agent in a variable that the SDK reads. On a new node, a pod can start before the agent
+ * responds. The SDK reports that with the same error as a missing role.
+ */
+function diagnoseName(name: string): Diagnosis | undefined {
+  const hasAgent = process.env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] !== undefined;
+  return name === "CredentialsProviderError" && hasAgent ? CREDENTIALS_AGENT : DIAGNOSIS_BY_NAME[name];
 }
 
 function diagnoseStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {

@@ -1,5 +1,5 @@
 import { S3ServiceException } from "@aws-sdk/client-s3";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { StoreError, type StoreFault } from "../../../../../../operator/backup/store/object-store.ts";
 import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
 
@@ -29,7 +29,7 @@ const cases: readonly (readonly [what: string, Error, StoreFault])[] = [
   ["a 404 with an unknown error code", serviceError("Whatever", 404), "Invalid"],
   ["an unknown user", serviceError("XAdminUserNotFound", 404), "AccessDenied"],
   ["a failed precondition", serviceError("PreconditionFailed", 412), "AlreadyExists"],
-  ["concurrent conditional writes", serviceError("ConditionalRequestConflict", 409), "AlreadyExists"],
+  ["concurrent conditional writes", serviceError("ConditionalRequestConflict", 409), "Unavailable"],
   ["throttling", serviceError("SlowDown", 503), "Unavailable"],
   ["too many requests", serviceError("TooMany", 429), "Unavailable"],
   ["an internal server error", serviceError("Whatever", 500), "Unavailable"],
@@ -75,6 +75,16 @@ test("the message includes the server's error and a remedy", () => {
     "message",
     "bucket b at http://s3:9000: reading k failed (NotFound); correct the key, or use another backup",
   );
+});
+
+test("missing credentials are retried in a pod that gets them from an agent", () => {
+  vi.stubEnv("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1/v1/credentials");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const error = Object.assign(new Error("Could not load credentials"), { name: "CredentialsProviderError" });
+  expect(s3StoreError(error, context)).toMatchObject({
+    fault: "Unavailable",
+    message: expect.stringContaining("Pod Identity agent"),
+  });
 });
 
 test("a programming error is returned unchanged instead of as a store error", () => {
