@@ -36,14 +36,15 @@ export interface RestorePoint {
 export async function resolveTarget(
   segmentStore: SegmentStore,
   catalogs: readonly Catalog[],
-  { time, revision }: Pick<ArchiveTarget, "time" | "revision">,
+  target: ArchiveTarget,
 ): Promise<RestorePoint & { readonly base: Manifest }> {
+  const { time, revision } = target;
   const timeMs = time === undefined ? undefined : Date.parse(time);
   const point =
     timeMs !== undefined
       ? await pointAtTime(segmentStore, catalogs, timeMs)
       : revision === undefined
-        ? newestPoint(catalogs)
+        ? newestPoint(catalogs, target)
         : pointAtRevision(catalogs, revision);
   const base = findBaseBackup(point.catalog, point.revision, timeMs);
   if (base) return { ...point, base };
@@ -144,10 +145,28 @@ function requireOneCluster(catalogs: readonly Catalog[], situation: string, advi
   );
 }
 
-function newestPoint(catalogs: readonly Catalog[]): RestorePoint {
+/** Returns the end of the archive. Throws if the store has held a later revision, whose files must then be missing. */
+function newestPoint(
+  catalogs: readonly Catalog[],
+  { stored = [], clusterID, clusterUID }: ArchiveTarget,
+): RestorePoint {
   requireOneCluster(catalogs, "have an archive", "name a time, or set fromArchive.clusterUID");
   const catalog = must(latestCatalog(catalogs), "a cluster without an archive is rejected earlier");
-  return { catalog, revision: newestRevision(catalog) };
+  const [revision, { clusterId }] = [newestRevision(catalog), catalog.timeline];
+  const isChosen = (clusterID ?? clusterUID) !== undefined;
+  const isArchived = (id: string): boolean => catalogs.some(({ timeline }) => timeline.clusterId === id);
+  const missing = stored.find((other) =>
+    other.clusterID === clusterId
+      ? other.revision > revision
+      : other.isCurrent && !isChosen && !isArchived(other.clusterID),
+  );
+  if (!missing) return { catalog, revision };
+  throw new JobError(
+    "TargetNotCovered",
+    `the archive ends at revision ${String(revision)} of cluster ID ${clusterId}, but ${missing.source} has recorded ` +
+      `revision ${String(missing.revision)} of cluster ID ${missing.clusterID}, so the store lacks its newest files: ` +
+      `bring them back, or restore revision ${String(revision)} and lose the later writes`,
+  );
 }
 
 /**

@@ -36,7 +36,8 @@ export async function deleteBackupJob(
   dependencies: ControllerDependencies,
   backup: EtcdBackup,
   purpose: BackupJobPurpose,
+  propagation: "Foreground" | "Background" = "Foreground",
 ): Promise<void> {
   const job = findBackupJob(dependencies, backup, purpose);
-  if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
+  if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation });
 }

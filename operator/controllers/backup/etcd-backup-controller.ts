@@ -3,6 +3,7 @@ import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
+import { archiveTarget } from "../../plan/backup/archive-target.ts";
 import { pendingRecordAnnotation } from "../../plan/backup/backup-record.ts";
 import {
   failedStatus,
@@ -14,6 +15,7 @@ import {
 } from "../../plan/backup/backup-status.ts";
 import { backupStep, type BackupStep } from "../../plan/backup/backup-step.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
+import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
@@ -75,6 +77,9 @@ export class EtcdBackupController {
       case "DeleteJob":
         await deleteBackupJob(this.#dependencies, backup, "upload");
         return undefined;
+      case "AbandonJob":
+        await deleteBackupJob(this.#dependencies, backup, "upload", "Background");
+        return undefined;
       case "Repeat":
         await this.#writeStatus(backup, lostStatus(backup, step.message, nowMs));
         return undefined;
@@ -124,7 +129,15 @@ export class EtcdBackupController {
       claim,
     }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
   ): Promise<WorkResult | undefined> {
-    const { name, uid: backupUid } = backup.metadata;
+    const { name, namespace, uid: backupUid } = backup.metadata;
+    const { schedules, backups } = this.#dependencies.informers;
+    const isInNamespace = ({ metadata }: EtcdBackup | EtcdBackupSchedule): boolean => metadata.namespace === namespace;
+    const fromArchive =
+      backup.spec.fromArchive &&
+      archiveTarget(backup, {
+        schedules: schedules.list().filter(isInNamespace),
+        backups: backups.list().filter(isInNamespace),
+      });
     try {
       const endpoint = endpoints.join(",");
       const task = {
@@ -137,7 +150,7 @@ export class EtcdBackupController {
         clusterId,
         allowWithoutQuorum,
         ...(claim !== undefined && { claim }),
-        ...(backup.spec.fromArchive && { fromArchive: backup.spec.fromArchive }),
+        ...(fromArchive && { fromArchive }),
       } as const;
       await createBackupJob(this.#dependencies, backup, task);
     } catch (error) {

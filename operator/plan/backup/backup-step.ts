@@ -23,6 +23,8 @@ export interface BackupObservation {
    */
   readonly isStoreOnVolume?: boolean;
   readonly upload: JobOutcome;
+  /** Whether a pod of the upload Job has long been due to stop, as on a dead node. Kubernetes then starts no other. */
+  readonly isStranded?: boolean;
 }
 
 /** The next action for an EtcdBackup. Every step is safe to repeat, even after a crash at any point. */
@@ -43,6 +45,8 @@ export type BackupStep =
   | { readonly kind: "Follow"; readonly problem?: JobProblem }
   /** Delete the Job. If it succeeded but its result can no longer be read, the next Job reports the result again. */
   | { readonly kind: "DeleteJob" }
+  /** Delete the Job without waiting for its pod. The Job then counts as lost, and is created again. */
+  | { readonly kind: "AbandonJob" }
   | { readonly kind: "Repeat"; readonly message: string }
   /** The object is a copy of a finished backup. Give it the original's status. */
   | { readonly kind: "Recognize"; readonly status: EtcdBackupStatus }
@@ -77,6 +81,8 @@ export function backupStep(observation: BackupObservation): BackupStep {
     case "Terminating":
       return { kind: "None" };
     case "Running":
+      // A pod that may still run must remain the only one on a member's volume.
+      if (observation.isStranded && backup.spec.fromVolume !== true) return { kind: "AbandonJob" };
       return { kind: "Follow", ...(upload.problem && { problem: upload.problem }) };
     case "Succeeded": {
       const { result } = upload;

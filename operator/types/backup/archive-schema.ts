@@ -116,7 +116,18 @@ export const FROM_ARCHIVE = {
 } as const satisfies Schema;
 
 export type ArchiveStatus = FromSchema<typeof ARCHIVE_STATUS>;
-export type ArchiveTarget = FromSchema<typeof FROM_ARCHIVE>;
+/** A revision that the store has held, according to an object in Kubernetes. */
+export interface StoredRevision {
+  readonly clusterID: string;
+  readonly revision: number;
+  /** The kind and the name of that object. */
+  readonly source: string;
+  /** Whether a schedule archives this cluster ID now. An in-place restore or a recovery changes the ID. */
+  readonly isCurrent?: boolean;
+}
+
+/** `spec.fromArchive` as a Job gets it. The newest revision must not be below one of `stored`. */
+export type ArchiveTarget = FromSchema<typeof FROM_ARCHIVE> & { readonly stored?: readonly StoredRevision[] };
 
 /** The state that an archiver serves at `/state`. */
 export interface ArchiverState {

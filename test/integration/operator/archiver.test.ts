@@ -43,6 +43,17 @@ test("a store outage loses no revisions, but a compaction while the archiver is 
   await expect(cluster.backUp({ revision: newest + 1 })).rejects.toThrow(`is revision ${newest}`);
   expect((await cluster.backUp({ revision: duringOutage })).revision).toBe(duringOutage);
   expect((await cluster.backUp({})).revision).toBe(newest);
+  const recorded = { clusterID: archiver.state().archive.clusterID, revision: newest, source: "EtcdBackupSchedule h" };
+  expect((await cluster.backUp({ stored: [recorded, { ...recorded, clusterID: "old" }] })).revision).toBe(newest);
+  await expect(cluster.backUp({ stored: [{ ...recorded, revision: newest + 156 }] })).rejects.toMatchObject({
+    code: "TargetNotCovered",
+    message: expect.stringMatching(
+      `ends at revision ${newest} .* EtcdBackupSchedule h has recorded revision ${newest + 156} `,
+    ),
+  });
+  const afterRestore = { stored: [{ ...recorded, clusterID: "new", isCurrent: true }] };
+  await expect(cluster.backUp(afterRestore)).rejects.toThrow("of cluster ID new");
+  expect((await cluster.backUp({ ...afterRestore, clusterID: recorded.clusterID })).revision).toBe(newest);
   expect((await findLatestBackup(cluster.store, { namespace: "ns", cluster: "x" }, () => {})).manifest.revision).toBe(
     resumed,
   );

@@ -103,6 +103,22 @@ test("a backup from the archive needs no cluster, and never counts as the cluste
 
 const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T11:00:00.000Z", revision: 9 };
 
+test("a rebuild of the newest revision learns how far the archive of a suspended schedule has reached", async () => {
+  await createArchivingSchedule();
+  await reportArchiveState({}, { backupReason: "NoBackup", backupCause: "a start" });
+  await reportArchiveState({ ...WINDOW, revision: 9_000_000 });
+  simulation.objects.patch("schedules", "h", { spec: { suspend: true } });
+  await simulation.settle();
+  simulation.objects.create("backups", etcdBackup({ fromArchive: {} }));
+  await simulation.settle();
+  const { clusterID } = simulation.cluster().status;
+  const stored = [{ clusterID, revision: 9_000_000, source: "EtcdBackupSchedule h", isCurrent: true }];
+  const { command } = simulation.objects.get("jobs", "b-upload").spec.template.spec.containers[0];
+  expect(command.find((flag) => flag.startsWith("--from-archive="))).toBe(
+    `--from-archive=${JSON.stringify({ stored })}`,
+  );
+});
+
 test("a gap in the archive sets Archiving to False, raises one event, and triggers a backup even right after the initial backup", async () => {
   const events = collectEvents(simulation);
   await createArchivingSchedule();

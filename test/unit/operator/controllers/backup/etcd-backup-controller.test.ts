@@ -480,3 +480,21 @@ describe("crashes, API errors and name collisions", () => {
     expect(isBackupDeleted()).toBe(true);
   });
 });
+
+test("a Job whose pod is stranded on a dead node is created again", async () => {
+  await createClusterAndStore();
+  await createBackup();
+  await reconcileUntilSettled();
+  const jobUid = () => fixture.get("jobs", "b-upload").metadata.uid;
+  const firstUid = jobUid();
+  const pod = await fixture.addJobPod("b-upload", { running: {} }, { phase: "Running" });
+  // No kubelet confirms the eviction.
+  await fixture.patch("pods", pod, { metadata: { finalizers: ["dead-node"] } });
+  await fixture.delete("pods", pod);
+  await reconcileUntilSettled();
+  expect(jobUid()).toBe(firstUid);
+  fixture.harness.clock.advance(61_000);
+  await reconcileUntilSettled();
+  expect(jobUid()).not.toBe(firstUid);
+  expect(status()["phase"]).not.toBe("Failed");
+});
