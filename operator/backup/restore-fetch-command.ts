@@ -1,4 +1,5 @@
 import type { ValueFilesMode } from "../../server/base/value-files-mode.ts";
+import { REVISION_BUMP } from "../types/restore/restored-marker.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import { prepareReplacement } from "./restore/prepare-replacement.ts";
 import { restoreFetch } from "./restore/restore-fetch.ts";
@@ -26,6 +27,7 @@ export interface RestoreFetchFlags extends StoreFlags {
   readonly replace?: boolean;
   /** For an in-place restore, the highest revision that the operator has observed in the cluster. */
   readonly highestObservedRevision?: number;
+  readonly bumpRevision?: boolean;
   readonly valueFiles?: ValueFilesMode;
 }
 
@@ -43,7 +45,7 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
     const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, valueFiles, dependencies };
     const outcome = await (flags.replace === true
       ? prepareReplacement(options, flags.highestObservedRevision)
-      : restoreFetch(options));
+      : restoreFetch({ ...options, minRevisionBump: flags.bumpRevision ? REVISION_BUMP : 0 }));
     if (outcome.kind === "Owned") {
       dependencies.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);
       return { ok: true, command: "restore-fetch", outcome: "Owned" };

@@ -22,6 +22,7 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
     .requiredOption("--peer-host-suffix <suffix>", "suffix that follows the pod name in a member's host name")
     .option("--sha256 <hex>", "expected SHA-256 checksum of the snapshot")
     .option("--replace", "restore next to the existing data; a later permit activates the restored data")
+    .option("--bump-revision", "start far above the snapshot's revision, as --replace does")
     .option("--pod <name>", "name of this pod (default: POD_NAME)")
     .option("--peer-port <port>", "port of the member's peer URL", "2380")
     .action(async (flags: ParsedFlags) => {

@@ -33,6 +33,7 @@ interface Flags extends ChangeFlags {
   readonly into?: string;
   readonly inPlace?: true;
   readonly size?: string;
+  readonly bumpRevision?: true;
 }
 
 /** Registers `kubectl kvorum restore CLUSTER`. */
@@ -62,6 +63,10 @@ export function addRestore(program: Command, open: OpenSession): void {
     .option("--source-cluster-id <hex>", "with --to, the cluster ID, if the cluster has had several")
     .option("--into <name>", `the name of the new cluster (default: CLUSTER${RESTORED_SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
+    .option(
+      "--bump-revision",
+      "make the original's clients list again when they use the new cluster; --in-place always does",
+    )
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
   addChangeFlags(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
 }
@@ -79,6 +84,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
         template: restoreTemplate(original && forThisNamespace(session, original), backup, flags.size),
+        ...(flags.bumpRevision && { bumpRevision: true }),
       };
   const metadata = session.key(timestampedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };

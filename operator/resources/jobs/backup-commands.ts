@@ -90,10 +90,10 @@ export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): rea
  * The command runs in the members' image, which may be an older release, so it must not use newer flags than these.
  */
 export function restoreCommand(
-  cluster: Pick<EtcdCluster, "metadata" | "status">,
+  cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">,
   { key }: StoredSnapshot,
 ): readonly string[] {
-  const { metadata, status } = cluster;
+  const { metadata, spec, status } = cluster;
   const seed = podName(metadata.name, 0);
   return [
     OPERATOR_BINARY,
@@ -103,6 +103,8 @@ export function restoreCommand(
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
     ...(status?.restoring ? ["--replace"] : []),
+    // An older image refuses this flag, which is better than a restore without the bump.
+    ...(!status?.restoring && spec.bootstrap?.restore?.bumpRevision ? ["--bump-revision"] : []),
     // Earlier releases ran this command in every member's pod. Their images compare these two flags to identify the
     // seed.
     `--seed-pod=${seed}`,

@@ -2,6 +2,7 @@ import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../types/names.ts";
+import type { SeedSnapshot } from "../../types/restore/seed-snapshot.ts";
 import type { StoredSnapshot } from "../jobs/backup-commands.ts";
 import type { Labels } from "../kubernetes-objects.ts";
 
@@ -20,7 +21,7 @@ export interface RestoredCluster {
     readonly labels: Labels;
     readonly annotations: Labels;
   };
-  readonly spec: EtcdClusterTemplate & { readonly bootstrap: { readonly restore: ResolvedSnapshot } };
+  readonly spec: EtcdClusterTemplate & { readonly bootstrap: { readonly restore: SeedSnapshot } };
 }
 
 /**
@@ -41,7 +42,14 @@ export function restoredCluster({ metadata, spec }: EtcdRestore, snapshot: Resol
     },
     spec: {
       ...spec.template,
-      bootstrap: { restore: { storeRef: { name: storeRef.name }, key, ...(sha256 !== undefined && { sha256 }) } },
+      bootstrap: {
+        restore: {
+          storeRef: { name: storeRef.name },
+          key,
+          ...(sha256 !== undefined && { sha256 }),
+          ...(spec.bumpRevision && { bumpRevision: true }),
+        },
+      },
     },
   };
 }

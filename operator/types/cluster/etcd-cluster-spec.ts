@@ -78,6 +78,11 @@ const BOOTSTRAP = {
           minLength: 1,
           maxLength: 1024,
         },
+        bumpRevision: {
+          type: "boolean",
+          description:
+            "Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again.",
+        },
         sha256: {
           type: "string",
           description: "The expected SHA-256 checksum of the snapshot. Not checked if unset.",

@@ -86,6 +86,11 @@ export const ETCD_RESTORE_SPEC = {
         "Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.",
       default: false,
     },
+    bumpRevision: {
+      type: "boolean",
+      description:
+        "Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again. A restore in place always does this.",
+    },
     template: {
       ...ETCD_CLUSTER_TEMPLATE,
       description:
@@ -95,7 +100,7 @@ export const ETCD_RESTORE_SPEC = {
   },
   "x-kubernetes-validations": [
     {
-      rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace",
+      rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace && (has(self.bumpRevision) && self.bumpRevision) == (has(oldSelf.bumpRevision) && oldSelf.bumpRevision)",
       message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created",
     },
   ],

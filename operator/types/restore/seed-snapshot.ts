@@ -5,6 +5,7 @@ export interface SeedSnapshot {
   readonly storeRef: { readonly name: string };
   readonly key: string;
   readonly sha256?: string;
+  readonly bumpRevision?: boolean;
 }
 
 /**

@@ -40,6 +40,11 @@ test("a restore Job fetches the snapshot from the store, and then builds the fir
   ]);
 });
 
+test.each([true, false])("a new cluster's restore follows bumpRevision: %s", (bumpRevision) => {
+  const { containers } = podOf({ bootstrap: { restore: { storeRef: { name: "s3" }, key: "k", bumpRevision } } });
+  expect(containers[0].command.includes("--bump-revision")).toBe(bumpRevision);
+});
+
 test("the Job fills the first member's claim, which matches the StatefulSet's claim template", () => {
   expect(podOf().volumes).toContainEqual({ name: "data", persistentVolumeClaim: { claimName: "data-x-0" } });
   const cluster = etcdCluster({ storage: { size: "3Gi", storageClassName: "fast" } });

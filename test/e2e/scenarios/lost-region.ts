@@ -1,0 +1,36 @@
+import { waitUntil } from "../../support/time/wait-until.ts";
+import { manualPages } from "../../support/docs/manual.ts";
+import { checkPluginSucceeds, etcdctlAsRoot } from "../harness/run-plugin.ts";
+import type { Scenario } from "../harness/scenario.ts";
+
+export const scenario: Scenario = {
+  title: "after the loss of a cluster and its objects, the manual's restore makes old clients list again",
+  needsS3: true,
+  run: async (test) => {
+    const cluster = await test.createCluster("example", { replicas: 1, deletionPolicy: "Delete" });
+    await cluster.waitUntilSettled(1);
+    const schedule = { clusterRef: { name: "example" }, storeRef: { name: "s3" }, schedule: "@yearly" };
+    await test.applyKvorum("EtcdBackupSchedule", "h", { ...schedule, archive: { period: "2s" } });
+    await test.kubectl("wait", "etcdbackupschedule/h", "--for=condition=Archiving", "--timeout=110s");
+    const { key, value, revision } = cluster.observer.writer.writes.at(-1);
+    await test.checkInvariants(cluster);
+    const archived = async () => (await test.objects.custom("etcdbackupschedules", "h")).status.archive.revision;
+    await waitUntil("the write is archived", async () => (await archived()) >= revision || undefined, {
+      timeoutMs: 180_000,
+      everyMs: 1000,
+    });
+    await test.kubectl("delete", "etcdbackupschedule/h", "--cascade=orphan");
+    await test.kubectl("delete", "etcdcluster/example", "deployment/h-archiver", "--ignore-not-found");
+    await test.kubectl("wait", "pvc", "--all", "--for=delete", "--timeout=110s");
+
+    const [{ text }] = manualPages().find(({ path }) => path === "docs/operator/lost-region.md").blocks;
+    await checkPluginSucceeds(test, text.split(" ").slice(2), /example is restored, from revision 100000\d{4} on/);
+    const read = await etcdctlAsRoot(test, "example", "get", key, "--print-value-only");
+    test.check(read.stdout.trim() === value, `the restored cluster has the archived write${read.text}`);
+    const watch = await etcdctlAsRoot(test, "example", "watch", key, `--rev=${revision}`);
+    test.check(
+      watch.text.includes("compacted"),
+      `a watch from a revision of the lost cluster must list again${watch.text}`,
+    );
+  },
+};
