@@ -2,6 +2,7 @@ import { parse } from "yaml";
 import {
   addedWorkers,
   deleteWorker,
+  drain,
   kubectl,
   reconnect,
   startWorkers,
@@ -31,6 +32,8 @@ export async function reviveWorkers(): Promise<void> {
 
 /** Leaves the Kubernetes with one node, which runs the operator. */
 export async function removeWorkers(operator: OperatorDeployment): Promise<void> {
+  // A pod on a deleted Node would linger for a minute.
+  await Promise.all(addedWorkers().map(drain));
   for (const worker of addedWorkers()) await deleteWorker(worker);
   await operator.reschedule();
 }
