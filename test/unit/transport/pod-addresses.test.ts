@@ -1,15 +1,20 @@
 import dns from "node:dns";
+import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
+import { clientTls } from "../../../server/host/tls/tls-files.ts";
+import { PeerClient } from "../../../server/transport/peer-client.ts";
 import {
   fixedLookup,
   MAX_ADDRESS_AGE_MS,
   PodAddresses,
   sourceAddress,
 } from "../../../server/transport/pod-addresses.ts";
-import { N1, N2, N3, TestMember, waitUntilConnected } from "../../support/network/peer-member.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "../../support/network/peer-member.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
+import { TestCA } from "../../support/tls/certificates.ts";
 
 const SUFFIX = "x-peers.pods.test";
 const hostOf = (id: NodeId): string => `x-${id.toString(16)}.${SUFFIX}`;
@@ -77,6 +82,26 @@ test.each([
   introduce(peer, member);
   introduce(member, peer);
   await waitUntilConnected(member, peer);
+});
+
+test("TLS verifies the host name at a learned address, and an address with another name's certificate is forgotten", async () => {
+  useDns({});
+  const ca = await TestCA.make(tempFolder(), "peers");
+  const files = await ca.issue("peer", [hostOf(N2)]);
+  const tls = clientTls({ ...files, trustedCaFile: ca.caFile }, silentLogger);
+  const server = { cert: readFileSync(files.certFile), key: readFileSync(files.keyFile) };
+  const { port } = await TestMember.start(N2, { host: "127.0.0.12", tls: { server, client: tls } });
+  const podAddresses = new PodAddresses(SUFFIX, nodeClock);
+  const client = new PeerClient({ tls, podAddresses, clock: nodeClock, dialTimeoutMs: 60_000 });
+  onTestFinished(() => client.close());
+  const call = (id: NodeId): ReturnType<PeerClient["call"]> => {
+    const url = `https://${hostOf(id)}:${String(port)}`;
+    podAddresses.learn([url], "127.0.0.12");
+    return client.call({ method: "GET", url, path: "/raft/probing", headers: {}, timeoutMs: 60_000 });
+  };
+  expect((await call(N2)).status).toBe(200);
+  await expect(call(N3)).rejects.toThrow(hostOf(N3));
+  expect([podAddresses.addressOf(hostOf(N2)), podAddresses.addressOf(hostOf(N3))]).toEqual(["127.0.0.12", undefined]);
 });
 
 test("only a valid address of one of the cluster's pods is learned, and only for a limited time", () => {
