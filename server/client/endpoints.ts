@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
-import { Client as Channel, connectivityState, credentials } from "@grpc/grpc-js";
+import { connectivityState, credentials, type Client as Channel } from "@grpc/grpc-js";
 import { channelCredentials, type ClientTls, type ClientTlsFiles } from "./client-tls.ts";
+import { redialingClient } from "./redialing-channel.ts";
 
 export type { ClientTls } from "./client-tls.ts";
 
@@ -65,11 +66,11 @@ export class Endpoints {
         ignoresProxy || LOOPBACK.test(parseHost(target))
           ? { ...commonOptions, "grpc.enable_http_proxy": 0 }
           : commonOptions;
-      if (!isSecure) return new Channel(target, credentials.createInsecure(), channelOptions);
+      if (!isSecure) return redialingClient(target, credentials.createInsecure(), channelOptions);
       const name = tls?.serverName ?? parseHost(target);
       const sniName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
       const options = { ...channelOptions, "grpc.ssl_target_name_override": sniName };
-      return new Channel(target, channelCredentials(tls ?? {}, name), options);
+      return redialingClient(target, channelCredentials(tls ?? {}, name), options);
     });
   }
 

@@ -25,7 +25,13 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{string(endpoints)}, TLS: tls})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{string(endpoints)},
+		TLS:       tls,
+		// Without keepalives, calls and watches hang for about 15 minutes if the member's node loses power.
+		DialKeepAliveTime:    10 * time.Second,
+		DialKeepAliveTimeout: 5 * time.Second,
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

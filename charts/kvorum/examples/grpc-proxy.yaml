@@ -36,6 +36,8 @@ spec:
             - --key-file=/etc/proxy/tls.key
             - --trusted-ca-file=/etc/etcd/ca.crt
             - --endpoints=$(ENDPOINTS)
+            - --dial-keepalive-time=10s
+            - --dial-keepalive-timeout=5s
             - --cacert=/etc/etcd/ca.crt
             - --cert=/etc/etcd/tls.crt
             - --key=/etc/etcd/tls.key

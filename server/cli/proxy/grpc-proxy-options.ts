@@ -21,9 +21,9 @@ const UPSTREAM_OPTIONS: readonly Option[] = [
   durationOption("endpoints-auto-sync-interval", "0", "0s", "etcd endpoints auto sync interval (disabled by default)"),
   durationOption(
     "dial-keepalive-time",
-    "0",
-    "0s",
-    "keepalive time for client(grpc-proxy) connections (default 0, disable).",
+    "10s",
+    "10s",
+    "keepalive time for client(grpc-proxy) connections (0 to disable).",
   ),
   durationOption(
     "dial-keepalive-timeout",

@@ -9,6 +9,10 @@ import { RemotePicker, type Remote } from "./remote-picker.ts";
 
 /** The retry delay to use if the configured one is 0 (etcd's tcpproxy). */
 const DEFAULT_RETRY_DELAY_MS = 5 * 60 * 1000;
+/** How long a member may take to accept a connection. The kernel would try a dead node for two minutes. */
+export const DIAL_TIMEOUT_MS = 10_000;
+/** The TCP keepalive time of a connection to a member, for clients that send no pings of their own. */
+const KEEPALIVE_MS = 15_000;
 
 /** The configuration and dependencies of a TCP gateway. */
 export interface TcpGatewayOptions {
@@ -81,7 +85,7 @@ export class TcpGateway {
   async #connect(): Promise<Socket | undefined> {
     for (let remote = this.#picker.pick(); remote !== undefined; remote = this.#picker.pick()) {
       try {
-        return await dial(remote);
+        return await dial(remote, this.#options.clock);
       } catch (error) {
         this.#picker.deactivate(remote);
         this.#options.logger.warn("deactivated endpoint", this.#logFields(remote, error));
@@ -93,7 +97,7 @@ export class TcpGateway {
   async #tryReactivate(remote: Remote): Promise<void> {
     const { logger } = this.#options;
     try {
-      (await dial(remote)).destroy();
+      (await dial(remote, this.#options.clock)).destroy();
       this.#picker.activate(remote);
       logger.info("activated", { address: addressOf(remote) });
     } catch (error) {
@@ -112,11 +116,14 @@ export function addressOf({ host, port }: Remote): string {
   return `${host.includes(":") ? `[${host}]` : host}:${String(port)}`;
 }
 
-function dial({ host, port }: Remote): Promise<Socket> {
+function dial({ host, port }: Remote, clock: Clock): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
-    socket.once("error", reject);
+    const timer = clock.after(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("the connection attempt timed out")));
+    socket.once("error", reject).once("close", () => timer.cancel());
     socket.once("connect", () => {
+      timer.cancel();
+      socket.setKeepAlive(true, KEEPALIVE_MS);
       socket.off("error", reject);
       resolve(socket);
     });

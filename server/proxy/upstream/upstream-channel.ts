@@ -1,12 +1,13 @@
 import { isIP } from "node:net";
 import { checkServerIdentity } from "node:tls";
 import {
-  Client as GrpcClient,
   connectivityState,
   credentials,
   type ChannelCredentials,
   type ChannelOptions,
+  type Client as GrpcClient,
 } from "@grpc/grpc-js";
+import { redialingClient } from "../../client/redialing-channel.ts";
 
 /** The TLS settings for connections to the cluster. Certificates and the key are in PEM format. */
 export interface UpstreamTls {
@@ -45,12 +46,12 @@ export class UpstreamChannel {
     const target = targetOf(endpoint);
     const options = channelOptions(settings);
     if (!isEncrypted(endpoint, settings.tls)) {
-      this.grpc = new GrpcClient(target, credentials.createInsecure(), options);
+      this.grpc = redialingClient(target, credentials.createInsecure(), options);
       return;
     }
     const name = hostOf(target);
     const serverName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
-    this.grpc = new GrpcClient(target, tlsCredentials(settings.tls ?? {}, name), {
+    this.grpc = redialingClient(target, tlsCredentials(settings.tls ?? {}, name), {
       ...options,
       "grpc.ssl_target_name_override": serverName,
     });

@@ -6,6 +6,9 @@ import { runToExit } from "./running-proxy.ts";
 const GATEWAY = ["gateway", "start"] as const;
 const PROXY = ["grpc-proxy", "start"] as const;
 
+/** Adapts etcd's usage text, because Kvorum's proxy sends keepalive pings by default. */
+const withPings = (text: string): string => text.replace("(default 0, disable).", "(0 to disable). (default 10s)");
+
 test.each([
   [["gateway"]],
   [["gateway", "--help"]],
@@ -31,7 +34,8 @@ test.each([
   [[...PROXY, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"]],
   [[...PROXY, "--tls-min-version=TLS1.3", "--listen-cipher-suites=TLS_AES_128_GCM_SHA256"]],
 ])("%j exits with the same status and output as etcd", (args) => {
-  expect(runToExit("kvorum", ...args)).toEqual(runToExit("etcd", ...args));
+  const { stdout, stderr, ...expected } = runToExit("etcd", ...args);
+  expect(runToExit("kvorum", ...args)).toEqual({ ...expected, stdout: withPings(stdout), stderr: withPings(stderr) });
 });
 
 test("the proxy refuses to start if its client certificate has a common name, because every client would act as that user", async () => {

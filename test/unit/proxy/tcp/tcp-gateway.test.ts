@@ -1,9 +1,10 @@
+import dns from "node:dns";
 import { connect, createServer, type AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import type { Remote } from "../../../../server/proxy/tcp/remote-picker.ts";
-import { TcpGateway } from "../../../../server/proxy/tcp/tcp-gateway.ts";
+import { DIAL_TIMEOUT_MS, TcpGateway } from "../../../../server/proxy/tcp/tcp-gateway.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { recordingGuard } from "../../../support/harness/strict-guard.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
@@ -101,4 +102,19 @@ test("an internal error while serving one client disconnects only that client", 
   isBroken = false;
   expect(await send(port, "2")).toBe("a heard 2");
   expect(bugs).toEqual([new Error("a bug")]);
+});
+
+test("a member that neither accepts nor refuses a connection is skipped after the dial timeout", async () => {
+  const member = await startMember("b");
+  const { port, clock } = await startGateway([
+    { ...member, host: "silent.test" },
+    { ...member, priority: 1 },
+  ]);
+  // A lookup that never ends leaves the socket connecting, as a dead node does.
+  const lookup = vi.spyOn(dns, "lookup").mockImplementation(() => undefined);
+  onTestFinished(() => lookup.mockRestore());
+  const response = send(port, "hello");
+  await waitUntil("the gateway dials", () => lookup.mock.calls.length > 0 || undefined);
+  clock.advance(DIAL_TIMEOUT_MS);
+  expect(await response).toBe("b heard hello");
 });
