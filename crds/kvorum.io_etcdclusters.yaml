@@ -876,6 +876,9 @@ spec:
                         type: object
                         required:
                           - topologyKey
+                        x-kubernetes-validations:
+                          - rule: "!has(self.minDomains) || self.whenUnsatisfiable == 'DoNotSchedule'"
+                            message: "minDomains requires whenUnsatisfiable: DoNotSchedule"
                         properties:
                           topologyKey:
                             type: string
@@ -896,6 +899,18 @@ spec:
                               - ScheduleAnyway
                               - DoNotSchedule
                             default: ScheduleAnyway
+                          nodeTaintsPolicy:
+                            type: string
+                            description: Honor leaves out the nodes whose taints the members do not tolerate, so that a lost zone does not keep a new member pending. If unset, Kubernetes counts all nodes.
+                            enum:
+                              - Honor
+                              - Ignore
+                          minDomains:
+                            type: integer
+                            format: int32
+                            description: While there are fewer domains than this, a domain gets at most maxSkew members, and the others stay pending. Requires DoNotSchedule.
+                            minimum: 1
+                            maximum: 7
                     nodeSelector:
                       type: object
                       description: Labels that a node must have.
@@ -1359,11 +1374,14 @@ spec:
                       default: Auto
                     unhealthyPodEvictionPolicy:
                       type: string
-                      description: Whether a pod that is not ready may be evicted even if the budget allows no disruption.
+                      description: Whether a pod that is not ready may be evicted even if the budget allows no disruption. protectSurvivors takes precedence.
                       enum:
                         - AlwaysAllow
                         - IfHealthyBudget
                       default: AlwaysAllow
+                    protectSurvivors:
+                      type: boolean
+                      description: Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum. If unset, status.protectSurvivors decides, which is true for a new cluster.
                 service:
                   type: object
                   description: The Service NAME-client, which routes clients to the members that are serving.
@@ -2381,6 +2399,9 @@ spec:
                       type: string
                       maxLength: 4096
                       description: "The client URLs outside the Kubernetes cluster: the load balancer's address, or the members' nodes with the node port. Absent if spec.service.type is ClusterIP or no address is assigned yet."
+                protectSurvivors:
+                  type: boolean
+                  description: The value of spec.disruption.protectSurvivors if that is unset. It is decided at creation.
                 restricted:
                   type: boolean
                   description: Whether the operator maintains a NetworkPolicy for the members, unless spec.access.networkPolicy is None.

@@ -73,7 +73,10 @@ podSecurityContext: {}
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
+# With leader election, the pods leave a node that is not ready or unreachable after 15 s, unless you tolerate those
+# taints here.
 tolerations: []
+# Several replicas prefer separate nodes, unless you set podAntiAffinity here.
 affinity: {}
 priorityClassName: ""
 

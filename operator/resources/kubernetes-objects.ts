@@ -196,6 +196,8 @@ export interface TopologySpread {
   readonly topologyKey: string;
   readonly maxSkew: number;
   readonly whenUnsatisfiable: "ScheduleAnyway" | "DoNotSchedule";
+  readonly nodeTaintsPolicy?: "Honor" | "Ignore";
+  readonly minDomains?: number;
   readonly labelSelector: LabelSelector;
 }
 

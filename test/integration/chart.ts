@@ -102,6 +102,11 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
     ["nodeSelector.disk=ssd,priorityClassName=system-cluster-critical,tolerations[0].operator=Exists"],
     /disk: ssd\n/,
   ],
+  ["a pod that leaves a dead node", ["replicas=1"], /unreachable\s+operator: Exists\s+tolerationSeconds: 15\n/],
+  ["a pod that stays without leader election", ["leaderElection=false"], /^(?![^]*tolerationSeconds: 15)/],
+  ["a user's toleration of all taints", ["tolerations[0].operator=Exists"], /^(?![^]*tolerationSeconds: 15)/],
+  ["two replicas on separate nodes", ["replicas=2"], /topologyKey: kubernetes.io.hostname\s+weight: 100\n/],
+  ["a pod that does not pin its node", ["podAnnotations.team=a"], /safe-to-evict-local-volumes: tmp\n\s+team: a\n/],
 ];
 
 /** Invalid values, each with the name that the error must mention. */

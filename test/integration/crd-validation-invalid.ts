@@ -197,6 +197,11 @@ const CLUSTERS: readonly InvalidRow[] = [
     'supported values: "Preferred", "Required", "None"',
   ),
   row(
+    "minDomains in a topology spread that is only a preference",
+    cluster({ scheduling: { topologySpread: [{ topologyKey: "rack", minDomains: 3 }] } }),
+    "minDomains requires whenUnsatisfiable: DoNotSchedule",
+  ),
+  row(
     "a topology spread without a key",
     cluster({ scheduling: { topologySpread: [{ maxSkew: 1 }] } }),
     "topologyKey: Required value",

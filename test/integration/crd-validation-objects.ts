@@ -54,11 +54,13 @@ const FULL_SPEC: EtcdClusterSpecInput = {
   resources: { requests: { cpu: 1, memory: "1Gi" }, limits: { memory: "2Gi" } },
   scheduling: {
     podAntiAffinity: "Required",
-    topologySpread: [{ topologyKey: "rack", maxSkew: 2, whenUnsatisfiable: "DoNotSchedule" }],
+    topologySpread: [
+      { topologyKey: "rack", maxSkew: 2, whenUnsatisfiable: "DoNotSchedule", nodeTaintsPolicy: "Honor", minDomains: 2 },
+    ],
     nodeSelector: { disk: "ssd" },
     tolerations: [{ key: "dedicated", operator: "Exists", effect: "NoExecute", tolerationSeconds: 60 }],
   },
-  disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" },
+  disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget", protectSurvivors: true },
 };
 
 const PLATFORM_CLUSTER = etcdCluster({ ...PLATFORM_SETTINGS, serviceAccount: {} }, "platform");

@@ -17,7 +17,9 @@ spec:
       {{- include "kvorum.selector" . | nindent 6 }}
   template:
     metadata:
-      {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podLabels "annotations" .Values.podAnnotations) | nindent 6 }}
+      {{- /* Without this annotation, the emptyDir would keep the cluster autoscaler from removing the node. */}}
+      {{- $annotations := mergeOverwrite (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp") (.Values.podAnnotations | default dict) }}
+      {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podLabels "annotations" $annotations) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "kvorum.serviceAccount" . }}
       terminationGracePeriodSeconds: 40
@@ -104,11 +106,27 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.tolerations }}
+      {{- /* Leave a failed node after 15 s instead of five minutes. That is safe only with leader election, because the old pod may still run. */}}
+      {{- $tolerations := .Values.tolerations | default list }}
+      {{- range $taint := ternary (list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable") (list) (not (not .Values.leaderElection)) }}
+      {{- $isTolerated := false }}
+      {{- range $.Values.tolerations }}
+      {{- $isTolerated = or $isTolerated (and (eq (.key | default $taint) $taint) (eq (.effect | default "NoExecute") "NoExecute")) }}
+      {{- end }}
+      {{- if not $isTolerated }}
+      {{- $tolerations = append $tolerations (dict "key" $taint "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 15) }}
+      {{- end }}
+      {{- end }}
+      {{- with $tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.affinity }}
+      {{- $affinity := deepCopy (.Values.affinity | default dict) }}
+      {{- if and (gt (int .Values.replicas) 1) (not (hasKey $affinity "podAntiAffinity")) }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "kvorum.selector" . | fromYaml)) }}
+      {{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term))) }}
+      {{- end }}
+      {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -6,6 +6,7 @@ import { OPERATOR_BINARY, timelineArguments } from "../jobs/backup-commands.ts";
 import { withCertificate } from "./backup-job.ts";
 import type { Container, Labels, PodTemplate, OwnedObjectMeta } from "../kubernetes-objects.ts";
 import type { Platform } from "../platform.ts";
+import { nodeFailureTolerations } from "../pod/node-failure-tolerations.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
@@ -31,6 +32,9 @@ export interface ArchiverInputs {
   readonly store: EtcdBackupStore;
 }
 
+/** Lets the cluster autoscaler remove the pod's node despite the emptyDir, which holds nothing that must survive. */
+const ANNOTATIONS = { "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "tmp" };
+
 const STATE_PORT_AND_PROBE: Partial<Container> = {
   ports: [{ name: "state", containerPort: PORTS.metrics, protocol: "TCP" }],
   livenessProbe: {
@@ -44,7 +48,8 @@ const STATE_PORT_AND_PROBE: Partial<Container> = {
 /**
  * Builds the Deployment of a schedule's archiver, which continuously uploads a cluster's changes to the backup store.
  * The archiver runs in its own pod, so that neither the members nor the operator get the store's credentials. Two
- * concurrent archivers only write duplicates, so the default rolling update is safe.
+ * concurrent archivers only write duplicates, so the default rolling update is safe. Unlike Recreate, it does not wait
+ * for a pod that stays Terminating on a dead node.
  */
 export function archiverDeployment(inputs: ArchiverInputs, platform: Platform): Deployment {
   const { schedule, cluster, store } = inputs;
@@ -64,7 +69,10 @@ export function archiverDeployment(inputs: ArchiverInputs, platform: Platform): 
       replicas: 1,
       revisionHistoryLimit: 2,
       selector: { matchLabels: archiverSelector(name) },
-      template: { metadata: withPodMetadata({ labels: podLabels }, cluster.spec), spec: podSpec(inputs, platform) },
+      template: {
+        metadata: withPodMetadata({ labels: podLabels, annotations: ANNOTATIONS }, cluster.spec),
+        spec: podSpec(inputs, platform),
+      },
     },
   };
 }
@@ -89,5 +97,6 @@ function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platfor
     platform,
   );
   const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT_AND_PROBE }));
-  return { ...pod, restartPolicy: "Always", terminationGracePeriodSeconds: 30, containers };
+  const tolerations = nodeFailureTolerations(pod.tolerations);
+  return { ...pod, restartPolicy: "Always", terminationGracePeriodSeconds: 30, tolerations, containers };
 }

@@ -89,13 +89,15 @@ function topologySpread(
   cluster: string,
   configured: EtcdClusterSpec["scheduling"]["topologySpread"],
 ): readonly TopologySpread[] {
-  const constraints = configured ?? [
-    { topologyKey: ZONE_LABEL, maxSkew: 1, whenUnsatisfiable: "ScheduleAnyway" as const },
+  const constraints: NonNullable<typeof configured> = configured ?? [
+    { topologyKey: ZONE_LABEL, maxSkew: 1, whenUnsatisfiable: "ScheduleAnyway" },
   ];
-  return constraints.map(({ topologyKey, maxSkew, whenUnsatisfiable }) => ({
+  return constraints.map(({ topologyKey, maxSkew, whenUnsatisfiable, nodeTaintsPolicy, minDomains }) => ({
     topologyKey,
     maxSkew,
     whenUnsatisfiable,
+    ...(nodeTaintsPolicy !== undefined && { nodeTaintsPolicy }),
+    ...(minDomains !== undefined && { minDomains }),
     labelSelector: { matchLabels: memberSelector(cluster) },
   }));
 }

@@ -6,6 +6,15 @@ const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"]
 const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
 
 /**
+ * Keeps Argo CD from deleting a claim. If it tracks objects by the label app.kubernetes.io/instance, it takes a claim
+ * for part of the Application with the cluster's name, and finds no manifest for it.
+ */
+const ARGO_CD_ANNOTATIONS = {
+  "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+  "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+};
+
+/**
  * The settings that the operator records as annotations on a cluster's PersistentVolumeClaims, because the claims
  * outlive every other object.
  */
@@ -62,6 +71,8 @@ export function recordPatch(
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
+    // A value that the claim already has is the user's, for example from spec.inheritedMetadata.
+    ...Object.fromEntries(Object.entries(ARGO_CD_ANNOTATIONS).filter(([key]) => !metadata.annotations?.[key])),
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
     ...(caDigest !== undefined && { [ANNOTATIONS.authorityDigest]: caDigest }),
     ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),

@@ -21,9 +21,20 @@ export function podDisruptionBudget(
     metadata: ownedMetadata(cluster, name),
     spec: {
       minAvailable,
-      // With minAvailable 0, IfHealthyBudget would block the eviction of every unhealthy pod.
-      unhealthyPodEvictionPolicy: minAvailable === 0 ? "AlwaysAllow" : spec.disruption.unhealthyPodEvictionPolicy,
+      unhealthyPodEvictionPolicy: evictionPolicy(cluster, minAvailable),
       selector: { matchLabels: memberSelector(metadata.name) },
     },
   };
+}
+
+/**
+ * Decides whether a pod that is not ready may be evicted while too few are ready. Without a quorum no member is ready,
+ * so AlwaysAllow would let a node upgrade destroy the last local volume.
+ */
+function evictionPolicy({ spec, status }: EtcdCluster, minAvailable: number): "AlwaysAllow" | "IfHealthyBudget" {
+  // With minAvailable 0, IfHealthyBudget would block the eviction of every unhealthy pod.
+  if (minAvailable === 0) return "AlwaysAllow";
+  const { protectSurvivors = status?.protectSurvivors, unhealthyPodEvictionPolicy } = spec.disruption;
+  const hasThreeVoters = minAvailable >= 2;
+  return protectSurvivors && hasThreeVoters ? "IfHealthyBudget" : unhealthyPodEvictionPolicy;
 }

@@ -31,6 +31,12 @@ const TOLERATION = {
 const TOPOLOGY_SPREAD = {
   type: "object",
   required: ["topologyKey"],
+  "x-kubernetes-validations": [
+    {
+      rule: "!has(self.minDomains) || self.whenUnsatisfiable == 'DoNotSchedule'",
+      message: "minDomains requires whenUnsatisfiable: DoNotSchedule",
+    },
+  ],
   properties: {
     topologyKey: {
       type: "string",
@@ -51,6 +57,20 @@ const TOPOLOGY_SPREAD = {
       description: "What to do with a pod that would violate the constraint: schedule it anyway, or leave it pending.",
       enum: ["ScheduleAnyway", "DoNotSchedule"],
       default: "ScheduleAnyway",
+    },
+    nodeTaintsPolicy: {
+      type: "string",
+      description:
+        "Honor leaves out the nodes whose taints the members do not tolerate, so that a lost zone does not keep a new member pending. If unset, Kubernetes counts all nodes.",
+      enum: ["Honor", "Ignore"],
+    },
+    minDomains: {
+      type: "integer",
+      format: "int32",
+      description:
+        "While there are fewer domains than this, a domain gets at most maxSkew members, and the others stay pending. Requires DoNotSchedule.",
+      minimum: 1,
+      maximum: 7,
     },
   },
 } as const satisfies Schema;

@@ -36,9 +36,15 @@ const DISRUPTION = {
     },
     unhealthyPodEvictionPolicy: {
       type: "string",
-      description: "Whether a pod that is not ready may be evicted even if the budget allows no disruption.",
+      description:
+        "Whether a pod that is not ready may be evicted even if the budget allows no disruption. protectSurvivors takes precedence.",
       enum: ["AlwaysAllow", "IfHealthyBudget"],
       default: "AlwaysAllow",
+    },
+    protectSurvivors: {
+      type: "boolean",
+      description:
+        "Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum. If unset, status.protectSurvivors decides, which is true for a new cluster.",
     },
   },
 } as const satisfies Schema;

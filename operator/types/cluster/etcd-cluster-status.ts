@@ -167,6 +167,9 @@ export const ETCD_CLUSTER_STATUS = {
         ),
       },
     },
+    protectSurvivors: flag(
+      "The value of spec.disruption.protectSurvivors if that is unset. It is decided at creation.",
+    ),
     restricted: flag(
       "Whether the operator maintains a NetworkPolicy for the members, unless spec.access.networkPolicy is None.",
     ),

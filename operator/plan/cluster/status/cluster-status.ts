@@ -2,6 +2,7 @@ import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { setCondition, timestamp, type Condition, type ConditionUpdate } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
 import { runbookSuffix } from "../../../types/cluster/runbook.ts";
 import { truncateMessage } from "../../backup/status-message.ts";
@@ -76,6 +77,7 @@ export function clusterStatus(
     ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
     ...runningVersions(observation),
     ...(observation.statefulSet && { valueFiles: observation.statefulSet.usesValueFiles === true }),
+    ...(!observation.statefulSet && !wasBootstrapped(cluster) && { protectSurvivors: true }),
     ...(desired.isRestricted && { restricted: true }),
     endpoints: endpointsStatus(cluster, desired),
     tls: {

@@ -202,3 +202,13 @@ test("the recovery window of a suspended schedule shrinks as its backups are del
   await simulation.settle();
   expect(Object.keys(scheduleStatus().archive)).toEqual(["clusterID"]);
 });
+
+test("the archiver leaves a dead node soon, is replaced without waiting for its old pod, and does not pin its node", async () => {
+  await createArchivingSchedule();
+  const { strategy, template } = simulation.objects.get("deployments", "h-archiver").spec;
+  expect(strategy?.type).not.toBe("Recreate");
+  expect(template.spec.tolerations).toMatchObject([{ tolerationSeconds: 15 }, { tolerationSeconds: 15 }]);
+  expect(template.metadata.annotations).toEqual({
+    "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "tmp",
+  });
+});

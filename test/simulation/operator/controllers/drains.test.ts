@@ -90,3 +90,26 @@ test("deletes a pod that cannot start if the disruption budget rejects its evict
   await simulation.runUntil("the cluster is healthy with the former image", () => isHealthy(3));
   expect(simulation.kube.requestedPermissions).toContain("delete core/pods");
 });
+
+test("a new cluster's budget protects the survivors of a lost quorum, and an older cluster's does once its spec asks", async () => {
+  const policy = (): unknown => simulation.objects.list("disruptionBudgets")[0]?.spec?.unhealthyPodEvictionPolicy;
+  await createCluster(3);
+  expect(policy()).toBe("IfHealthyBudget");
+  simulation.objects.setStatus("clusters", "x", { protectSurvivors: null });
+  await simulation.settle({});
+  expect(policy()).toBe("AlwaysAllow");
+  await simulation.settle({ disruption: { protectSurvivors: true } });
+  expect(policy()).toBe("IfHealthyBudget");
+});
+
+test("the claims get Argo CD's annotations against pruning without a restart, and keep a user's own value", async () => {
+  const [sync, compare] = ["argocd.argoproj.io/sync-options", "argocd.argoproj.io/compare-options"];
+  await createCluster(1);
+  const claim = () => simulation.objects.list("claims")[0]?.metadata;
+  expect(claim()?.annotations).toMatchObject({ [sync]: "Prune=false,Delete=false", [compare]: "IgnoreExtraneous" });
+  const annotations = { [sync]: "Prune=confirm", [compare]: null };
+  simulation.objects.patch("claims", claim()?.name ?? "", { metadata: { annotations } });
+  await simulation.settle({});
+  expect(claim()?.annotations).toMatchObject({ [sync]: "Prune=confirm", [compare]: "IgnoreExtraneous" });
+  expect(simulation.environment.podsCreated).toBe(1);
+});

@@ -47,3 +47,14 @@ test("the node selector, tolerations and priority class are passed through uncha
   } as const;
   expect(placementOf(scheduling)).toMatchObject(scheduling);
 });
+
+test("a topologySpread passes on nodeTaintsPolicy and minDomains", () => {
+  const spread = {
+    topologyKey: "rack",
+    maxSkew: 1,
+    whenUnsatisfiable: "DoNotSchedule",
+    nodeTaintsPolicy: "Honor",
+    minDomains: 2,
+  } as const;
+  expect(placementOf({ topologySpread: [spread] }).topologySpreadConstraints).toMatchObject([spread]);
+});
