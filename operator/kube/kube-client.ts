@@ -96,6 +96,18 @@ export class KubeClient {
     }
   }
 
+  /** Lists at most `limit` of the selected objects, in one request. */
+  async listFirst<T extends KubeObject>(
+    kind: ResourceKind<T>,
+    selection: Selection,
+    limit: number,
+    limits: CallLimits = {},
+  ): Promise<readonly T[]> {
+    const query = { limit, ...selectorQuery(selection) };
+    const page = await this.#caller.call({ verb: "list", kind, target: selectionTarget(selection), query, ...limits });
+    return (page as WireList<T>).items ?? [];
+  }
+
   /** Yields the changes to the selected objects after a resource version, until the server closes the watch. */
   async *watch<T extends KubeObject>(
     kind: ResourceKind<T>,

@@ -71,7 +71,7 @@ export class NodeReader {
     if (ofPod && hasLabel(ofPod)) return ofPod;
     const sameName = await this.node(value, maxAgeMs);
     if (hasLabel(sameName)) return sameName;
-    const match = await this.#search(`${label}=${value}`);
+    const match = await this.#search(`${label}=${value}`, SEARCH_MAX_AGE_MS);
     // A Node that has registered again lacks a CSI driver's label until that driver runs on it.
     if (match.kind === "Absent") return sameName;
     const current = match.kind === "Found" ? await this.node(match.value, maxAgeMs) : undefined;
@@ -86,11 +86,16 @@ export class NodeReader {
     });
   }
 
+  /** Finds any Node that has a label with another value than this one. */
+  otherThan(label: string, value: string): Promise<Lookup<string>> {
+    return this.#search(`${label},${label}!=${value}`, NODE_CACHE_MAX_AGE_MS);
+  }
+
   /** Returns the name of a Node that has a label. */
-  #search(labelSelector: string): Promise<Lookup<string>> {
-    return this.#read("list nodes", labelSelector, SEARCH_MAX_AGE_MS, async () => {
-      const { items } = await this.#client.list(nodeKind, { labelSelector }, READ_LIMITS);
-      return items[0]?.metadata.name;
+  #search(labelSelector: string, maxAgeMs: number): Promise<Lookup<string>> {
+    return this.#read("list nodes", labelSelector, maxAgeMs, async () => {
+      const [node] = await this.#client.listFirst(nodeKind, { labelSelector }, 1, READ_LIMITS);
+      return node?.metadata.name;
     });
   }
 

@@ -25,6 +25,8 @@ export interface VolumeAffinity {
   readonly zone?: string;
 }
 
+/** The label with a node's hostname, which may differ from its name. */
+export const HOSTNAME_LABEL = "kubernetes.io/hostname";
 /** The label with a node's zone. */
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
 
@@ -33,7 +35,7 @@ export const ZONE_LABEL = "topology.kubernetes.io/zone";
  * without nodes for a time and keep its volumes.
  */
 const NODE_LABELS: ReadonlySet<string> = new Set([
-  "kubernetes.io/hostname",
+  HOSTNAME_LABEL,
   "directpv.min.io/node",
   "openebs.io/nodename",
   "topology.hostpath.csi/node",

@@ -41,6 +41,7 @@ export function restoreTemplate(
     storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volumeSize } }), ...spec.storage, size: volumeSize },
     server: { ...server, compatibility },
     maintenance,
+    autoReplace: spec.autoReplace,
     resources,
     scheduling,
     podMetadata,

@@ -69,6 +69,9 @@ export const EVENT_REASONS = {
   VolumeNotBackedUp: { type: "Warning", meaning: "the volume of a stopped member is unreadable or unreachable" },
   QuorumRestored: { type: "Normal", meaning: "a majority of the voters is healthy again" },
   MemberUnhealthy: { type: "Warning", meaning: "a member does not respond, or reports errors" },
+  NodeUnreachable: { type: "Warning", meaning: "the node of a member has stopped reporting to Kubernetes" },
+  NodeGone: { type: "Warning", meaning: "the Node of a member's pod or volume no longer exists" },
+  MajorityColocated: { type: "Warning", meaning: "one node, or one zone of several, runs a majority of the voters" },
   DiskLost: { type: "Warning", meaning: "a member came back without its data" },
   ForeignVolume: {
     type: "Warning",

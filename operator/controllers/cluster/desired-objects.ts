@@ -1,6 +1,7 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { votersToKeep } from "../../plan/cluster/disruption.ts";
+import type { Pod } from "../../plan/cluster/observation.ts";
 import { claimSettings } from "../../resources/storage/member-claim.ts";
 import type { ExternalAddress } from "../../resources/network/external-addresses.ts";
 import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
@@ -31,6 +32,7 @@ import { desiredInheritedUpdates } from "./inherited-updates.ts";
 /** The observed state, other than the spec, that the desired objects depend on. */
 export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
   readonly templateChange: TemplateChange | undefined;
+  readonly pods: readonly Pod[];
   readonly minAvailable: number | undefined;
   /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
   readonly isRestricted: boolean;
@@ -49,8 +51,9 @@ export function desiredObjects(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
-  { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode, policyConfig }: DesiredInputs,
+  inputs: DesiredInputs,
 ): readonly DesiredObject[] {
+  const { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode, policyConfig } = inputs;
   const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(dependencies, cluster, statefulSet);
   const disruptionBudget = dependencies.informers.disruptionBudgets.get(
@@ -95,7 +98,7 @@ export function desiredObjects(
   return [
     // These come first, because an admission policy may reject any other update of an object that lacks its labels.
     ...desiredInheritedUpdates(dependencies, cluster, objects),
-    ...desiredServingLabels(cluster, objects, dependencies.clock.unixMs()),
+    ...desiredServingLabels(cluster, objects, inputs.pods, dependencies.clock.unixMs()),
     ...baseObjects,
     ...desiredClaimRecords(dependencies, cluster, objects, { tlsMode, isRestricted }),
   ];

@@ -21,6 +21,7 @@ import { executeStep } from "./steps/execute-step.ts";
 import { AUTH_CACHE_TTL_MS, type AuthState } from "./observe/observe-auth.ts";
 import { observeCluster, type Observed } from "./observe/observe-cluster.ts";
 import { ExpiringCache } from "../expiring-cache.ts";
+import { IdentityProber } from "./identity-prober.ts";
 import { RefusalTracker } from "./refusal-tracker.ts";
 import { stepRefusal, type RefusalDetails } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
@@ -52,10 +53,12 @@ export class EtcdClusterController {
   readonly #progress = new ProgressTracker();
   readonly #authentication = new ExpiringCache<AuthState>(AUTH_CACHE_TTL_MS);
   readonly #nodes: NodeReader;
+  readonly #prober: IdentityProber;
 
   constructor(dependencies: ControllerDependencies) {
     this.#dependencies = dependencies;
     this.#nodes = new NodeReader(dependencies.client, dependencies.clock);
+    this.#prober = new IdentityProber(dependencies.clock);
   }
 
   /** Advances the cluster with this key (`namespace/name`) by at most one step. */
@@ -74,6 +77,7 @@ export class EtcdClusterController {
       progress: this.#progress,
       authentication: this.#authentication,
       nodes: this.#nodes,
+      prober: this.#prober,
     };
     const observed = await observeCluster(this.#dependencies, cached, trackers);
     const decision = plan(observed.observation);

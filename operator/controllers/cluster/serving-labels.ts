@@ -1,16 +1,19 @@
+import type { Pod } from "../../plan/cluster/observation.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
-import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
+import type { ClusterObjects } from "./cluster-objects.ts";
 
 /**
  * Computes each pod's serving label, by which the client Service selects pods. A member is taken out of the Service
  * before it is removed, either by a scale-down or to replace its volume. It stays in the Service while none of the
- * remaining members is ready. A pod that lacks the label gets it only when a member is about to be removed.
+ * remaining members is ready. A silent pod is taken out too. A pod that lacks the label gets it only when a member is
+ * about to be taken out.
  */
 export function desiredServingLabels(
   cluster: EtcdCluster,
-  { pods, statefulSet }: ClusterObjects,
+  { pods }: ClusterObjects,
+  observed: readonly Pod[],
   nowMs: number,
 ): readonly DesiredObject[] {
   const { type, phase, target } = cluster.status?.operation ?? {};
@@ -19,10 +22,12 @@ export function desiredServingLabels(
   const isRemaining = (ordinal: number): boolean => ordinal < cluster.spec.replicas && ordinal !== replacedOrdinal;
   const isShrinking =
     pods.some(({ ordinal }) => !isRemaining(ordinal)) &&
-    pods.some(({ ordinal, pod }) => isRemaining(ordinal) && observedPod(ordinal, pod, cluster, statefulSet).ready);
+    observed.some(({ ordinal, ready }) => isRemaining(ordinal) && ready);
+  const staysInService = (ordinal: number): boolean => !isShrinking || isRemaining(ordinal);
+  const silent = silentOrdinals(observed.filter(({ ordinal }) => staysInService(ordinal)));
   return pods.map(({ ordinal, pod: { metadata } }) => {
-    const shouldServe = !isShrinking || isRemaining(ordinal);
-    const label = metadata.labels?.[LABELS.serving] ?? (isShrinking ? undefined : "true");
+    const shouldServe = staysInService(ordinal) && !silent.includes(ordinal);
+    const label = metadata.labels?.[LABELS.serving] ?? (isShrinking || silent.length > 0 ? undefined : "true");
     const isUpToDate = label === String(shouldServe) || metadata.deletionTimestamp !== undefined;
     const patch = {
       metadata: {
@@ -34,6 +39,19 @@ export function desiredServingLabels(
     };
     return { kind: "Pod", name: metadata.name, patch: isUpToDate ? undefined : patch };
   });
+}
+
+/**
+ * Lists the pods that Kubernetes reports as ready although they do not respond, as it does at first when their node has
+ * lost power. Once a pod is not ready, that alone keeps it out of the Service, and it can return without the operator.
+ *
+ * Unless more of the ready pods are healthy than silent, the operator itself may be cut off, and the list is empty.
+ */
+function silentOrdinals(pods: readonly Pod[]): readonly number[] {
+  const ready = pods.filter((pod) => pod.ready);
+  const silent = ready.filter(({ process }) => process.kind === "Unreachable");
+  const healthy = ready.filter(({ process }) => "healthy" in process && process.healthy);
+  return healthy.length > silent.length ? silent.map(({ ordinal }) => ordinal) : [];
 }
 
 /**

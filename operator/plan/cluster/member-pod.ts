@@ -1,6 +1,7 @@
 import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
+import { nodeProblem } from "./node-problem.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 import { sourceMemberProblem } from "./takeover/source-members.ts";
 
@@ -79,13 +80,17 @@ export function currentLeader({ members = [], pods }: Observation): Member | und
 /** Describes what is wrong with an unhealthy pod, for use in messages. */
 export function unhealthyPodMessage(observation: Observation, ordinal: number): string {
   const name = podName(observation.cluster.name, ordinal);
+  const onNode = nodeProblem(observation, ordinal);
+  if (onNode) return onNode.message;
   const pod = podAt(observation, ordinal);
   if (!pod) return `${name} has no pod${parenthesize(observation.statefulSet?.problem)}`;
   const { process, sinceMs, problem } = pod;
   if (pod.terminating) return `${name} is being deleted`;
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
-  if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}`;
+  const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";
+  if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}${advice}`;
+  if (pod.isUnscheduled) return `${name} cannot be scheduled ${since(sinceMs)}${parenthesize(problem)}${advice}`;
   // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
@@ -112,6 +117,13 @@ export function unboundClaimMessage(observation: Observation, ordinal: number): 
   const { phase, className, report } = unbound;
   const classText = className === undefined ? "without a StorageClass" : `of StorageClass ${className}`;
   return `PVC ${claimName(observation.cluster.name, ordinal)} ${classText} is ${phase}${parenthesize(report)}`;
+}
+
+/** Explains how a pod that fits on no node can get one. */
+function schedulingAdvice(claim: Claim | undefined): string {
+  if (claim?.node) return `: its volume is tied to the node ${claim.node.name}, so make that node fit the pod`;
+  const where = claim?.zone === undefined ? "" : ` in the zone ${claim.zone}, to which its volume is tied`;
+  return `: add a node that fits${where}, or relax spec.scheduling`;
 }
 
 function parenthesize(text: string | undefined): string {

@@ -7,7 +7,7 @@ import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 import type { Expansion, UnboundClaim } from "./storage/claim-state.ts";
 import type { ObjectKind } from "./object-kind.ts";
-import type { ObservedNode } from "./observed-node.ts";
+import type { ObservedNode, Topology } from "./observed-node.ts";
 import type { ObservedPolicy } from "./observed-policy.ts";
 import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
@@ -48,6 +48,7 @@ export interface Observation {
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
   readonly takeOver?: TakeOver;
   readonly policy?: ObservedPolicy;
+  readonly topology?: Topology;
 }
 
 /** A request to rebuild the cluster from one member. */
@@ -121,6 +122,8 @@ export interface Cluster {
   readonly defragment?: DefragmentMode;
   /** `spec.storage.autoGrow.limit`. */
   readonly autoGrowLimit?: string;
+  /** `spec.autoReplace.nodeGoneFor`. */
+  readonly nodeGoneForMs?: number;
   readonly hasAutoCompaction?: boolean;
   /**
    * Whether `spec.storage.renewal` is Automatic. A renewal replaces the members one at a time to give them new volumes.
@@ -300,7 +303,7 @@ export interface Pod {
   readonly unresponsiveSinceMs?: number;
   /** When this operator last saw the starting member or learner make progress in catching up. */
   readonly lastProgressMs?: number;
-  /** When the pod was taken out of the client Service, ahead of its member's removal. */
+  /** When the pod was taken out of the client Service, because it is silent or ahead of its member's removal. */
   readonly leftServiceMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly problem?: string;

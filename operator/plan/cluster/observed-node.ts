@@ -13,3 +13,9 @@ export interface ObservedNode {
   readonly isCordoned?: boolean;
   readonly zone?: string;
 }
+
+/** Whether the Kubernetes cluster has only one node or zone. Known only if all pods share one, and Nodes can be read. */
+export interface Topology {
+  readonly hasOneNode?: boolean | undefined;
+  readonly hasOneZone?: boolean | undefined;
+}

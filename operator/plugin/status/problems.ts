@@ -26,6 +26,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["SpaceLow", "True"],
   ["PolicyApplied", "False"],
   ["BackupReady", "False"],
+  ["MajorityColocated", "True"],
   ["Paused", "True"],
 ];
 /**
@@ -73,6 +74,8 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
     const condition = findCondition(status?.conditions, type);
     if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
     const reason = condition.reason as ClusterReason;
+    // Degraded names the same members, and may have a more specific reason.
+    if (type === "Progressing" && reason === "MemberUnhealthy" && isNodeLost(status?.conditions)) return [];
     const runbook = RUNBOOKS[reason];
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
@@ -81,6 +84,11 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
     const remedy = remedies[reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
     return [{ reason, message: condition.message.replaceAll(runbookSuffix(reason), ""), remedy }];
   });
+}
+
+function isNodeLost(conditions: readonly Condition[] | undefined): boolean {
+  const reason = findCondition(conditions, "Degraded")?.reason;
+  return reason === "NodeUnreachable" || reason === "NodeGone";
 }
 
 function certificateProblems({ spec, status }: EtcdCluster, nowMs: number): readonly Problem[] {

@@ -26,6 +26,7 @@ type UnhashedField =
   // These do not affect the template.
   | "replicas"
   | "maintenance"
+  | "autoReplace"
   | "disruption"
   | "service"
   | "access"

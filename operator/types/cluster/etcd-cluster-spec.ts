@@ -1,5 +1,6 @@
 import { ACCESS } from "../cluster-spec/access-schema.ts";
 import { AUTH, AUTH_REQUIRES_TLS_RULE } from "../cluster-spec/auth-schema.ts";
+import { AUTO_REPLACE } from "../cluster-spec/auto-replace-schema.ts";
 import { MAINTENANCE } from "../cluster-spec/maintenance-schema.ts";
 import { IMAGE } from "../cluster-spec/member-image-schema.ts";
 import { POD_METADATA } from "../cluster-spec/pod-metadata-schema.ts";
@@ -186,6 +187,7 @@ export const ETCD_CLUSTER_TEMPLATE = {
     storage: STORAGE,
     server: SERVER,
     maintenance: MAINTENANCE,
+    autoReplace: AUTO_REPLACE,
     resources: RESOURCES,
     scheduling: SCHEDULING,
     podMetadata: POD_METADATA,

@@ -72,6 +72,16 @@ const MEMBER = {
       enum: ["Missing", "Unreachable", "Waiting", "Running"],
     },
     healthy: flag("Whether the member serves a linearizable read."),
+    node: text("The node of the pod. While the pod has none, the node that its volume is tied to."),
+    goneNode: {
+      type: "object",
+      description: "Present while the member's volume is tied to a Node that does not exist.",
+      required: ["name", "since"],
+      properties: {
+        name: text("The name by which the volume refers to the node."),
+        since: time("When the operator found the Node missing. spec.autoReplace.nodeGoneFor counts from this time."),
+      },
+    },
     version: text("The Kvorum version that the member runs."),
     dataFormat: int64(
       "The format of the running member's data directory: 2 with value files, and 1 without them. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1.",

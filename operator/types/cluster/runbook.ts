@@ -15,6 +15,8 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   LoginRequired: "login-required.md",
   MemberUnhealthy: "member-unhealthy.md",
   MembershipBlocked: "membership-blocked.md",
+  NodeGone: "node-gone.md",
+  NodeUnreachable: "node-unreachable.md",
   NoLeader: "no-leader.md",
   NoSpace: "no-space.md",
   NoSurvivor: "no-survivor.md",

@@ -1,4 +1,5 @@
-import { kubectl, powerOff, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
+import { powerOff, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
+import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import {
   createLoadedCluster,
@@ -29,9 +30,8 @@ export const scenario: Scenario = {
     test.report(`the status names ${lost.name} after ${secondsSince(fromMs)}`);
 
     const repairMs = Date.now();
-    await kubectl("taint", "node", lost.name, "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute");
-    await test.kubectl("delete", "pvc", `data-${pod}`, "--wait=false");
-    await test.kubectl("delete", "pod", pod, "--ignore-not-found", "--wait=false");
+    await followRunbook(test, "node-unreachable.md#fence-the-node", { NODE: lost.name });
+    await followRunbook(test, "node-gone.md#replace-the-member", { POD: pod });
     await cluster.waitUntilSettled(3);
     test.check(cluster.observer.allMemberIds().size === 4, `one member was replaced, in ${secondsSince(repairMs)}`);
     await clients.checkNoWriteLost(cluster);

@@ -17,13 +17,13 @@ export function requestTarget(path: string): Target | undefined {
   return { resource: `${apiVersion}/${plural}`, apiVersion, namespace, name, subresource };
 }
 
-/** Checks whether labels match a selector. Only equality and existence terms are supported. */
+/** Checks whether labels match a selector. Only equality, inequality and existence terms are supported. */
 export function matchesLabelSelector(labels: Readonly<Record<string, string>>, selector: string | null): boolean {
   return (selector ?? "")
     .split(",")
     .filter((term) => term !== "")
     .every((term) => {
-      const [name = "", value] = term.split(/==?/);
-      return value === undefined ? name in labels : labels[name] === value;
+      const [name = "", value] = term.split(/[!=]?=/);
+      return value === undefined ? name in labels : (labels[name] === value) !== term.includes("!=");
     });
 }

@@ -375,6 +375,17 @@ spec:
                             - Automatic
                             - Disabled
                           description: Automatic defragments one member at a time when that frees enough space, and then disarms a NOSPACE alarm unless memory caused it. If unset, a new cluster uses Automatic, an adopted cluster uses Disabled, and an existing cluster keeps its setting.
+                    autoReplace:
+                      type: object
+                      description: When the operator deletes a member's PVC and replaces the member on its own. It replaces one member at a time, and only while the others have a quorum.
+                      properties:
+                        nodeGoneFor:
+                          type: string
+                          maxLength: 32
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
+                              message: must be a duration such as 100ms, 30s, 5m or 720h
+                          description: Replace a member whose volume is tied to a Node that has not existed for this long, such as 10m. An unreachable or cordoned node does not count, nor does a volume that is tied only to a zone. The operator must be allowed to read Nodes and PersistentVolumes. If unset, the operator waits for you.
                     resources:
                       type: object
                       description: Resource requests and limits of each member's container.

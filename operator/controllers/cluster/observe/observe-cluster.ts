@@ -19,6 +19,7 @@ import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { FINALIZERS } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
+import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
 import { observedPod, observedStatefulSet, type ClusterObjects, type StoredPod } from "../cluster-objects.ts";
@@ -26,7 +27,7 @@ import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { hasDefaultNetworkPolicy } from "../has-default-network-policy.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
-import { probePod, readMembers } from "./probe-members.ts";
+import { probePod, readMembers, type ProbeDependencies } from "./probe-members.ts";
 import { observeAuth, withAuth, type AuthState } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
@@ -46,6 +47,7 @@ import { observeInPlaceRestore } from "./observe-in-place-restore.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
 import { podCreationProblem } from "./pod-creation-problem.ts";
 import type { ExpiringCache } from "../../expiring-cache.ts";
+import type { IdentityProber } from "../identity-prober.ts";
 import type { ProgressTracker } from "../progress-tracker.ts";
 import type { RefusalTracker } from "../refusal-tracker.ts";
 import type { UnresponsiveTracker } from "../unresponsive-tracker.ts";
@@ -73,6 +75,7 @@ export interface ObserverTrackers {
   readonly progress: ProgressTracker;
   readonly authentication: ExpiringCache<AuthState>;
   readonly nodes: NodeReader;
+  readonly prober: IdentityProber;
 }
 
 /**
@@ -82,12 +85,12 @@ export interface ObserverTrackers {
 export async function observeCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { refusals, authentication, nodes, ...podTrackers }: ObserverTrackers,
+  { refusals, authentication, nodes, prober, ...podTrackers }: ObserverTrackers,
 ): Promise<Observed> {
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
   const clients = clusterClients(dependencies, cluster);
-  const probes = await probePods(dependencies, cluster, objects, clients);
+  const probes = await probePods(dependencies, cluster, objects, { members: clients, prober });
   const ownMemberList = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
   const observedTakeover = await observeTakeOver(dependencies, cluster, objects, ownMemberList);
   const members = observedTakeover ? observedTakeover.members : ownMemberList;
@@ -112,7 +115,7 @@ export async function observeCluster(
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
   const inputs = { minAvailable, isRestricted, externalAddresses, tlsMode: tls.mode, templateChange: safeChange };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, policyConfig });
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, policyConfig, pods });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };
@@ -149,12 +152,12 @@ function probePods(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   { pods }: ClusterObjects,
-  members: MemberClients,
+  access: Pick<ProbeDependencies, "members" | "prober">,
 ): Promise<PodProbe[]> {
   const probeDependencies = {
     requestPeer: clusterPeers(dependencies, cluster),
     podVersions: dependencies.podVersions,
-    members,
+    ...access,
   };
   return Promise.all(
     pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
@@ -163,7 +166,8 @@ function probePods(
 
 function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
-  const { replicas, paused, bootstrap } = cluster.spec;
+  const { replicas, paused, bootstrap, autoReplace } = cluster.spec;
+  const nodeGoneForMs = durationMs(autoReplace?.nodeGoneFor ?? "");
   return {
     name,
     uid,
@@ -173,6 +177,7 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     hasFinalizer: finalizers.includes(FINALIZERS.cluster),
     ...spaceSettings(cluster),
     ...renewalSettings(cluster, objects),
+    ...(nodeGoneForMs !== undefined && { nodeGoneForMs }),
     restore: seedSnapshot(cluster) !== undefined,
     ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
   };

@@ -7,6 +7,7 @@ import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../types/names.ts";
 import type { StoredPod } from "../cluster-objects.ts";
+import type { IdentityProber } from "../identity-prober.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
 /** Returns the pod's client URL, built from its IP address, or undefined while it has no address. */
@@ -31,6 +32,7 @@ function endpoint(pod: StoredPod, port: number): string | undefined {
 /** The dependencies that probing a member needs. */
 export interface ProbeDependencies extends Pick<ControllerDependencies, "requestPeer" | "podVersions"> {
   readonly members: MemberClients;
+  readonly prober: IdentityProber;
 }
 
 /**
@@ -38,14 +40,14 @@ export interface ProbeDependencies extends Pick<ControllerDependencies, "request
  * response from another pod that has taken over the address counts as Unreachable.
  */
 export async function probePod(
-  { members, requestPeer, podVersions }: ProbeDependencies,
+  { members, requestPeer, podVersions, prober }: ProbeDependencies,
   pod: StoredPod,
 ): Promise<Process> {
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
   if (peer === undefined || client === undefined) return { kind: "Unreachable" };
   const { uid } = pod.metadata;
-  const result = await fetchIdentity(peer, requestPeer);
+  const result = await prober.probe({ uid, node: pod.spec?.nodeName }, () => fetchIdentity(peer, requestPeer));
   if (result.kind !== "Identity") return result;
   if (result.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };

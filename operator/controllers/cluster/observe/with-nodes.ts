@@ -5,8 +5,9 @@ import {
   type NodeReader,
   type NodeSummary,
 } from "../../../kube/node-reader.ts";
+import { HOSTNAME_LABEL, ZONE_LABEL } from "../../../kube/volume-affinity.ts";
 import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
-import type { ObservedNode } from "../../../plan/cluster/observed-node.ts";
+import type { ObservedNode, Topology } from "../../../plan/cluster/observed-node.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 
 /** Adds to an observation the node of each pod, and the node or zone that each volume is tied to. */
@@ -34,7 +35,22 @@ export async function withNodes(
     Promise.all(observation.pods.map(withPodNode)),
     Promise.all(observation.claims.map(withVolumeNode)),
   ]);
-  return { ...observation, pods, claims };
+  return { ...observation, pods, claims, topology: await observeTopology(reader, pods) };
+}
+
+/** Looks for another node or zone, but only if all pods share one. */
+async function observeTopology(reader: NodeReader, pods: readonly Pod[]): Promise<Topology> {
+  const [first, ...others] = pods.flatMap(({ node }) => node ?? []);
+  if (!first || others.length < 2) return {};
+  const node = await reader.node(first.name, NODE_CACHE_MAX_AGE_MS);
+  const isOnly = async (label: string, isShared: boolean): Promise<boolean | undefined> => {
+    const value = node.kind === "Found" ? node.value.labels[label] : undefined;
+    const other = isShared && value !== undefined ? await reader.otherThan(label, value) : undefined;
+    return other === undefined || other.kind === "Unknown" ? undefined : other.kind === "Absent";
+  };
+  const sharesNode = others.every(({ name }) => name === first.name);
+  const sharesZone = others.every(({ zone }) => zone === first.zone);
+  return { hasOneNode: await isOnly(HOSTNAME_LABEL, sharesNode), hasOneZone: await isOnly(ZONE_LABEL, sharesZone) };
 }
 
 /** Checks whether all pods are healthy and none is about to be stopped. No step then depends on a node's state. */

@@ -1,7 +1,7 @@
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
+import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
@@ -96,6 +96,11 @@ function restartNext(observation: QuorateObservation, outdated: readonly Outdate
     return wait("RolloutBlocked", message, RETRY_MS.manualFix, rolling);
   }
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
+  const { node } = claimAt(observation, pod.ordinal) ?? {};
+  if (node?.isCordoned) {
+    const cause = `the volume of ${pod.name} is tied to the cordoned node ${node.name}, where a new pod cannot start`;
+    return blockRestart(observation, `${cause}: finish the node's drain, or run "kubectl uncordon ${node.name}"`);
+  }
   const transfer = moveLeader(observation, voter.id, "RolloutInProgress", rolling);
   if (transfer) return transfer;
   const others = outdated.length - 1;

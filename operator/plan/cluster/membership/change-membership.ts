@@ -3,6 +3,7 @@ import type { QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { discardSuperseded } from "../storage/renew-volumes.ts";
 import { replaceStatefulSet } from "../storage/replace-stateful-set.ts";
+import { autoReplace } from "./auto-replace.ts";
 import { foreignChanges, foreignMembers } from "./foreign-members.ts";
 import { join } from "./join.ts";
 import { planLearner } from "./learner.ts";
@@ -20,6 +21,7 @@ const MEMBERSHIP_RULES = {
   grow: (observation) => unlessBackingOff(observation, grow(observation)),
   learner: planLearner,
   repair,
+  autoReplace: (observation) => unlessBackingOff(observation, autoReplace(observation)),
   foreignMembers,
   shrink: (observation) => unlessBackingOff(observation, shrink(observation)),
   discardSuperseded,

@@ -3,6 +3,7 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leave } from "./leave.ts";
 import { unhealthyPodMessage, hasFreshVolume, podAt } from "../member-pod.ts";
+import { nodeProblem } from "../node-problem.ts";
 import { joinOperationType, nextAttempt } from "./joining.ts";
 import { type QuorateObservation, keepsQuorumWithOneMore } from "../quorum.ts";
 
@@ -54,6 +55,8 @@ function waitForPod(observation: QuorateObservation, ordinal: number): Decision 
   const type = joinOperationType(observation, name);
   const [joining, problem] = [operationFor(observation, type, name), unhealthyPodMessage(observation, ordinal)];
   if (isForeign) return wait("ForeignVolume", problem, RETRY_MS.manualFix, joining);
+  if (type === "Renew" && nodeProblem(observation, ordinal)?.reason === "NodeUnreachable")
+    return wait("RenewalBlocked", `the cluster is one member short, because ${problem}`, RETRY_MS.pod, joining);
   if (type === "Renew" && observation.nowMs - joining.startedMs >= NEW_VOLUME_LIMIT_MS) {
     const message = `the cluster is one member short, because ${problem}: fix the cause, or revert the spec`;
     return wait("RenewalBlocked", message, RETRY_MS.pod, joining);

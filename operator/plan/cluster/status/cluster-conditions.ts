@@ -10,6 +10,7 @@ import {
   unhealthyMemberMessage,
   ordinalsWithoutPod,
 } from "../member-pod.ts";
+import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Process } from "../observation.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
@@ -60,7 +61,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "FinalBackupFailed",
 ]);
 
-/** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow and PolicyApplied. */
+/** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow, PolicyApplied and MajorityColocated. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
     ready(observation, decision),
@@ -148,7 +149,11 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
     ...(isActive ? unhealthy : []).map((voter) => unhealthyMemberMessage(observation, voter)),
     ...failingPods(observation).map((ordinal) => unhealthyPodMessage(observation, ordinal)),
   ]);
-  if (problems.size > 0) return { type, status: "True", reason: "MemberUnhealthy", message: [...problems].join("; ") };
+  if (problems.size > 0) {
+    const ordinals = [...unhealthy.flatMap(({ ordinal }) => ordinal ?? []), ...failingPods(observation)];
+    const [cause = "MemberUnhealthy"] = ordinals.flatMap((ordinal) => nodeProblem(observation, ordinal)?.reason ?? []);
+    return { type, status: "True", reason: cause, message: [...problems].join("; ") };
+  }
   const refusal = refusalSummary(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
   const healthy = isActive ? "all members are healthy" : "no pod reports a failure";

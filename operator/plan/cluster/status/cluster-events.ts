@@ -1,4 +1,4 @@
-import { findCondition } from "../../../types/condition.ts";
+import { findCondition, type Condition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { evenSizeWarning } from "../../../types/cluster/even-size.ts";
@@ -31,6 +31,7 @@ export function clusterEvents(
     // Without a member list, it is unknown which members have joined or left.
     ...(observation.members ? memberEvents(previousStatus, newStatus.members ?? []) : []),
     ...conditionEvents(previousStatus, newStatus),
+    ...nodeEvents(previousStatus, newStatus),
     ...tlsEvents(previousStatus, newStatus),
     ...growthEvents(observation, newStatus),
     ...decisionEvents(observation, decision, previousStatus, newStatus),
@@ -46,6 +47,18 @@ function sizeEvents({ cluster, takeOver }: Observation, previousStatus: EtcdClus
   if (takeOver || warning === undefined || previousStatus.observedGeneration === generation) return [];
   const note = `${warning}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
+}
+
+function nodeEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {
+  const changed = (type: string): Condition | undefined => {
+    const current = findCondition(newStatus.conditions, type);
+    return current?.reason === findCondition(previousStatus.conditions, type)?.reason ? undefined : current;
+  };
+  const [degraded, colocated] = [changed("Degraded"), changed("MajorityColocated")];
+  const events: EventEntry[] = colocated ? [["MajorityColocated", colocated.message]] : [];
+  if (degraded?.reason === "NodeUnreachable" || degraded?.reason === "NodeGone")
+    events.push([degraded.reason, degraded.message]);
+  return events;
 }
 
 function tlsEvents(previousStatus: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {

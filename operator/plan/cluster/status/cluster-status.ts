@@ -16,8 +16,12 @@ import type { Operation } from "../operation.ts";
 import { voters } from "../quorum.ts";
 import { autoGrowSize, smallestClaimSize } from "../space/auto-grow.ts";
 import { spaceCondition } from "../space/space-condition.ts";
+import { placementCondition } from "./placement-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
+
+/** The conditions that a cluster has only while they apply to it. */
+const OPTIONAL_CONDITIONS: readonly string[] = ["PolicyApplied", "MajorityColocated"];
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
@@ -99,17 +103,19 @@ function updatedConditions(
   backups: BackupReadiness,
   previous: readonly Condition[] = [],
 ): readonly Condition[] {
-  const policy = policyCondition(observation, previous);
+  const optional = [...policyCondition(observation, previous), ...placementCondition(observation, previous)];
+  const isObsolete = ({ type }: Condition): boolean =>
+    OPTIONAL_CONDITIONS.includes(type) && !optional.some((update) => update.type === type);
   return [
     ...clusterConditions(observation, decision),
     backups.condition,
     ...spaceCondition(observation, previous),
-    ...policy,
+    ...optional,
   ]
     .map(withRunbook)
-    .reduce(
+    .reduce<readonly Condition[]>(
       (conditions, update) => setCondition(conditions, update, observation.cluster.generation, observation.nowMs),
-      policy.length > 0 ? previous : previous.filter(({ type }) => type !== "PolicyApplied"),
+      previous.filter((condition) => !isObsolete(condition)),
     );
 }
 

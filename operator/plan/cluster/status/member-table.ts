@@ -2,6 +2,7 @@ import { timestamp } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { podName } from "../../../types/names.ts";
 import {
+  claimAt,
   unhealthyPodMessage,
   volumeMemberId,
   isHealthy,
@@ -9,6 +10,7 @@ import {
   ordinalsWithoutPod,
   podAt,
 } from "../member-pod.ts";
+import { nodeGoneSinceMs } from "../node-problem.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 
 /**
@@ -53,6 +55,7 @@ function buildRow(
     healthy,
     ...(!healthy && previousRow && lastKnownFields(observation, previousRow)),
     ...runningFields(pod),
+    ...nodeFields(observation, ordinal),
     ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
   };
@@ -67,6 +70,16 @@ function lastKnownFields({ members, nowMs }: Observation, previousRow: MemberSta
   return {
     ...(lastContactTime !== undefined && { lastContactTime }),
     ...(!members && previousRow.revision !== undefined && { revision: previousRow.revision }),
+  };
+}
+
+function nodeFields(observation: Observation, ordinal: number): Pick<MemberStatus, "node" | "goneNode"> {
+  const ofVolume = claimAt(observation, ordinal)?.node;
+  const node = podAt(observation, ordinal)?.node ?? ofVolume;
+  const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
+  return {
+    ...(node && { node: node.name }),
+    ...(ofVolume && goneSinceMs !== undefined && { goneNode: { name: ofVolume.name, since: timestamp(goneSinceMs) } }),
   };
 }
 

@@ -6,6 +6,7 @@ import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { isDraining } from "../membership/leave.ts";
 import { moveLeader } from "../membership/move-leader.ts";
+import { nodeProblem } from "../node-problem.ts";
 import type { Member } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { keepsQuorumWithout, voters, type QuorateObservation } from "../quorum.ts";
@@ -124,6 +125,7 @@ function renewalObstacle(observation: QuorateObservation, next: Candidate): stri
     return (
       dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ??
       templateTooSmall(observation) ??
+      nodeObstacle(observation, next) ??
       claimAt(observation, next.ordinal)?.replacementRefusal ??
       podAt(observation, next.ordinal)?.replacementRefusal
     );
@@ -136,6 +138,18 @@ function pendingPrecondition(observation: QuorateObservation, next: Candidate): 
   const { statefulSet } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true)
     return "the StatefulSet does not have its new claim template yet";
+  const ordinal = awaitedOrdinal(observation, next);
+  return ordinal === undefined ? undefined : unhealthyPodMessage(observation, ordinal);
+}
+
+/** Describes the node that keeps an awaited voter down. */
+function nodeObstacle(observation: QuorateObservation, next: Candidate): string | undefined {
+  const ordinal = awaitedOrdinal(observation, next);
+  return ordinal === undefined ? undefined : nodeProblem(observation, ordinal)?.message;
+}
+
+/** Finds another voter that has to serve again before the member can leave. */
+function awaitedOrdinal(observation: QuorateObservation, next: Candidate): number | undefined {
   // Removing a voter that is down does not reduce availability. Other voters that are down may need new volumes
   // themselves, so do not wait for them.
   if (!isHealthy(observation, next.voter) && keepsQuorumWithout(observation, next.voter.id)) return undefined;
@@ -143,5 +157,5 @@ function pendingPrecondition(observation: QuorateObservation, next: Candidate): 
     const isServing = isHealthy(observation, voter) && podAt(observation, voter.ordinal)?.ready === true;
     return voter.id !== next.voter.id && !isServing;
   });
-  return unhealthy?.ordinal === undefined ? undefined : unhealthyPodMessage(observation, unhealthy.ordinal);
+  return unhealthy?.ordinal;
 }

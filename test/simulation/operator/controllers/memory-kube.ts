@@ -43,6 +43,8 @@ export class MemoryKube {
   refuse: (write: KubeWrite) => KubeError | undefined = () => undefined;
   /** The permissions that requests have needed, in RBAC terms, such as `patch kvorum.io/etcdclusters/status`. */
   readonly requestedPermissions = new Set<string>();
+  /** The permissions that the operator lacks, in the same terms. */
+  readonly deniedPermissions = new Set<string>();
   readonly #watches = new Set<Watch>();
 
   constructor() {
@@ -100,6 +102,14 @@ class MemoryClient {
       );
       return { items: selected as unknown as readonly T[], resourceVersion: String(store.version) };
     });
+  }
+
+  async listFirst<T extends KubeObject>(
+    kind: ResourceKind<T>,
+    selection: Selection,
+    limit: number,
+  ): Promise<readonly T[]> {
+    return (await this.list(kind, selection)).items.slice(0, limit);
   }
 
   async *watch<T extends KubeObject>(
@@ -181,9 +191,12 @@ class MemoryClient {
 
   #recordPermission(verb: string, { apiVersion, plural }: ResourceKind, subresource?: string): void {
     const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "core";
-    this.#kube.requestedPermissions.add(
-      [`${verb} ${group ?? ""}`, plural, ...(subresource === undefined ? [] : [subresource])].join("/"),
+    const permission = [`${verb} ${group ?? ""}`, plural, ...(subresource === undefined ? [] : [subresource])].join(
+      "/",
     );
+    this.#kube.requestedPermissions.add(permission);
+    if (this.#kube.deniedPermissions.has(permission))
+      throw new KubeError({ kind: "Forbidden" }, `cannot ${permission}`);
   }
 
   async #write<T>(

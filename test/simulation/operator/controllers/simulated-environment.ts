@@ -7,6 +7,7 @@ import { isTrue, timestamp, type Condition } from "../../../../operator/types/co
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
+import { SimulatedNodes } from "./simulated-nodes.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
 
 /** A finalizer that keeps a deleted object until it is out of use. It models kubelets and PVC protection. */
@@ -48,6 +49,7 @@ export const IMAGE_WITHOUT_POLICY = "nopolicy";
  */
 export class SimulatedEnvironment {
   readonly jobs: SimulatedJobs;
+  readonly nodes: SimulatedNodes;
   /** The number of member pods created so far. Tests use it to detect unnecessary restarts. */
   podsCreated = 0;
   /** UIDs of the claims whose pods crash on every start. */
@@ -73,6 +75,7 @@ export class SimulatedEnvironment {
     this.#members = members;
     this.#nowMs = nowMs;
     this.jobs = new SimulatedJobs(objects, members, nowMs);
+    this.nodes = new SimulatedNodes(objects, members);
   }
 
   /** Executes the next event and returns its description. Returns undefined if there is nothing to do. */
@@ -84,6 +87,7 @@ export class SimulatedEnvironment {
       this.#releaseClaims() ??
       this.#expandClaims() ??
       this.#stepStatefulSets() ??
+      this.#stepPods((pod) => this.nodes.stepPod(pod)) ??
       this.#stepPods((pod) => this.#startPod(pod)) ??
       this.#updatePolicyFiles() ??
       this.jobs.step()
@@ -101,6 +105,7 @@ export class SimulatedEnvironment {
   }
 
   #terminateOrUpdateReadiness(pod: StoredObject): string | undefined {
+    if (!this.nodes.hasKubelet(pod)) return undefined;
     const { name, uid, deletionTimestamp } = pod.metadata;
     const process = this.#members.processOf(uid);
     if (deletionTimestamp !== undefined) {
@@ -251,7 +256,7 @@ export class SimulatedEnvironment {
   /** Models the kubelet, which assigns an IP address and starts the process. */
   #startPod(pod: StoredObject): string | undefined {
     const { name, uid, labels } = pod.metadata;
-    if (isTerminating(pod.metadata) || this.#members.processOf(uid)) return undefined;
+    if (isTerminating(pod.metadata) || this.#members.processOf(uid) || !this.nodes.hasKubelet(pod)) return undefined;
     const { containers } = pod["spec"] as StatefulSetSpec["template"]["spec"];
     if (containers[0]?.image.includes(BAD_IMAGE)) return this.#failImagePull(pod, containers[0].image);
     const claim = this.#objects.get("claims", `data-${name}`);

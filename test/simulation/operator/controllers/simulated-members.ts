@@ -62,6 +62,8 @@ export class SimulatedMembers {
   readonly processes = new Map<string, PodProcess>();
   /** The names of all calls that were made to members. */
   readonly calls: string[] = [];
+  /** The names of the pods whose peer port the operator cannot reach, although they run. */
+  readonly hiddenFromOperator = new Set<string>();
   readonly space = new SimulatedSpace();
   /** The members of an existing etcd that an EtcdCluster takes over, by host. */
   readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
@@ -123,7 +125,8 @@ export class SimulatedMembers {
     if (this.sourceTls && this.#sourceAt(hostname)) return this.#handshakeWithSource(tls, inspectServer);
     const process = this.processes.get(hostname);
     this.calls.push(pathname.split("/").at(-1) ?? "");
-    if (!process) throw Object.assign(new Error(`connect ECONNREFUSED ${hostname}`), { code: "ECONNREFUSED" });
+    if (!process || this.hiddenFromOperator.has(process.podName))
+      throw Object.assign(new Error(`connect ECONNREFUSED ${hostname}`), { code: "ECONNREFUSED" });
     inspectServer?.([this.podCertificate(process.podName).raw]);
     switch (pathname) {
       case "/kvorum/v1/identity":

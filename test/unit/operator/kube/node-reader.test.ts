@@ -22,8 +22,11 @@ function setUp(faults: { get?: KubeFault; list?: KubeFault } = {}) {
         "get",
         NODES.find(({ metadata }) => metadata.name === name),
       ),
-    list: (_: unknown, { labelSelector = "" }: Selection) =>
-      respond("list", { items: NODES.filter(({ metadata }) => matchesLabelSelector(metadata.labels, labelSelector)) }),
+    listFirst: (_: unknown, { labelSelector = "" }: Selection) =>
+      respond(
+        "list",
+        NODES.filter(({ metadata }) => matchesLabelSelector(metadata.labels, labelSelector)),
+      ),
   };
   const clock = new ManualClock();
   return { reader: new NodeReader(client as unknown as KubeClient, clock), calls, clock };

@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { IdentityProber } from "../../../../../../operator/controllers/cluster/identity-prober.ts";
+import { systemClock } from "../../../../../../operator/kube/clock.ts";
 import { probePod } from "../../../../../../operator/controllers/cluster/observe/probe-members.ts";
 
 test("a probe reports the progress of a running learner", async () => {
@@ -11,5 +13,8 @@ test("a probe reports the progress of a running learner", async () => {
     },
   };
   const pod = { metadata: { uid: "p" }, spec: { containers: [] }, status: { podIP: "127.0.0.1" } };
-  expect(await probePod(ports as never, pod as never)).toMatchObject({ kind: "Running", progress: 7 });
+  expect(await probePod({ ...ports, prober: new IdentityProber(systemClock) } as never, pod as never)).toMatchObject({
+    kind: "Running",
+    progress: 7,
+  });
 });

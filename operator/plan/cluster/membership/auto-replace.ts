@@ -1,0 +1,62 @@
+import { podName } from "../../../types/names.ts";
+import type { Decision } from "../decision.ts";
+import { act, operationFor, since } from "../make-decision.ts";
+import { claimAt, isHealthy, podAt } from "../member-pod.ts";
+import { nodeGoneSinceMs, nodeProblem } from "../node-problem.ts";
+import type { Claim } from "../observation.ts";
+import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
+
+/**
+ * Applies `spec.autoReplace`: deletes the claim of a volume whose Node has been gone for the stated time. The pod then
+ * starts with an empty volume, and `repair` replaces its member as after any lost disk.
+ */
+export function autoReplace(observation: QuorateObservation): Decision | undefined {
+  const { nodeGoneForMs } = observation.cluster;
+  if (nodeGoneForMs === undefined) return undefined;
+  if (healthyVoters(observation).length < majority(voters(observation).length)) return undefined;
+  return recreatePod(observation) ?? deleteStrandedClaim(observation, nodeGoneForMs);
+}
+
+/** Deletes a pending pod that has lost its claim. The StatefulSet controller creates a new claim with the next pod. */
+function recreatePod(observation: QuorateObservation): Decision | undefined {
+  const { operation } = observation.recorded;
+  if (operation?.type !== "Replace" || operation.memberId !== undefined) return undefined;
+  const pod = observation.pods.find(({ name }) => name === operation.target);
+  if (!pod || pod.node || pod.terminating || claimAt(observation, pod.ordinal)?.terminating === false) return undefined;
+  const message = `re-creating ${pod.name}, so that it gets a new volume`;
+  const step = { kind: "DeletePod", name: pod.name, uid: pod.uid } as const;
+  return act(step, "ReplacingMember", message, operation);
+}
+
+function deleteStrandedClaim(observation: QuorateObservation, nodeGoneForMs: number): Decision | undefined {
+  for (const claim of observation.claims) {
+    const { ordinal, uid, node } = claim;
+    const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
+    if (!node || goneSinceMs === undefined || observation.nowMs - goneSinceMs < nodeGoneForMs) continue;
+    if (!isStranded(observation, claim) || isAnotherMemberChanging(observation, ordinal)) continue;
+    const name = podName(observation.cluster.name, ordinal);
+    const message = `deleting the PVC of ${name}, because the node ${node.name} has been gone ${since(goneSinceMs)}`;
+    const replacing = operationFor(observation, "Replace", name);
+    return act({ kind: "DeleteClaim", ordinal, uid }, "ReplacingMember", message, replacing);
+  }
+  return undefined;
+}
+
+/** Checks that no pod uses the claim. A pod that is bound to a node may still run, even if its Node was deleted. */
+function isStranded(observation: QuorateObservation, { ordinal, isOwned, terminating }: Claim): boolean {
+  return isOwned && !terminating && ordinal < observation.cluster.desired && !podAt(observation, ordinal)?.node;
+}
+
+/**
+ * Checks whether another member may be in the middle of its own replacement. That is so for every unhealthy voter,
+ * unless a lost node explains its state.
+ */
+function isAnotherMemberChanging(observation: QuorateObservation, ordinal: number): boolean {
+  const { operation } = observation.recorded;
+  const isRenewing = operation?.type === "Renew" && voters(observation).length < observation.cluster.desired;
+  if (isRenewing && operation.target !== podName(observation.cluster.name, ordinal)) return true;
+  return voters(observation).some((voter) => {
+    if (voter.ordinal === undefined || voter.ordinal === ordinal || isHealthy(observation, voter)) return false;
+    return nodeProblem(observation, voter.ordinal)?.reason === undefined;
+  });
+}
