@@ -4,6 +4,7 @@ import { podName, restoreJobName } from "../../types/names.ts";
 import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
+import { nodeWaitFailure } from "./blocked-restore.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 
 /**
@@ -22,7 +23,10 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
     clusterUid: metadata.uid,
     ...(revision !== undefined && { restoredRevision: revision }),
   };
-  if (status?.clusterID === undefined) return followBootstrap(observation, cluster, progress);
+  if (status?.clusterID === undefined) {
+    const failure = nodeWaitFailure(observation, cluster);
+    return failure ? fail(cluster, failure) : followBootstrap(observation, cluster, progress);
+  }
   if (isComplete(cluster)) return { kind: "Complete", ...progress };
   const readyMessage = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
   const waiting = { kind: "Wait", phase: "Joining", ...progress } as const;

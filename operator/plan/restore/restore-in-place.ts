@@ -4,6 +4,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
+import { nodeWaitFailure } from "./blocked-restore.ts";
 import { followRestore } from "./follow-restore.ts";
 import { previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
@@ -37,6 +38,8 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     const verificationStep = verifySnapshot(observation, snapshot);
     if (verificationStep) return verificationStep;
   }
+  const failure = nodeWaitFailure(observation, cluster);
+  if (failure) return { kind: "Fail", reason: failure.reason, message: `${failure.message}. Nothing was changed` };
   const obstacle = restoreObstacle(cluster);
   const message = `waiting for EtcdCluster ${name} to stop and restart from ${snapshot.key}`;
   return {
@@ -75,7 +78,9 @@ function verifySnapshot(
     case "Running": {
       const { reason = "CheckingBackup", message = "" } = verifyJob.problem ?? {};
       const detail =
-        reason === "Unschedulable" ? `but ${message}. ${placementAdvice(restore)}` : `and is retrying: ${message}`;
+        reason === "Unschedulable"
+          ? `but ${message}. ${placementAdvice(restore)}${seedProblem(cluster)}`
+          : `and is retrying: ${message}`;
       const fullMessage = verifyJob.problem ? `${checking}, ${detail}` : checking;
       return { kind: "Wait", phase: "Validating", reason, message: fullMessage };
     }
@@ -109,6 +114,12 @@ function placementAdvice({ spec }: RestoreObservation["restore"]): string {
   return `The restore needs a node with free resources that can use both ${volumes}: make one available, or use another store`;
 }
 
+/** Quotes the problem of the first member, which names its node if that is why the Job cannot run. */
+function seedProblem(cluster: EtcdCluster | undefined): string {
+  const seed = cluster?.status?.members?.find(({ name }) => name === podName(cluster.metadata.name, 0));
+  return seed?.message === undefined ? "" : `. ${seed.message}`;
+}
+
 function failForMissingCluster(name: string, clusterUid: string | undefined): RestoreStep {
   if (clusterUid !== undefined)
     return {
@@ -126,6 +137,6 @@ function restoreObstacle({ spec, status }: EtcdCluster): string | undefined {
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
   if (status?.restoring) return "another restore into the cluster is in progress";
   const ready = findCondition(status?.conditions, "Ready");
-  if (ready?.reason === "RolloutBlocked") return ready.message;
+  if (ready?.reason === "RolloutBlocked" || ready?.reason === "RestoreBlocked") return ready.message;
   return status?.clusterID === undefined ? "the cluster is not bootstrapped yet" : undefined;
 }

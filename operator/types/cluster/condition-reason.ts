@@ -21,6 +21,7 @@ export const CLUSTER_REASONS = {
   Bootstrapping: "the first member is being started",
   RestoringVolume: "a backup is being restored to the first member's volume",
   RestoreFailed: "the backup could not be restored to the first member's volume; the operator retries",
+  RestoreBlocked: "an in-place restore or a recovery waits for a node that is down or cordoned",
   BootstrapInterrupted: "the first pod was lost during bootstrap, and a second bootstrap could split the cluster",
   Adopting: "the cluster is adopting the members that a deleted EtcdCluster of the same name left behind",
   AdoptionBlocked: "the volumes in spec.bootstrap.adopt do not exist, or a majority of their members is not running",

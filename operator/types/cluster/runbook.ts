@@ -28,6 +28,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   RecoveryBlocked: "recovery-blocked.md",
   RemovedMember: "removed-member.md",
   RenewalBlocked: "renewal-blocked.md",
+  RestoreBlocked: "restore-blocked.md",
   RestoreFailed: "restore-failed.md",
   RolloutBlocked: "rollout-blocked.md",
   RolloutStalled: "rollout-stalled.md",

@@ -2,6 +2,8 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { planLearner } from "../membership/learner.ts";
 import { claimAt } from "../member-pod.ts";
+import { nodeProblem } from "../node-problem.ts";
+import { canRestartOnNode, isNodeDown, mayBeOnDeadNode, obstaclesBeforeStop } from "./node-obstacles.ts";
 import type { Observation } from "../observation.ts";
 import { type QuorateObservation, hasQuorum, healthyVoters, majority, voters } from "../quorum.ts";
 import { repair } from "../membership/repair.ts";
@@ -27,7 +29,8 @@ function reportHibernation(observation: Observation): Decision {
   const { pods, cluster, recorded } = observation;
   const membershipChange = recorded.operation?.memberId === undefined ? undefined : recorded.operation;
   if (pods.length > 0) {
-    const message = `waiting for ${pods.map((pod) => pod.name).join(", ")} to stop`;
+    const causes = pods.flatMap(({ ordinal }) => nodeProblem(observation, ordinal)?.message ?? []);
+    const message = [`waiting for ${pods.map((pod) => pod.name).join(", ")} to stop`, ...causes].join("; ");
     return wait(
       "Hibernating",
       message,
@@ -46,7 +49,7 @@ function reportHibernation(observation: Observation): Decision {
 
 /**
  * Stops the pods if enough claims remain to resume with a quorum. A claim that is being deleted disappears as soon as
- * its pod stops.
+ * its pod stops. If a dead node would keep the hibernation from finishing, a quorum must be able to resume at once.
  */
 function stopPods(observation: QuorateObservation): Decision {
   const hibernate = operationFor(observation, "Hibernate", observation.cluster.name);
@@ -54,6 +57,12 @@ function stopPods(observation: QuorateObservation): Decision {
     ({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true,
   );
   if (votersWithClaims.length >= majority(voters(observation).length)) {
+    const canFinish = !observation.pods.some((pod) => isNodeDown(pod.node) || mayBeOnDeadNode(observation, pod));
+    const resumable = votersWithClaims.filter(({ ordinal }) => canRestartOnNode(observation, ordinal));
+    if (!canFinish && resumable.length < majority(voters(observation).length)) {
+      const cause = `the cluster could neither stop nor resume: ${obstaclesBeforeStop(observation).join("; ")}`;
+      return wait("MembershipBlocked", `cannot hibernate, because ${cause}`, RETRY_MS.pod, hibernate);
+    }
     const message = "spec.replicas is 0: stopping the pods and keeping the data";
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Hibernating", message, hibernate);
   }

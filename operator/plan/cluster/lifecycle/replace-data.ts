@@ -1,10 +1,15 @@
 import { claimName, podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { isNodeDown, obstaclesAfterStop, obstaclesBeforeStop } from "./node-obstacles.ts";
+import { recover } from "./recover.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
-import type { Observation } from "../observation.ts";
+import type { Observation, Pod } from "../observation.ts";
 import { hasQuorum, hasServingQuorum } from "../quorum.ts";
+
+/** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
+const JOB_DELETION_LIMIT_MS = 60_000;
 
 /**
  * Plans an in-place restore, which replaces the data of an existing cluster.
@@ -12,7 +17,7 @@ import { hasQuorum, hasServingQuorum } from "../quorum.ts";
  * All pods stop first, so that two clusters never serve under one name. A Job writes the restored data beside the
  * former data of the first member (the seed). The seed then bootstraps a one-member cluster from the restored data. No
  * data is lost until the operator permits the seed to start, so a restore that fails before then rolls back to the
- * former cluster.
+ * former cluster. The restore does not begin while a node would keep it from finishing or from rolling back.
  *
  * `planLifecycle` plans the ordinary lifecycle. While claims of the former cluster remain, it is called with a desired
  * size of one member.
@@ -24,6 +29,9 @@ export function replaceData(
   const { inPlaceRestore, recorded } = observation;
   if (!inPlaceRestore) return undefined;
   if (shouldBegin(observation)) {
+    const obstacles = inPlaceRestore.inProgress ? [] : obstaclesBeforeStop(observation);
+    if (obstacles.length > 0)
+      return reportObstacles(recover(observation, planLifecycle(observation)), "the restore stops no pod", obstacles);
     const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
     return act({ kind: "BeginReplacement" }, "RestoringVolume", message, bootstrapOperation(observation));
   }
@@ -34,7 +42,18 @@ export function replaceData(
     ({ isForFormerData, process }) => isForFormerData !== true && process.kind === "Running",
   );
   if (isBootstrapped) return planLifecycle(asSingleMember(observation));
-  return restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
+  const decision =
+    restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
+  return reportObstacles(decision, "the restore cannot continue", obstaclesAfterStop(observation));
+}
+
+/**
+ * Reports the nodes that hold up the restore, unless `decision` has a step to execute. Such a step may remove the
+ * obstacle, for example by replacing a member. The EtcdRestore fails if the reason RestoreBlocked lasts too long.
+ */
+function reportObstacles(decision: Decision, effect: string, obstacles: readonly string[]): Decision {
+  if (obstacles.length === 0 || (decision.step.kind !== "Wait" && decision.step.kind !== "None")) return decision;
+  return wait("RestoreBlocked", `${effect}, because ${obstacles.join("; ")}`, RETRY_MS.pod, decision.operation);
 }
 
 /**
@@ -67,6 +86,9 @@ function isRestoredDataLost(observation: Observation): boolean {
 /**
  * Rolls back to the former data, which the restore left unchanged. The files written beside that data are removed once
  * its member serves again.
+ *
+ * The rollback does not wait for a terminating pod whose node may be dead. If that pod still runs, it is
+ * either a former member, or a seed that has no permit and therefore cannot serve.
  */
 function rollBack(observation: Observation): Decision {
   const { seedRestore, pods, statefulSet, cluster } = observation;
@@ -76,9 +98,15 @@ function rollBack(observation: Observation): Decision {
     return act({ kind: "DeleteRestoreJob" }, "RestoreFailed", message, resuming);
   if ((statefulSet?.replicas ?? 0) > 0)
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoreFailed", message, resuming);
-  if (pods.length > 0 || seedRestore?.job.kind === "Terminating")
+  const isJobStopping =
+    seedRestore?.job.kind === "Terminating" && observation.nowMs - resuming.startedMs < JOB_DELETION_LIMIT_MS;
+  if (isJobStopping || pods.some((pod) => !isLeftBehind(pod)))
     return wait("RestoreFailed", `${message} once its last pod has stopped`, RETRY_MS.pod, resuming);
   return act({ kind: "AbandonReplacement" }, "RestoreFailed", message, resuming);
+}
+
+function isLeftBehind({ terminating, process, node }: Pod): boolean {
+  return terminating && (process.kind === "Unreachable" || isNodeDown(node));
 }
 
 /** Stops the pods that were started for the former data, so that they do not serve it under this cluster's name. */

@@ -57,7 +57,8 @@ function prepareRestore(observation: Observation, seedRestore: SeedRestore): Dec
 function fencingAdvice({ pods }: Observation): string {
   const unreachable = pods.filter(({ terminating, process }) => terminating && process.kind === "Unreachable");
   if (unreachable.length === 0) return "";
-  return `. If the node of ${unreachable.map(({ name }) => name).join(" or ")} is down, power it off, then delete the Node or taint it node.kubernetes.io/out-of-service`;
+  const nodes = unreachable.map(({ name, node }) => (node ? `${name} (${node.name})` : name));
+  return `. If the node of ${nodes.join(" or ")} is down, power it off, then delete the Node or taint it node.kubernetes.io/out-of-service`;
 }
 
 /**

@@ -32,6 +32,7 @@ export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "TakeOverBlocked",
+  "RestoreBlocked",
   "RestoreFailed",
   "RolloutStalled",
   "RolloutBlocked",
@@ -95,7 +96,7 @@ function available(observation: Observation): Update {
   );
   if (isHibernated(observation)) return { type, status: "False", reason: "Hibernated", message: HIBERNATED_MESSAGE };
   if (observation.recorded.clusterId === undefined && servingPods.length === 0)
-    return { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" };
+    return { type, status: "False", reason: "NotFounded", message: notBootstrappedMessage(observation) };
   const alarmedPod = servingPods.find(({ process }) => process.kind === "Running" && hasNoSpaceAlarm(process));
   if (alarmedPod) {
     return { type, status: "False", reason: "NoSpace", message: noSpaceText(observation, alarmedPod) };
@@ -181,8 +182,14 @@ function quorumHealthy(observation: Observation): Update {
     return { type, status: "True", reason: "QuorumHealthy", message };
   }
   return observation.recorded.clusterId === undefined
-    ? { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" }
+    ? { type, status: "False", reason: "NotFounded", message: notBootstrappedMessage(observation) }
     : { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
+}
+
+function notBootstrappedMessage({ inPlaceRestore }: Observation): string {
+  return inPlaceRestore?.inProgress
+    ? "the members are stopped for an in-place restore or a recovery"
+    : "the cluster is not bootstrapped yet";
 }
 
 function quorumText(observation: Observation): string {

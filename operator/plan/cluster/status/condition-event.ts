@@ -4,6 +4,7 @@ import { findCondition, type Condition } from "../../../types/condition.ts";
 const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "TlsNeeded",
   "RolloutBlocked",
+  "RestoreBlocked",
   "QuotaAlmostReached",
   "QuotasOvercommitted",
   "UsersUnidentified",

@@ -3,6 +3,7 @@ import { previousDataText } from "../../../../../operator/plan/restore/previous-
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
+import { incarnationAfterRestore } from "../../../../../operator/types/cluster/incarnation.ts";
 import type { EtcdRestore } from "../../../../../operator/types/restore/etcd-restore.ts";
 import { etcdCluster, etcdRestore } from "../../../../support/operator/operator-objects.ts";
 
@@ -82,4 +83,23 @@ test("a restore that waits because the new pod would be rejected includes the cl
     reason: "ClusterNotReady",
     message: expect.stringContaining("the API server would reject x-0"),
   });
+});
+
+test.each([
+  ["before the stop", 59, false, "Wait", /because of node n/],
+  ["before the stop", 60, false, "Fail", /node n. Nothing was changed/],
+  ["after the stop", 4, true, "Wait", /because of node n/],
+  ["after the stop", 5, true, "Fail", /node n. EtcdCluster x resumes with its previous data/],
+])("a restore that waits for a node %s has a limit: %i minutes", (_name, minutes, hasBegun, kind, message) => {
+  const base = observation(false);
+  const startedAt = new Date(0).toISOString();
+  const restoreUID = base.restore.metadata.uid;
+  const life = incarnationAfterRestore(base.cluster.metadata.uid, restoreUID);
+  const status = {
+    ...(hasBegun ? { life, restoring: { restoreUID, startedAt, formerClusterID: "c1" } } : { clusterID: "c1" }),
+    conditions: [{ type: "Ready", status: "False", reason: "RestoreBlocked", message: "because of node n" }],
+  };
+  const restore = { ...base.restore, status: { ...base.restore.status, startedAt } };
+  const step = restoreInPlace({ ...base, nowMs: minutes * 60_000, restore, cluster: { ...base.cluster, status } });
+  expect(step).toMatchObject({ kind, message: expect.stringMatching(message) });
 });

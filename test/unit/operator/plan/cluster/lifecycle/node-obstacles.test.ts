@@ -1,0 +1,69 @@
+import { expect, test } from "vitest";
+import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { NOW_MS, claim, observed, pod, unreachable } from "../../observed.ts";
+
+const node = (state, isCordoned = false) => ({ name: "n", state, isCordoned });
+const LONG_AGO = { sinceMs: NOW_MS - 200_000, unresponsiveSinceMs: NOW_MS - 200_000 };
+const requested = (overrides) => observed(3, { inPlaceRestore: { isRequested: true }, ...overrides });
+const withLast = (overrides) => ({ pods: [pod(0), pod(1), unreachable(2, overrides)] });
+const withSeedOn = (seedNode) => ({ claims: [claim(0, { node: seedNode }), claim(1), claim(2)] });
+
+test.each([
+  ["an unreachable node", withLast({ node: node("Unreachable") }), /x-2 .* node n\b.*kubectl taint node n /],
+  ["a node that has just died", withLast({ node: node("Ready") }), /x-2 does not respond.*node n may be down/],
+  ["a node that it may not read", withLast({ node: node("Unknown"), ...LONG_AGO }), /node n may be down/],
+  ["a cordoned node", withSeedOn(node("Ready", true)), /kubectl uncordon n/],
+  ["a deleted node", { ...withSeedOn(node("Gone")), members: undefined }, /kubectl delete pvc\/data-x-0 /],
+])("a restore stops no pod beside %s, and names it", (_name, overrides, message) => {
+  expect(plan(requested(overrides))).toMatchObject({
+    step: { kind: "Wait" },
+    reason: "RestoreBlocked",
+    message: expect.stringMatching(message),
+  });
+});
+
+test.each([
+  ["crashes", { node: node("Unknown"), problem: "CrashLoopBackOff" }],
+  ["hangs on a live node", { node: node("Ready"), ...LONG_AGO }],
+  ["has no node", { isUnscheduled: true }],
+])("a restore begins beside a pod that %s", (_name, overrides) => {
+  expect(plan(requested(withLast(overrides))).step.kind).toBe("BeginReplacement");
+});
+
+/** Returns a restore that has stopped every pod but x-2, whose node has died. */
+function stopped(isAbandoned, state, job = "Missing", recorded = {}) {
+  return observed(3, {
+    inPlaceRestore: { isRequested: false, inProgress: { isAbandoned, canRollBack: true } },
+    seedRestore: { store: "s", hasStore: true, job: { kind: job } },
+    statefulSet: { replicas: 0, templateObserved: true },
+    pods: [unreachable(2, { node: node(state), terminating: true, isForFormerData: true, ...LONG_AGO })],
+    members: undefined,
+    recorded,
+  });
+}
+
+test.each(["Unreachable", "Unknown"])("a node in the state %s holds up a restore, but not its rollback", (state) => {
+  const observation = stopped(false, state);
+  const decision = plan(observation);
+  expect(decision).toMatchObject({ reason: "RestoreBlocked", message: expect.stringContaining("taint node n ") });
+  expect(JSON.stringify(clusterConditions(observation, decision))).not.toContain("not bootstrapped");
+  expect(plan(stopped(true, state)).step.kind).toBe("AbandonReplacement");
+});
+
+test.each([
+  [59_000, "Wait"],
+  [60_000, "AbandonReplacement"],
+])("after %i ms of waiting for the Job's deletion, a rollback's step is %s", (ageMs, kind) => {
+  const operation = { type: "Resume", phase: "Wait", target: "x", startedMs: NOW_MS - ageMs, attempt: 1 };
+  expect(plan(stopped(true, "Unreachable", "Terminating", { operation })).step.kind).toBe(kind);
+});
+
+test("a cluster hibernates beside a dead node only if a quorum could resume", () => {
+  const hibernating = { cluster: { desired: 0 }, ...withLast({ node: node("Unreachable") }) };
+  expect(plan(observed(3, hibernating)).step).toEqual({ kind: "ScaleStatefulSet", replicas: 0 });
+  expect(plan(observed(3, { ...hibernating, ...withSeedOn(node("Ready", true)) }))).toMatchObject({
+    step: { kind: "Wait" },
+    message: expect.stringContaining("taint node n "),
+  });
+});
