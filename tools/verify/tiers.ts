@@ -134,6 +134,7 @@ const verify: readonly Step[] = [
   { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
   { name: "takeover-killed", command: withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")) },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
+  { name: "nodes-explored", command: suite("explore", "--nodes", "--members=3", "--faults=2", "--removed=tell") },
   { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
   {
     name: "recovery-explored",

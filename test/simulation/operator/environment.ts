@@ -42,7 +42,7 @@ export function nextEnvironmentEvent(world: World): ModelEvent | undefined {
  */
 function nextJobEvent(world: World): ModelEvent | undefined {
   const { job, slots } = world;
-  if (job?.state !== "Running" || !slots[0]?.claim || slots[0].isDown) return undefined;
+  if (job?.state !== "Running" || !slots[0]?.claim || slots[0].isDown || slots[0].isCordoned) return undefined;
   return createEvent(world, "the Job is done", (next) => {
     next.job = { ...job, state: "Done" };
     const { claim } = slotAt(next, 0);
@@ -107,16 +107,22 @@ function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: S
     return { label: "claim is removed", change: (_, slot) => (slot.claim = undefined) };
   const isCondemned = ordinal >= (world.replicas ?? 0);
   if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminatePod };
-  if (!pod?.isTerminating || isDown) return undefined;
+  // Only the kubelet can finish the deletion of a pod that is bound to its node.
+  if (!pod?.isTerminating || (isDown && !pod.isPending)) return undefined;
   return { label: "pod is removed", change: (_, slot) => (slot.pod = undefined) };
 }
 
-function startupAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
+function startupAction(
+  world: World,
+  ordinal: number,
+  { pod, claim, isDown, isCordoned }: Slot,
+): SlotAction | undefined {
   if (!pod)
     return ordinal < (world.replicas ?? 0) && !world.arePodsRefused
       ? { label: "pod is created", change: createPod }
       : undefined;
   if (isDown) return undefined;
+  if (pod.isPending) return isCordoned ? undefined : { label: "pod is scheduled", change: schedulePod };
   if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: startProcess };
   const disk = claim?.disk;
   if (disk?.kind === "Granted" && disk.podUid === pod.uid && disk.incarnation === pod.incarnation)
@@ -146,6 +152,11 @@ function discardLeftovers(_: World, { claim }: Slot): void {
 function createPod(world: World, slot: Slot): void {
   slot.claim ??= newClaim(world);
   slot.pod = newPod(world);
+  slot.pod.isPending = slot.isCordoned || (slot.isDown && world.nodeView === "Exact");
+}
+
+function schedulePod(_: World, { pod }: Slot): void {
+  if (pod) pod.isPending = false;
 }
 
 function terminatePod(_: World, { pod }: Slot): void {

@@ -21,6 +21,7 @@ cluster does not reach its desired state after the faults stop. Without options,
   .option("--restored", "start with a request for an in-place restore, and add the faults of a restore", false)
   .option("--adopted", "start with the volumes that a deleted cluster left behind", false)
   .option("--recovered", "start without a quorum, and with a survivor named in spec.recovery", false)
+  .option("--nodes", "cross every operation, or with --recovered the recovery, with dead and cordoned nodes", false)
   .option("--courses <n>", "run N random walks, for state spaces that are too large to explore fully", parseNumber)
   .option("--seed <n>", "seed of the random walks", parseNumber, 1)
   .parse()
@@ -52,8 +53,12 @@ function runAll(): void {
   const randomWalks = values.courses === undefined ? undefined : { count: values.courses, seed: values.seed };
   for (const [members, faults] of sizes) {
     for (const removed of behaviors) {
-      const { restored, adopted, recovered } = values;
-      const { states } = runAndReport({ members, faults, removed, restored, adopted, recovered }, kinds, randomWalks);
+      const { restored, adopted, recovered, nodes } = values;
+      const { states } = runAndReport(
+        { members, faults, removed, restored, adopted, recovered, nodes },
+        kinds,
+        randomWalks,
+      );
       verdicts.check(states > 0, `${states} states of ${members} members have no violation`);
     }
   }

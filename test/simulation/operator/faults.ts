@@ -16,6 +16,8 @@ import {
 export type FaultKind =
   /** A node freezes, which makes both the process and the kubelet unreachable. */
   | "node down"
+  /** A node is cordoned. */
+  | "cordon"
   /** The operator gets no response from a healthy pod. */
   | "pod hidden"
   /** A third party deletes the pod. */
@@ -58,7 +60,7 @@ export type FaultKind =
 
 type SlotFaultKind = Extract<
   FaultKind,
-  "node down" | "pod hidden" | "eviction" | "disk gone" | "disk wiped" | "claim deleted"
+  "node down" | "cordon" | "pod hidden" | "eviction" | "disk gone" | "disk wiped" | "claim deleted"
 >;
 
 export interface FaultOptions {
@@ -105,6 +107,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
       case "member removed":
         return removals(world);
       case "node down":
+      case "cordon":
       case "pod hidden":
       case "eviction":
       case "disk gone":
@@ -118,7 +121,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
 /** Returns the events that clear a fault. They can occur at any time. */
 export function possibleRecoveries(world: World): readonly ModelEvent[] {
   const slots = world.slots.flatMap((slot, ordinal) => {
-    if (!slot.isDown && !slot.isHidden) return [];
+    if (!slot.isDown && !slot.isHidden && !slot.isCordoned) return [];
     return [createEvent(world, `${ordinal} is back`, (next) => recover(slotAt(next, ordinal)))];
   });
   return [
@@ -141,7 +144,7 @@ export function endFaults(world: World): World {
   next.arePodsRefused = false;
   next.refused = isUnusable(world.appliedTemplate) ? [] : world.refused.filter((key) => isNonessential(world, key));
   next.backedOff = next.refused;
-  for (const slot of next.slots) if (slot.isDown || slot.isHidden) recover(slot);
+  for (const slot of next.slots) if (slot.isDown || slot.isHidden || slot.isCordoned) recover(slot);
   if (isUnusable(next.template)) next.template = TEMPLATES.first;
   return next;
 }
@@ -220,6 +223,7 @@ function nonMemberPods({ slots, members }: World): readonly ModelPod[] {
 
 function recover(slot: Slot): void {
   slot.isDown = false;
+  slot.isCordoned = false;
   slot.isHidden = false;
   if (slot.pod) slot.pod.isOld = false;
 }
@@ -256,7 +260,12 @@ function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: numbe
   const holdsMemberData = world.members.some((member) => member.ordinal === ordinal && hasDisk(world, member));
   switch (kind) {
     case "node down":
-      return slot.pod && !slot.isDown ? faultEvent((next) => (next.isDown = true)) : [];
+      // In a run with nodes, one that holds only a volume can die too.
+      return (slot.pod ?? (world.nodeView && slot.claim)) && !slot.isDown
+        ? faultEvent((next) => (next.isDown = true))
+        : [];
+    case "cordon":
+      return slot.claim && !slot.isCordoned ? faultEvent((next) => (next.isCordoned = true)) : [];
     case "pod hidden":
       return slot.pod && !slot.isHidden ? faultEvent((next) => (next.isHidden = true)) : [];
     case "eviction":

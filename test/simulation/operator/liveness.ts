@@ -4,8 +4,8 @@ import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
 import { endFaults, passTime } from "./faults.ts";
 import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";
-import { hasDisk, isAlive, isJoint, hasMajority } from "./raft-model.ts";
-import { isRecoveryDue } from "./recovery-model.ts";
+import { hasDisk, incarnationView, isAlive, isJoint, isServing, hasMajority } from "./raft-model.ts";
+import { cancelRecovery, isRecoveryDue } from "./recovery-model.ts";
 import { checkDecision } from "./safety.ts";
 import { Violation } from "./violation.ts";
 import { type ModelMember, type World, copyWorld } from "./world.ts";
@@ -14,7 +14,22 @@ import { worldKey } from "./world-key.ts";
 /** A generous upper bound on the steps that a cluster needs to converge. */
 const MAX_STEPS = 500;
 
-/** Checks that a cluster converges once all faults have stopped. */
+/** A state that a cluster must reach, and the circumstances in which it must do so. */
+interface Goal {
+  readonly circumstances: string;
+  readonly isReached: (world: World, decision: Decision) => boolean;
+}
+
+const CONVERGENCE: Goal = { circumstances: "after all faults have stopped", isReached: isFinalState };
+const WAY_BACK: Goal = {
+  circumstances: "while its dead nodes stay dead and the user withdraws the request",
+  isReached: (world) => (world.recorded.hasClusterId && isServing(world)) || !canServeWithoutDeadNodes(world),
+};
+
+/**
+ * Checks that a cluster converges once all faults have stopped. In a run with nodes, it also checks that the user can
+ * always get a serving cluster back without the dead nodes, as long as a majority of the members is on the others.
+ */
 export class LivenessChecker {
   readonly #plan: (observation: Observation) => Decision;
   readonly #removedBehavior: RemovedMemberBehavior;
@@ -28,14 +43,20 @@ export class LivenessChecker {
 
   /** Runs the model without faults from `start` to a final state. Throws if it reaches none. */
   check(start: World): void {
+    this.#run(endFaults(start), CONVERGENCE);
+    // The keys of these states never equal those of the first run, in which no node is down.
+    if (start.nodeView && start.slots.some(({ isDown }) => isDown)) this.#run(withdrawRequests(start), WAY_BACK);
+  }
+
+  #run(start: World, goal: Goal): void {
     const path = new Set<string>();
     const trace: string[] = [];
-    let world = endFaults(start);
+    let world = start;
     let hasTimePassed = false;
     for (let steps = 0; steps < MAX_STEPS; steps++) {
       const key = worldKey(world) + (hasTimePassed ? " late" : "");
       if (this.#converging.has(key)) return this.#markConverging(path);
-      if (path.has(key)) throw livenessViolation("loops forever", trace);
+      if (path.has(key)) throw livenessViolation(goal, "loops forever", trace);
       path.add(key);
       const event = nextEnvironmentEvent(world);
       if (event) {
@@ -50,15 +71,15 @@ export class LivenessChecker {
       if (worldKey(next) !== worldKey(world)) {
         world = next;
         hasTimePassed = false;
-      } else if (isFinalState(world, decision)) return this.#markConverging(path);
-      else if (hasTimePassed) throw livenessViolation("gets stuck", trace);
+      } else if (goal.isReached(world, decision)) return this.#markConverging(path);
+      else if (hasTimePassed) throw livenessViolation(goal, "gets stuck", trace);
       else {
         world = copyWorld(next);
         passTime(world);
         hasTimePassed = true;
       }
     }
-    throw livenessViolation("does not converge", trace);
+    throw livenessViolation(goal, "does not converge", trace);
   }
 
   #markConverging(path: Iterable<string>): void {
@@ -66,10 +87,28 @@ export class LivenessChecker {
   }
 }
 
-function livenessViolation(problem: string, trace: readonly string[]): Violation {
-  return new Violation(
-    `after all faults have stopped, the cluster ${problem}:\n    ${trace.slice(-40).join("\n    ")}`,
-  );
+function livenessViolation({ circumstances }: Goal, problem: string, trace: readonly string[]): Violation {
+  return new Violation(`${circumstances}, the cluster ${problem}:\n    ${trace.slice(-40).join("\n    ")}`);
+}
+
+/** Returns a copy in which only the dead nodes remain as faults, and the user no longer asks for any stop. */
+function withdrawRequests(start: World): World {
+  const world = cancelRecovery(endFaults(start));
+  for (const [ordinal, slot] of world.slots.entries()) slot.isDown = start.slots[ordinal]?.isDown === true;
+  world.restore &&= { ...world.restore, isAbandoned: true };
+  world.desiredSize ||= world.members.length;
+  return world;
+}
+
+/**
+ * Checks whether a majority of the members has its data on live nodes. Until a restore has permitted its first member
+ * to start, those are the former members.
+ */
+function canServeWithoutDeadNodes(world: World): boolean {
+  const { restoring, seed, hasClusterId, incarnation } = world.recorded;
+  const former = seed || hasClusterId ? undefined : restoring?.formerIncarnation;
+  const view = incarnationView(world, former ?? incarnation);
+  return hasMajority(view, (member) => hasDisk(view, member) && view.slots[member.ordinal]?.isDown === false);
 }
 
 /** Checks whether the cluster is in its desired state, or needs manual intervention and the operator reports that. */

@@ -1,4 +1,5 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
+import { observedPodNode, observedVolumeNode } from "./node-model.ts";
 import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";
 import { incarnationView, isAlive, hasPreparedRestore, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";
@@ -59,6 +60,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
               isOwned: claim.isOwned,
               ...(!claim.isOwned && { formerUid: FORMER_UID }),
               isRestored: claim.filledFor === incarnation,
+              ...observedVolumeNode(cached, ordinal),
             },
           ]
         : [],
@@ -149,6 +151,7 @@ function observePod(
       ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
       ...(process.kind === "Unreachable" && { unresponsiveSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
+      ...observedPodNode(cached, ordinal),
       process,
     },
   ];

@@ -1,6 +1,7 @@
 import { plan } from "../../../operator/plan/plan.ts";
 import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
+import { operationWorlds, withNodeViews } from "./node-model.ts";
 import type { RemovedMemberBehavior } from "./observe-world.ts";
 import { lostQuorumWorlds } from "./recovery-model.ts";
 import { type World, emptyWorld, healthyWorld, adoptionWorld } from "./world.ts";
@@ -39,6 +40,9 @@ export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
   "write refused",
 ];
 
+/** The faults of a run with nodes. */
+const NODE_FAULTS: readonly FaultKind[] = ["node down", "cordon", "restore given up"];
+
 /** The parameters of an exploration, such as the cluster size and the number of faults. */
 export interface Run {
   readonly members: number;
@@ -50,6 +54,8 @@ export interface Run {
   readonly adopted?: boolean;
   /** Whether the cluster starts without a quorum, and with a named survivor. */
   readonly recovered?: boolean;
+  /** Whether the operator observes nodes. The run then crosses each operation, or the recovery, with `NODE_FAULTS`. */
+  readonly nodes?: boolean;
 }
 
 /** Returns three start states: a new cluster, a healthy cluster, and one that must scale down to a single member. */
@@ -61,10 +67,14 @@ export function startStates(members: number): readonly World[] {
 
 /** Returns the options for exploring a run with the real planner. */
 export function createExploration(
-  { members, faults, removed, restored = false, adopted = false, recovered = false }: Run,
+  { members, faults, removed, restored = false, adopted = false, recovered = false, nodes = false }: Run,
   kinds = DEFAULT_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
+  if (nodes) {
+    const starts = withNodeViews(recovered ? lostQuorumWorlds(members) : operationWorlds(members));
+    return { starts, faults, plan, removed, sizes, kinds: NODE_FAULTS };
+  }
   if (adopted) return { starts: [adoptionWorld(members)], faults, plan, removed, sizes, kinds };
   if (recovered)
     return {
@@ -89,7 +99,7 @@ export function runAndReport(run: Run, kinds = DEFAULT_FAULTS, randomWalks?: Ran
   const { states, transitions, depth, perFaults } = stats;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const variant = run.restored ? ", restored in place" : run.adopted ? ", adopted" : run.recovered ? ", recovered" : "";
-  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}`;
+  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}${run.nodes ? ", with nodes" : ""}`;
   const walkSummary = randomWalks ? `, ${randomWalks.count} random walks from seed ${randomWalks.seed}` : "";
   process.stdout.write(
     `operator plan, ${summary}${walkSummary}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +

@@ -1,6 +1,7 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Step } from "../../../operator/plan/cluster/step.ts";
 import { checkFormerDataKept, checkIncarnations } from "./check-incarnations.ts";
+import { checkStopCanFinish } from "./node-model.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, diskIncarnation } from "./raft-model.ts";
 import { checkRecovery, checkVolumesBackedUp } from "./recovery-model.ts";
@@ -40,6 +41,7 @@ export function checkDecision(world: World, { step, reason, message, operation }
   if (isFresh) checkSingleMembershipChange(world, step);
   if (isFresh) checkNewIncarnation(world, step);
   if (isFresh) checkForeseeableFailures(world, step);
+  if (isFresh && world.nodeView) checkStopCanFinish(world, step);
   if (isFresh && step.kind === "RemoveMember") checkRemoval(world, step.memberId);
   if (isFresh && step.kind === "ScaleStatefulSet") checkScale(world, step.replicas);
   if (step.kind === "DeletePod") checkRestart(world, step.uid);

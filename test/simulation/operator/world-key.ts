@@ -11,6 +11,7 @@ export function worldKey(world: World): string {
   const { desiredSize, template, appliedTemplate, replicas, slots, members, recorded, pending, leader } = world;
   const { hasClusterId, seed, operation } = recorded;
   let key = `${desiredSize} ${template}${appliedTemplate} ${replicas ?? "-"}|`;
+  if (world.nodeView) key += world.nodeView;
   if (world.isDrifted) key += "d";
   if (world.arePodsRefused) key += "r";
   if (world.refused.length + world.backedOff.length > 0) key += `${world.refused.join()};${world.backedOff.join()}|`;
@@ -63,11 +64,11 @@ function memberKey(
 
 const JOINT_CODES = { both: 0, outgoing: 1, incoming: 2 } as const;
 
-function slotKey(world: World, { pod, claim, isDown, isHidden }: Slot): string {
-  let key = (isDown ? "/!" : "/") + (isHidden ? "?" : "");
+function slotKey(world: World, { pod, claim, isDown, isCordoned, isHidden }: Slot): string {
+  let key = (isDown ? "/!" : "/") + (isHidden ? "?" : "") + (isCordoned ? "#" : "");
   if (pod) {
     const flags = (pod.isTerminating ? 1 : 0) + (pod.isUp ? 2 : 0) + (pod.isOld ? 4 : 0) + pod.template * 8;
-    key += String.fromCharCode(64 + flags);
+    key += String.fromCharCode(64 + flags) + (pod.isPending ? "^" : "");
   }
   if (!claim) return key;
   return key + (claim.isTerminating ? "t" : "c") + diskKey(world, claim.disk);

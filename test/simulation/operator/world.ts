@@ -55,8 +55,17 @@ export interface World {
   recorded: ModelStatus;
   /** A membership change that was proposed but got no response. It may still take effect. */
   pending: MemberStep | undefined;
+  /** What the operator learns about nodes. Undefined in the runs in which it observes none. */
+  nodeView: NodeView | undefined;
   nextId: number;
 }
+
+/**
+ * - Exact: a node that is down is reported as unreachable at once.
+ * - Late: it is still reported as ready, as in the first minute after its death.
+ * - Forbidden: the operator may not read Nodes or PersistentVolumes.
+ */
+export type NodeView = "Exact" | "Late" | "Forbidden";
 
 /** The members of an incarnation that an in-place restore replaces, or that a failed restore created. */
 export interface OtherIncarnation {
@@ -92,12 +101,14 @@ export interface ModelRestore {
   readonly isAbandoned: boolean;
 }
 
-/** The pod, claim and node of one ordinal. */
+/** The pod, claim and node of one ordinal. The claim's volume is tied to that node. */
 export interface Slot {
   pod: ModelPod | undefined;
   claim: ModelClaim | undefined;
   /** Whether the node is unresponsive. Its processes are frozen, and its kubelet makes no progress. */
   isDown: boolean;
+  /** Whether the node is cordoned. Its pod keeps running, but no new pod can start on it. */
+  isCordoned: boolean;
   /** Whether the pod is unreachable for the operator, although it is healthy. */
   isHidden: boolean;
 }
@@ -108,6 +119,8 @@ export interface ModelPod {
   template: number;
   /** The incarnation whose data the pod serves. */
   incarnation: number;
+  /** Whether it is not bound to its node yet, because the node was down or cordoned when the pod was created. */
+  isPending: boolean;
   /** Whether its process is running. */
   isUp: boolean;
   /** Whether it has been in its current state for a long time. */
@@ -183,6 +196,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
       pod: undefined,
       claim: undefined,
       isDown: false,
+      isCordoned: false,
       isHidden: false,
     })),
     members: [],
@@ -195,6 +209,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
     job: undefined,
     recorded: { incarnation: 0, restoring: undefined, hasClusterId: false, seed: undefined, operation: undefined },
     pending: undefined,
+    nodeView: undefined,
     nextId: 1,
   };
 }
@@ -236,7 +251,15 @@ export function adoptionWorld(size: number): World {
 
 export function newPod(world: World): ModelPod {
   const { appliedTemplate: template, appliedIncarnation: incarnation } = world;
-  return { uid: newId(world, "p"), isTerminating: false, template, incarnation, isUp: false, isOld: false };
+  return {
+    uid: newId(world, "p"),
+    isTerminating: false,
+    template,
+    incarnation,
+    isPending: false,
+    isUp: false,
+    isOld: false,
+  };
 }
 
 export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelClaim {
@@ -267,10 +290,11 @@ export function slotAt(world: World, ordinal: number): Slot {
 export function copyWorld(world: World): World {
   return {
     ...world,
-    slots: world.slots.map(({ pod, claim, isDown, isHidden }) => ({
+    slots: world.slots.map(({ pod, claim, isDown, isCordoned, isHidden }) => ({
       pod: pod && { ...pod },
       claim: claim && { ...claim },
       isDown,
+      isCordoned,
       isHidden,
     })),
     members: world.members.map((member) => ({ ...member })),
