@@ -1,6 +1,7 @@
 import { RETRY_MS, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
 import { unhealthyPodMessage, isHealthy, podAt } from "./member-pod.ts";
+import { hasJustResumed } from "./planned-stop.ts";
 import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
 import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
@@ -16,6 +17,8 @@ const READY_LIMIT_MS = 60_000;
 export function steadyState(observation: QuorateObservation): Decision {
   const { pods, cluster, recorded } = observation;
   const [unhealthy, notReady] = voterProblems(observation);
+  if (unhealthy.length > 0 && hasJustResumed(observation))
+    return wait("Resuming", unhealthy.join("; "), RETRY_MS.pod, recorded.operation);
   if (unhealthy.length > 0) return wait("MemberUnhealthy", unhealthy.join("; "), RETRY_MS.pod);
   if (notReady.length > 0) return wait("WaitingForPod", notReady.join("; "), RETRY_MS.pod);
   const leaving = pods.filter((pod) => pod.ordinal >= neededReplicas(observation));

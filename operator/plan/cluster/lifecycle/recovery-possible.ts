@@ -4,6 +4,7 @@ import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts
 import type { Decision } from "../decision.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
+import { plannedStop } from "../planned-stop.ts";
 import { hasServingQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
@@ -12,7 +13,7 @@ import { type Survivor, majoritySurvives, runningMembers, survivors } from "./su
  */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
   const { recorded, cluster, nowMs } = observation;
-  if (hasServingQuorum(observation)) return undefined;
+  if (hasServingQuorum(observation) || plannedStop(observation)) return undefined;
   const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
   return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
 }

@@ -3,6 +3,7 @@ import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
 import { unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
+import { plannedStop } from "../planned-stop.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 
@@ -63,6 +64,8 @@ function restartCrashing(observation: Observation): Decision | undefined {
 function waitForQuorum(observation: Observation): Decision {
   const { nowMs, recorded } = observation;
   const inFlight = recorded.operation;
+  const planned = plannedStop(observation);
+  if (planned) return wait(planned.reason, planned.message, RETRY_MS.memberProcess, inFlight);
   const isResuming = inFlight?.type === "Resume" && nowMs - inFlight.startedMs < RESUMING_MS;
   return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }

@@ -12,6 +12,7 @@ import {
 } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Process } from "../observation.ts";
+import { plannedStop } from "../planned-stop.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
@@ -143,7 +144,7 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const isActive = !isHibernated(observation) && observation.recorded.clusterId !== undefined;
   if (DEGRADED_REASONS.has(reason)) return { type, status: "True", reason, message };
   const quorum = quorumHealthy(observation);
-  if (isActive && quorum.status === "False") return { ...quorum, type, status: "True" };
+  if (isActive && quorum.reason === "QuorumLost") return { ...quorum, type, status: "True" };
   const lockedOut = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (lockedOut) return { type, status: "True", reason: lockedOut.reason, message: lockedOut.message };
   const problems = new Set([
@@ -183,7 +184,11 @@ function quorumHealthy(observation: Observation): Update {
   }
   return observation.recorded.clusterId === undefined
     ? { type, status: "False", reason: "NotFounded", message: notBootstrappedMessage(observation) }
-    : { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
+    : {
+        type,
+        status: "False",
+        ...(plannedStop(observation) ?? { reason: "QuorumLost", message: quorumText(observation) }),
+      };
 }
 
 function notBootstrappedMessage({ inPlaceRestore }: Observation): string {

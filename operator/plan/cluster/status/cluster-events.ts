@@ -123,17 +123,28 @@ const CONDITION_EVENTS = [
   ["Paused", "Paused", "Unpaused"],
 ] as const;
 
+/** The reasons for which a cluster stops serving on purpose. A serving cluster becomes NotFounded only by a restore. */
+const PLANNED_STOP_REASONS: readonly string[] = [
+  "Hibernating",
+  "Hibernated",
+  "Deleting",
+  "RolloutInProgress",
+  "NotFounded",
+];
+
 function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {
   return CONDITION_EVENTS.flatMap(([type, whenTrue, whenFalse]): readonly EventEntry[] => {
     const previous = previousStatus.conditions?.find((condition) => condition.type === type);
     const current = newStatus.conditions?.find((condition) => condition.type === type);
-    if (!current || current.status === previous?.status) return [];
+    if (!current) return [];
+    // A planned restart that takes too long becomes an outage, although the condition's status stays the same.
+    const isOverdue = previous?.reason === "RolloutInProgress" && current.reason === "QuorumLost";
+    if (current.status === previous?.status && !isOverdue) return [];
     if (current.status === "True") {
       // Report QuorumRestored only if the quorum was lost, not when it first forms.
       return type === "QuorumHealthy" && previous?.reason !== "QuorumLost" ? [] : [[whenTrue, current.message]];
     }
-    if (!previous || (type === "QuorumHealthy" && current.reason !== "QuorumLost")) return [];
-    return [[whenFalse, current.message]];
+    return !previous || PLANNED_STOP_REASONS.includes(current.reason) ? [] : [[whenFalse, current.message]];
   });
 }
 

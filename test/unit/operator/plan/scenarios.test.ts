@@ -339,7 +339,7 @@ describe("rollouts", () => {
 
   test("reverting a broken template also repairs a single-member cluster", () => {
     const runner = cluster(1).change(setTemplate(TEMPLATES.bad));
-    expect(runner.runUntilSettled()).toEqual(["DeletePod x-0", "Wait QuorumLost"]);
+    expect(runner.runUntilSettled()).toEqual(["DeletePod x-0", "Wait RolloutInProgress"]);
     expect(runner.change(setTemplate(TEMPLATES.first)).runUntilSettled()).toEqual(["DeletePod x-0", DONE]);
   });
 

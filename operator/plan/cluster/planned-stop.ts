@@ -1,0 +1,36 @@
+import type { Observation } from "./observation.ts";
+
+/** How long a member that the operator has stopped may take to start again before that counts as a failure. */
+const RESTART_LIMIT_MS = 120_000;
+
+/** The operation for which the operator has taken the quorum away. */
+export interface PlannedStop {
+  readonly reason: "Hibernating" | "Deleting" | "RolloutInProgress";
+  readonly message: string;
+}
+
+/**
+ * Explains a missing quorum that the operator has caused on purpose, and that is therefore not reported as a failure.
+ * An outage that began earlier stays one.
+ */
+export function plannedStop(observation: Observation): PlannedStop | undefined {
+  const { cluster, statefulSet, recorded } = observation;
+  if (recorded.quorumLostAt !== undefined) return undefined;
+  if ((statefulSet?.replicas ?? 0) > 0) return plannedRestart(observation);
+  if (cluster.deletion) return { reason: "Deleting", message: "the members stop, because the cluster is deleted" };
+  return cluster.desired === 0 ? { reason: "Hibernating", message: "spec.replicas is 0: the members stop" } : undefined;
+}
+
+/** Checks whether the cluster has only just resumed, so that some of its members may still be starting. */
+export function hasJustResumed({ recorded: { operation }, nowMs }: Observation): boolean {
+  return operation?.type === "Resume" && nowMs - operation.startedMs < RESTART_LIMIT_MS;
+}
+
+function plannedRestart({ recorded: { operation }, statefulSet, pods, nowMs }: Observation): PlannedStop | undefined {
+  if (operation?.type !== "Rollout" || operation.phase !== "DeletePod") return undefined;
+  const size = statefulSet?.replicas ?? 0;
+  const others = pods.filter(({ name, process }) => name !== operation.target && "healthy" in process);
+  if (size > 2 || others.length < size - 1 || nowMs - operation.startedMs >= RESTART_LIMIT_MS) return undefined;
+  const message = `${operation.target} is restarting, and a cluster of fewer than three members has no quorum meanwhile`;
+  return { reason: "RolloutInProgress", message };
+}
