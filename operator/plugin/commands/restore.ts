@@ -16,6 +16,7 @@ import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts
 import { portableSettings } from "../portable-settings.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { warnIfStale } from "../status/stale-status.ts";
 
 export const RESTORE_NAME_MAX = 63;
 const RESTORED_SUFFIX = "-restored";
@@ -75,7 +76,10 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   if (flags.sourceClusterId !== undefined && !flags.to)
     throw new PluginError("--source-cluster-id chooses a part of the archive: add --to, or remove it");
   const inPlaceCluster = flags.inPlace && (await session.cluster(name));
-  if (inPlaceCluster) requireActive(inPlaceCluster);
+  if (inPlaceCluster) {
+    await warnIfStale(session, inPlaceCluster);
+    requireActive(inPlaceCluster);
+  }
   const backup = await chooseBackup(session, name, flags);
   const { source, writes } = await buildRestoreSource(session, name, flags, backup);
   const original = inPlaceCluster ?? (await findOriginalCluster(session, name, flags));
