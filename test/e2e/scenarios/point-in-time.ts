@@ -1,15 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { generateIdentity } from "age-encryption";
-import { runPlugin } from "../harness/run-plugin.ts";
+import { checkPluginSucceeds, runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 
 const ARCHIVE_PERIOD_MS = 2000;
-
-async function checkPluginSucceeds(test, args, expected) {
-  const { code, stdout, text } = await runPlugin(test, args);
-  test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
-}
 
 /**
  * Tests point-in-time recovery from the continuous archive, which stores every change of a cluster. It first undoes a
