@@ -38,7 +38,7 @@ const UPLOAD = {
   clusterUid: "uid-x",
   clusterId: "9",
 } as const;
-const cluster = { metadata: { name: "y", namespace: "ns", uid: "uid-y" } } as EtcdCluster;
+const cluster = { metadata: { name: "y", namespace: "ns", uid: "uid-y" }, spec: {} } as EtcdCluster;
 
 /** Returns a Job's store access settings. A temporary folder holds the credentials that the kubelet would mount. */
 function storeAccessFor(fake: FakeS3): StoreAccess {
