@@ -29,7 +29,7 @@ export const scenario: Scenario = {
     await startWorkers(lost.map((worker) => WORKERS[WORKERS.indexOf(worker) + FIRST_WORKERS.length]));
     const repairMs = Date.now();
     for (const worker of lost) await deleteWorker(worker);
-    await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD: "x-0" });
+    for (const POD of ["x-0", "x-1"]) await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD });
     await checkPluginSucceeds(test, ["recover", "x", "--yes"], /x is recovered/);
     await cluster.waitUntilSettled(3);
     test.report(`three members serve again ${secondsSince(repairMs)} after the first command`);

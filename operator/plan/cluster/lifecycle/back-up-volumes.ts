@@ -25,7 +25,8 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
   const { recovery, cluster, recorded } = observation;
   const inFlight = recorded.operation;
   for (const { ordinal, backup } of recovery?.volumes ?? []) {
-    if (claimAt(observation, ordinal)?.terminating !== false) continue;
+    const claim = claimAt(observation, ordinal);
+    if (claim?.terminating !== false) continue;
     const name = claimName(cluster.name, ordinal);
     const message = `backing up ${name} before its data is replaced, because its member is not running`;
     if (!backup)
@@ -34,7 +35,8 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
         ...(inFlight && { operation: inFlight }),
       };
     const backupMessage = `EtcdBackup ${backup.name}: ${backup.message}`;
-    const lostDiskAdvice = `if that disk is lost, delete the PVC ${name}`;
+    const location = claim.node ? ` on the node ${claim.node.name}` : "";
+    const lostDiskAdvice = `if that disk${location} is lost, run "kubectl delete pvc ${name} --wait=false"`;
     if (backup.state === "Pending")
       return wait("Recovering", `${message}; ${lostDiskAdvice}. ${backupMessage}`, RETRY_MS.pod, inFlight);
     if (backup.state === "Failed") {

@@ -58,6 +58,7 @@ test.each<readonly [label: string, repair: () => unknown, phases: readonly strin
   requestRecovery(simulation);
   await simulation.runUntil("it is blocked", () => condition("Progressing")?.reason === "RecoveryBlocked");
   expect(condition("Progressing")?.message).toContain("data-x-1 has no backup");
+  expect(condition("Progressing")?.message).toContain('run "kubectl delete pvc data-x-1 --wait=false"');
   expect([...simulation.objectNamesByUid.values()]).not.toContain("Job x-restore");
   expect(simulation.objects.get("claims", "data-x-1").metadata.uid).toBe(uid);
   simulation.environment.jobs.volumeFailure = undefined;
