@@ -17,15 +17,19 @@ export function autoReplace(observation: QuorateObservation): Decision | undefin
   return recreatePod(observation) ?? deleteStrandedClaim(observation, nodeGoneForMs);
 }
 
-/** Deletes a pending pod that has lost its claim. The StatefulSet controller creates a new claim with the next pod. */
+/**
+ * Deletes a pending pod that has lost its claim. The StatefulSet controller creates a new claim with the next pod. The
+ * recorded operation does not identify that pod, because another repair may have overwritten it.
+ */
 function recreatePod(observation: QuorateObservation): Decision | undefined {
-  const { operation } = observation.recorded;
-  if (operation?.type !== "Replace" || operation.memberId !== undefined) return undefined;
-  const pod = observation.pods.find(({ name }) => name === operation.target);
-  if (!pod || pod.node || pod.terminating || claimAt(observation, pod.ordinal)?.terminating === false) return undefined;
+  const pod = observation.pods.find(({ ordinal, isUnscheduled, terminating }) => {
+    const hasClaim = claimAt(observation, ordinal)?.terminating === false;
+    return isUnscheduled === true && !terminating && !hasClaim && ordinal < observation.cluster.desired;
+  });
+  if (!pod) return undefined;
   const message = `re-creating ${pod.name}, so that it gets a new volume`;
   const step = { kind: "DeletePod", name: pod.name, uid: pod.uid } as const;
-  return act(step, "ReplacingMember", message, operation);
+  return act(step, "ReplacingMember", message, operationFor(observation, "Replace", pod.name));
 }
 
 function deleteStrandedClaim(observation: QuorateObservation, nodeGoneForMs: number): Decision | undefined {

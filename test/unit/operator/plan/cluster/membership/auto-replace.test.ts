@@ -30,6 +30,17 @@ test("the claim is deleted when the time is up, and then its pending pod", () =>
   expect(plan(next).step).toEqual({ kind: "DeletePod", name: "x-2", uid: "p2" });
 });
 
+const REPLACING = { type: "Replace", phase: "DeleteClaim", target: "x-2", startedMs: NOW_MS, attempt: 1 } as const;
+
+test.each([
+  ["still names a learner that was removed", { ...REPLACING, memberId: "f0" }],
+  ["is for another member", { ...REPLACING, target: "x-0" }],
+  ["is missing", undefined],
+])("a pending pod without a claim is deleted even if the recorded operation %s", (_, operation) => {
+  const observation = stranded({ claims: [claim(0), claim(1)], recorded: { clusterId: "c1", operation } });
+  expect(plan(observation).step).toEqual({ kind: "DeletePod", name: "x-2", uid: "p2" });
+});
+
 test.each([
   ["the time is not up", stranded({}, GONE_FOR_MS - 1000)],
   ["the field is unset", stranded({ cluster: observed(3).cluster })],
