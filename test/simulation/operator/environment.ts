@@ -102,9 +102,13 @@ interface SlotAction {
 }
 
 function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAction | undefined {
-  const isInUse = pod !== undefined || (ordinal === 0 && world.job !== undefined);
+  // A pod that cannot be scheduled does not protect its claim.
+  const isStranded = claim?.nodeGone !== undefined && pod?.isPending === true;
+  const isInUse = (pod !== undefined && !isStranded) || (ordinal === 0 && world.job !== undefined);
   if (!isInUse && claim?.isTerminating)
     return { label: "claim is removed", change: (_, slot) => (slot.claim = undefined) };
+  if (pod && claim?.nodeGone && !pod.isPending)
+    return { label: "pod of a deleted Node is removed", change: (_, slot) => (slot.pod = undefined) };
   const isCondemned = ordinal >= (world.replicas ?? 0);
   if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminatePod };
   // Only the kubelet can finish the deletion of a pod that is bound to its node.
@@ -122,7 +126,8 @@ function startupAction(
       ? { label: "pod is created", change: createPod }
       : undefined;
   if (isDown) return undefined;
-  if (pod.isPending) return isCordoned ? undefined : { label: "pod is scheduled", change: schedulePod };
+  const isSchedulable = !isCordoned && claim !== undefined && !claim.nodeGone;
+  if (pod.isPending) return isSchedulable ? { label: "pod is scheduled", change: schedulePod } : undefined;
   if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: startProcess };
   const disk = claim?.disk;
   if (disk?.kind === "Granted" && disk.podUid === pod.uid && disk.incarnation === pod.incarnation)
@@ -152,7 +157,8 @@ function discardLeftovers(_: World, { claim }: Slot): void {
 function createPod(world: World, slot: Slot): void {
   slot.claim ??= newClaim(world);
   slot.pod = newPod(world);
-  slot.pod.isPending = slot.isCordoned || (slot.isDown && world.nodeView === "Exact");
+  slot.pod.isPending =
+    slot.isCordoned || slot.claim.nodeGone !== undefined || (slot.isDown && world.nodeView === "Exact");
 }
 
 function schedulePod(_: World, { pod }: Slot): void {

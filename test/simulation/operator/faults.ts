@@ -1,4 +1,5 @@
 import type { ModelEvent } from "./environment.ts";
+import { deleteNode } from "./node-model.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
 import { recoveryFaults } from "./recovery-model.ts";
 import {
@@ -18,6 +19,8 @@ export type FaultKind =
   | "node down"
   /** A node is cordoned. */
   | "cordon"
+  /** A Node is deleted for good, and a new one takes its place. */
+  | "node deleted"
   /** The operator gets no response from a healthy pod. */
   | "pod hidden"
   /** A third party deletes the pod. */
@@ -60,7 +63,7 @@ export type FaultKind =
 
 type SlotFaultKind = Extract<
   FaultKind,
-  "node down" | "cordon" | "pod hidden" | "eviction" | "disk gone" | "disk wiped" | "claim deleted"
+  "node down" | "cordon" | "node deleted" | "pod hidden" | "eviction" | "disk gone" | "disk wiped" | "claim deleted"
 >;
 
 export interface FaultOptions {
@@ -108,6 +111,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
         return removals(world);
       case "node down":
       case "cordon":
+      case "node deleted":
       case "pod hidden":
       case "eviction":
       case "disk gone":
@@ -118,7 +122,7 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
   });
 }
 
-/** Returns the events that clear a fault. They can occur at any time. */
+/** Returns the events that clear a fault or end a delay. They can occur at any time. */
 export function possibleRecoveries(world: World): readonly ModelEvent[] {
   const slots = world.slots.flatMap((slot, ordinal) => {
     if (!slot.isDown && !slot.isHidden && !slot.isCordoned) return [];
@@ -126,6 +130,10 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
   });
   return [
     ...slots,
+    ...world.slots.flatMap(({ claim }, ordinal) => {
+      if (claim?.nodeGone !== "Recently") return [];
+      return [createEvent(world, `nodeGoneFor passes for ${ordinal}`, (next) => ageGoneNode(slotAt(next, ordinal)))];
+    }),
     ...(world.arePodsRefused ? [createEvent(world, "pods are admitted", (next) => (next.arePodsRefused = false))] : []),
     ...(world.refused.length > 0
       ? [createEvent(world, "writes are accepted again", (next) => (next.refused = []))]
@@ -145,6 +153,9 @@ export function endFaults(world: World): World {
   next.refused = isUnusable(world.appliedTemplate) ? [] : world.refused.filter((key) => isNonessential(world, key));
   next.backedOff = next.refused;
   for (const slot of next.slots) if (slot.isDown || slot.isHidden || slot.isCordoned) recover(slot);
+  // Where `spec.autoReplace` cannot act, the user deletes the claim and the pod.
+  if (!next.hasAutoReplace || next.nodeView === "Forbidden")
+    for (const slot of next.slots) if (slot.claim?.nodeGone) Object.assign(slot, { pod: undefined, claim: undefined });
   if (isUnusable(next.template)) next.template = TEMPLATES.first;
   return next;
 }
@@ -164,12 +175,17 @@ function isNonessential({ restore, recovery, recorded, appliedIncarnation }: Wor
   return refusal.startsWith("ApplyObject") && !(isChangingIncarnation && refusal.includes("StatefulSet"));
 }
 
-/** Ages the current operation, a failed Job and the pods that are not members, so that their timeouts expire. */
+/** Ages the current operation, a failed Job, deleted Nodes and the pods that are not members. */
 export function passTime(world: World): void {
   const { recorded } = world;
   if (recorded.operation) recorded.operation = { ...recorded.operation, startedMs: LONG_AGO_MS };
   for (const pod of nonMemberPods(world)) pod.isOld = true;
   if (world.job?.state === "Failed") world.job = { ...world.job, state: "FailedLongAgo" };
+  for (const slot of world.slots) ageGoneNode(slot);
+}
+
+function ageGoneNode({ claim }: Slot): void {
+  if (claim?.nodeGone) claim.nodeGone = "LongAgo";
 }
 
 /** The limit on consecutive restores. It allows more than one, but keeps the state space manageable. */
@@ -258,6 +274,8 @@ function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: numbe
     createEvent(world, `${kind} ${String(ordinal)}`, (next) => change(slotAt(next, ordinal))),
   ];
   const holdsMemberData = world.members.some((member) => member.ordinal === ordinal && hasDisk(world, member));
+  // A deleted Node cannot fail again. Its successor can, once it has the slot's new volume.
+  if (slot.claim?.nodeGone && ["node down", "cordon", "node deleted"].includes(kind)) return [];
   switch (kind) {
     case "node down":
       // In a run with nodes, one that holds only a volume can die too.
@@ -266,6 +284,8 @@ function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: numbe
         : [];
     case "cordon":
       return slot.claim && !slot.isCordoned ? faultEvent((next) => (next.isCordoned = true)) : [];
+    case "node deleted":
+      return slot.claim ? faultEvent(deleteNode) : [];
     case "pod hidden":
       return slot.pod && !slot.isHidden ? faultEvent((next) => (next.isHidden = true)) : [];
     case "eviction":

@@ -108,7 +108,7 @@ function canServeWithoutDeadNodes(world: World): boolean {
   const { restoring, seed, hasClusterId, incarnation } = world.recorded;
   const former = seed || hasClusterId ? undefined : restoring?.formerIncarnation;
   const view = incarnationView(world, former ?? incarnation);
-  return hasMajority(view, (member) => hasDisk(view, member) && view.slots[member.ordinal]?.isDown === false);
+  return hasMajority(view, (member) => hasUsableDisk(view, member) && view.slots[member.ordinal]?.isDown === false);
 }
 
 /** Checks whether the cluster is in its desired state, or needs manual intervention and the operator reports that. */
@@ -140,7 +140,11 @@ function isRestoreDue({ restore, recorded, desiredSize }: World): boolean {
 /** Checks whether too many voters have lost their disks to form a quorum. */
 function hasLostQuorumOfDisks(world: World): boolean {
   if (world.members.length === 0) return world.recorded.seed?.started === true;
-  return !hasMajority(world, (member) => hasDisk(world, member));
+  return !hasMajority(world, (member) => hasUsableDisk(world, member));
+}
+
+function hasUsableDisk(world: World, member: ModelMember): boolean {
+  return hasDisk(world, member) && world.slots[member.ordinal]?.claim?.nodeGone === undefined;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
-import { observedPodNode, observedVolumeNode } from "./node-model.ts";
+import { observedGoneNodes, observedPodNode, observedVolumeNode } from "./node-model.ts";
 import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";
 import { incarnationView, isAlive, hasPreparedRestore, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";
@@ -30,6 +30,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       hasFinalizer: true,
       restore: restoring !== undefined && !hasClusterId,
       tls: { mode: "Disabled" },
+      ...(cached.hasAutoReplace && { nodeGoneForMs: NOW_MS - LONG_AGO_MS }),
       ...(cached.isAdopting && { adopt: FORMER_UID }),
     },
     recorded: {
@@ -37,6 +38,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       ...(seed && { seed }),
       ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
       ...(operation && { operation }),
+      ...observedGoneNodes(cached),
     },
     statefulSet:
       cached.replicas === undefined

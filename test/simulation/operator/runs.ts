@@ -1,7 +1,7 @@
 import { plan } from "../../../operator/plan/plan.ts";
 import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
-import { operationWorlds, withNodeViews } from "./node-model.ts";
+import { autoReplaceWorlds, operationWorlds, withNodeViews } from "./node-model.ts";
 import type { RemovedMemberBehavior } from "./observe-world.ts";
 import { lostQuorumWorlds } from "./recovery-model.ts";
 import { type World, emptyWorld, healthyWorld, adoptionWorld } from "./world.ts";
@@ -56,6 +56,8 @@ export interface Run {
   readonly recovered?: boolean;
   /** Whether the operator observes nodes. The run then crosses each operation, or the recovery, with `NODE_FAULTS`. */
   readonly nodes?: boolean;
+  /** Whether a run with nodes sets `spec.autoReplace`, and also deletes Nodes. */
+  readonly autoReplace?: boolean;
 }
 
 /** Returns three start states: a new cluster, a healthy cluster, and one that must scale down to a single member. */
@@ -67,10 +69,23 @@ export function startStates(members: number): readonly World[] {
 
 /** Returns the options for exploring a run with the real planner. */
 export function createExploration(
-  { members, faults, removed, restored = false, adopted = false, recovered = false, nodes = false }: Run,
+  {
+    members,
+    faults,
+    removed,
+    restored = false,
+    adopted = false,
+    recovered = false,
+    nodes = false,
+    autoReplace = false,
+  }: Run,
   kinds = DEFAULT_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
+  if (nodes && autoReplace) {
+    const starts = withNodeViews(autoReplaceWorlds(members));
+    return { starts, faults, plan, removed, sizes, kinds: [...NODE_FAULTS, "node deleted"] };
+  }
   if (nodes) {
     const starts = withNodeViews(recovered ? lostQuorumWorlds(members) : operationWorlds(members));
     return { starts, faults, plan, removed, sizes, kinds: NODE_FAULTS };
@@ -99,7 +114,7 @@ export function runAndReport(run: Run, kinds = DEFAULT_FAULTS, randomWalks?: Ran
   const { states, transitions, depth, perFaults } = stats;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const variant = run.restored ? ", restored in place" : run.adopted ? ", adopted" : run.recovered ? ", recovered" : "";
-  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}${run.nodes ? ", with nodes" : ""}`;
+  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}${run.nodes ? ", with nodes" : ""}${run.autoReplace ? " and autoReplace" : ""}`;
   const walkSummary = randomWalks ? `, ${randomWalks.count} random walks from seed ${randomWalks.seed}` : "";
   process.stdout.write(
     `operator plan, ${summary}${walkSummary}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +

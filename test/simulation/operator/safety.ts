@@ -1,7 +1,7 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Step } from "../../../operator/plan/cluster/step.ts";
 import { checkFormerDataKept, checkIncarnations } from "./check-incarnations.ts";
-import { checkStopCanFinish } from "./node-model.ts";
+import { checkAutoReplace, checkStopCanFinish } from "./node-model.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, diskIncarnation } from "./raft-model.ts";
 import { checkRecovery, checkVolumesBackedUp } from "./recovery-model.ts";
@@ -52,7 +52,7 @@ export function checkDecision(world: World, { step, reason, message, operation }
   }
   if (step.kind === "DeleteClaim") {
     checkFormerDataKept(world, step.uid);
-    mustHold(!memberOnClaim(world, step.uid), `DeleteClaim ${step.ordinal}, which holds a member's data`);
+    if (memberOnClaim(world, step.uid)) checkAutoReplace(world, step.ordinal, isFresh);
   }
   if (step.kind === "StartReplace" || step.kind === "FinishReplace") {
     const voter = world.members.find(({ id }) => id === step.memberId);

@@ -57,6 +57,8 @@ export interface World {
   pending: MemberStep | undefined;
   /** What the operator learns about nodes. Undefined in the runs in which it observes none. */
   nodeView: NodeView | undefined;
+  /** Whether `spec.autoReplace.nodeGoneFor` is set. */
+  hasAutoReplace: boolean;
   nextId: number;
 }
 
@@ -101,7 +103,7 @@ export interface ModelRestore {
   readonly isAbandoned: boolean;
 }
 
-/** The pod, claim and node of one ordinal. The claim's volume is tied to that node. */
+/** The pod, claim and node of one ordinal. The claim's volume is tied to that node, or to a deleted one. */
 export interface Slot {
   pod: ModelPod | undefined;
   claim: ModelClaim | undefined;
@@ -119,7 +121,7 @@ export interface ModelPod {
   template: number;
   /** The incarnation whose data the pod serves. */
   incarnation: number;
-  /** Whether it is not bound to its node yet, because the node was down or cordoned when the pod was created. */
+  /** Whether it is not bound to its node yet, because the node was down, cordoned or gone when the pod was created. */
   isPending: boolean;
   /** Whether its process is running. */
   isUp: boolean;
@@ -139,6 +141,8 @@ export interface ModelClaim {
   setAside: number | undefined;
   /** The incarnation for which the operator has recorded on the claim that the backup is restored. */
   filledFor: number | undefined;
+  /** When the volume's Node was deleted, if it was. Long ago means that `spec.autoReplace.nodeGoneFor` has passed. */
+  nodeGone: "Recently" | "LongAgo" | undefined;
 }
 
 /**
@@ -210,6 +214,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
     recorded: { incarnation: 0, restoring: undefined, hasClusterId: false, seed: undefined, operation: undefined },
     pending: undefined,
     nodeView: undefined,
+    hasAutoReplace: false,
     nextId: 1,
   };
 }
@@ -272,6 +277,7 @@ export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelCla
     prepared: undefined,
     setAside: undefined,
     filledFor: undefined,
+    nodeGone: undefined,
   };
 }
 
