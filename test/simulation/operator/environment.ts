@@ -109,7 +109,7 @@ function teardownAction(world: World, ordinal: number, { pod, claim, isDown }: S
     return { label: "claim is removed", change: (_, slot) => (slot.claim = undefined) };
   if (pod && claim?.nodeGone && !pod.isPending)
     return { label: "pod of a deleted Node is removed", change: (_, slot) => (slot.pod = undefined) };
-  const isCondemned = ordinal >= (world.replicas ?? 0);
+  const isCondemned = ordinal >= (world.replicas ?? Infinity);
   if (pod && isCondemned && !pod.isTerminating) return { label: "pod starts terminating", change: terminatePod };
   // Only the kubelet can finish the deletion of a pod that is bound to its node.
   if (!pod?.isTerminating || (isDown && !pod.isPending)) return undefined;

@@ -133,11 +133,16 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
       return [
         (world) => {
           // A new StatefulSet is created from the current template.
-          if (world.replicas === undefined) applyTemplate(world, cached.recorded.incarnation);
+          if (world.replicas === undefined) {
+            applyTemplate(world, cached.recorded.incarnation);
+            world.appliedStorage = cached.storage;
+          }
           world.replicas = step.replicas;
           return true;
         },
       ];
+    case "DeleteStatefulSet":
+      return [(world) => deleteStatefulSet(world, cached)];
     case "BackUpSurvivor":
       return [(world) => backUp(world, step)];
     case "GrantAdopt":
@@ -193,13 +198,19 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":
-    case "DeleteStatefulSet":
     case "Defragment":
     case "DisarmNoSpace":
       throw new Error(
         `the model does not cover cluster setup, deletion, authentication or maintenance, but got the step ${step.kind}`,
       );
   }
+}
+
+/** Deletes the StatefulSet that the operator observed, and leaves its pods running. */
+function deleteStatefulSet(world: World, cached: World): boolean {
+  if (world.appliedStorage !== cached.appliedStorage) return false;
+  world.replicas = undefined;
+  return true;
 }
 
 function backUp(world: World, { ordinal, fromVolume }: BackUpSurvivor): boolean {
@@ -297,6 +308,7 @@ function runWithQuorumCheck(world: World, step: Step, action: () => boolean): bo
 /** Checks whether the operator's copy of the EtcdCluster is stale, so that its writes are rejected. */
 export function isConflict(cached: World, world: World): boolean {
   if (cached.recovery?.isCurrent !== world.recovery?.isCurrent) return true;
+  if (cached.storage !== world.storage) return true;
   return cached.desiredSize !== world.desiredSize || JSON.stringify(cached.recorded) !== JSON.stringify(world.recorded);
 }
 

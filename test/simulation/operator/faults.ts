@@ -175,7 +175,7 @@ function isNonessential({ restore, recovery, recorded, appliedIncarnation }: Wor
   return refusal.startsWith("ApplyObject") && !(isChangingIncarnation && refusal.includes("StatefulSet"));
 }
 
-/** Ages the current operation, a failed Job, deleted Nodes and the pods that are not members. */
+/** Lets the timeouts expire: of the operation, a failed Job, deleted Nodes and the pods that are not members. */
 export function passTime(world: World): void {
   const { recorded } = world;
   if (recorded.operation) recorded.operation = { ...recorded.operation, startedMs: LONG_AGO_MS };

@@ -182,6 +182,7 @@ function isInDesiredState(world: World): boolean {
   const { slots, members, desiredSize, appliedTemplate, template, pending, refused, isDrifted, recorded } = world;
   if ((appliedTemplate !== template || isDrifted) && refused.length === 0) return false;
   if (recorded.restoring) return false;
+  if (slots.some(({ claim }) => claim && claim.storage !== world.storage)) return false;
   if (isJoint(world) || pending || members.length !== desiredSize) return false;
   const areMembersCorrect = members.every(
     (member, index) => member.ordinal === index && !member.isLearner && isAlive(world, member),

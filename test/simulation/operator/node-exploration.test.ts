@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { act, operationFor, wait } from "../../../operator/plan/cluster/make-decision.ts";
-import { podAt } from "../../../operator/plan/cluster/member-pod.ts";
+import { claimAt, podAt } from "../../../operator/plan/cluster/member-pod.ts";
 import { autoReplace } from "../../../operator/plan/cluster/membership/auto-replace.ts";
 import { plan } from "../../../operator/plan/plan.ts";
 import { timestamp } from "../../../operator/types/condition.ts";
@@ -46,6 +46,30 @@ test.each([
 ])("detects a planner that $name", ({ bug, violation }) => {
   const exploration = createExploration(RUN);
   const starts = exploration.starts.filter(({ restore }) => restore);
+  expect(() => explore({ ...exploration, starts, plan: bug })).toThrow(violation);
+});
+
+function renewBesideDeadNode(observation) {
+  const decision = plan(observation);
+  const next = observation.members?.find(({ ordinal }) => {
+    const process = podAt(observation, ordinal)?.process;
+    return claimAt(observation, ordinal)?.renewalCause && process?.kind === "Running" && !process.isLeader;
+  });
+  if (decision.reason !== "RenewalBlocked" || observation.members?.length !== 3 || !next) return decision;
+  const step = { kind: "RemoveMember", memberId: next.id, ordinal: next.ordinal } as const;
+  return act(step, "RenewingVolume", "renewing the next volume", operationFor(observation, "Renew", next.name));
+}
+
+function keepClaimTemplate({ statefulSet, ...observation }) {
+  return plan({ ...observation, statefulSet: statefulSet && { ...statefulSet, hasOutdatedClaimTemplate: false } });
+}
+
+test.each([
+  { name: "goes on beside a dead node", bug: renewBesideDeadNode, violation: /while member \d is down/ },
+  { name: "keeps the old claim template", bug: keepClaimTemplate, violation: /before the StatefulSet has the new/ },
+])("detects a renewal that $name", ({ bug, violation }) => {
+  const exploration = createExploration(RUN);
+  const starts = exploration.starts.filter(({ storage }) => storage > 0);
   expect(() => explore({ ...exploration, starts, plan: bug })).toThrow(violation);
 });
 

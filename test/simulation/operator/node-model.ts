@@ -27,6 +27,7 @@ const OPERATIONS: Readonly<Record<string, (world: World) => void>> = {
     for (const slot of world.slots) slot.pod = undefined;
   },
   rollOut: (world) => (world.template = TEMPLATES.next),
+  renew: (world) => world.storage++,
   replaceDisk: (world) => Object.assign(slotAt(world, world.desiredSize - 1), { pod: undefined, claim: undefined }),
   restore: (world) => (world.restore = { incarnation: 1, isAbandoned: false }),
 };
@@ -38,7 +39,8 @@ export function operationWorlds(size: number): readonly World[] {
     begin(world);
     return world;
   });
-  return [emptyWorld(size, size), ...started];
+  // A renewal needs three members.
+  return [emptyWorld(size, size), ...started.filter(({ storage }) => storage === 0 || size >= 3)];
 }
 
 /**

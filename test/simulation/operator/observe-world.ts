@@ -6,6 +6,7 @@ import { observedRecovery } from "./recovery-model.ts";
 import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, LOW_QUOTA_TEMPLATE, type World } from "./world.ts";
 
 const [LOW_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
+const OUTDATED_CLAIM = { renewalCause: "it was made for another spec.storage.generation", isSuperseded: true } as const;
 
 /** How a member's process behaves after its removal: it reports the removal (`Tell`), or it crashes. */
 export type RemovedMemberBehavior = "Tell" | "Crash";
@@ -49,6 +50,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
             ...(cached.appliedTemplate === LOW_QUOTA_TEMPLATE && { quotaBytes: LOW_QUOTA }),
             ...(cached.template === LOW_QUOTA_TEMPLATE &&
               cached.appliedTemplate !== LOW_QUOTA_TEMPLATE && { desiredLimits: { quotaBytes: LOW_QUOTA } }),
+            ...(cached.appliedStorage !== cached.storage && { hasOutdatedClaimTemplate: true }),
             ...(cached.appliedIncarnation !== incarnation && { isForFormerData: true }),
           },
     pods: cached.slots.flatMap((slot, ordinal) => observePod(world, cached, slot, ordinal, removedBehavior)),
@@ -62,6 +64,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
               isOwned: claim.isOwned,
               ...(!claim.isOwned && { formerUid: FORMER_UID }),
               isRestored: claim.filledFor === incarnation,
+              ...(claim.storage !== cached.storage && OUTDATED_CLAIM),
               ...observedVolumeNode(cached, ordinal),
             },
           ]
@@ -151,6 +154,7 @@ function observePod(
       upToDate: pod.template === cached.appliedTemplate && pod.incarnation === cached.appliedIncarnation,
       ...(pod.incarnation !== cached.recorded.incarnation && { isForFormerData: true }),
       ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
+      ...(cached.replicas === undefined && { isOrphan: true }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
       ...(process.kind === "Unreachable" && { unresponsiveSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
       ...observedPodNode(cached, ordinal),

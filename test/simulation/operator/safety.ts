@@ -31,6 +31,7 @@ export function checkDecision(world: World, { step, reason, message, operation }
     "None",
     "Wait",
     "ScaleStatefulSet",
+    "DeleteStatefulSet",
     "ApplyObject",
     "BackUpSurvivor",
     ...ADOPTION_STEPS,
@@ -183,12 +184,14 @@ function checkLeaderLast(world: World, uid: string): void {
 }
 
 /**
- * Checks that only surplus voters are removed. A reachable voter must also not be the leader, and must be the live
+ * Checks that only surplus voters are removed, except by a renewal. A reachable voter must also not be the leader, and must be the live
  * voter with the highest ordinal.
  */
 function checkRemoval(world: World, id: string): void {
   const removed = world.members.find((member) => member.id === id);
   if (!removed || removed.isLearner) return;
+  const storage = world.slots[removed.ordinal]?.claim?.storage ?? world.storage;
+  if (removed.ordinal < world.desiredSize && storage !== world.storage) return checkRenewal(world, removed);
   mustHold(removed.ordinal >= world.desiredSize, `RemoveMember ${removed.ordinal}, which is within the desired size`);
   if (!isAlive(world, removed) || world.slots[removed.ordinal]?.isHidden) return;
   mustHold(world.leader !== id, `RemoveMember ${removed.ordinal}, which leads`);
@@ -196,6 +199,21 @@ function checkRemoval(world: World, id: string): void {
     return member.ordinal > removed.ordinal && !member.isLearner && isAlive(world, member);
   });
   mustHold(!higher, `RemoveMember ${removed.ordinal} before ${higher?.ordinal}`);
+}
+
+/**
+ * Checks that a renewal removes one member at a time, and only once the next claim would be the right one. It may remove
+ * a live voter only while all others are alive.
+ */
+function checkRenewal(world: World, removed: ModelMember): void {
+  const { members, desiredSize, storage, appliedStorage, leader } = world;
+  const removal = `a renewal removes member ${removed.ordinal}`;
+  mustHold(members.length >= Math.max(desiredSize, 3), `${removal} from only ${members.length} members`);
+  mustHold(appliedStorage === storage, `${removal} before the StatefulSet has the new claim template`);
+  if (!isAlive(world, removed)) return;
+  mustHold(leader !== removed.id, `${removal}, which leads`);
+  const down = members.find((member) => !isAlive(world, member));
+  mustHold(!down, `${removal} while member ${down?.ordinal} is down`);
 }
 
 /**

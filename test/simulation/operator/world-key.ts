@@ -13,6 +13,7 @@ export function worldKey(world: World): string {
   let key = `${desiredSize} ${template}${appliedTemplate} ${replicas ?? "-"}|`;
   if (world.nodeView) key += world.nodeView;
   if (world.hasAutoReplace) key += "a";
+  if (world.storage + world.appliedStorage > 0) key += `s${world.storage}${world.appliedStorage}`;
   if (world.isDrifted) key += "d";
   if (world.arePodsRefused) key += "r";
   if (world.refused.length + world.backedOff.length > 0) key += `${world.refused.join()};${world.backedOff.join()}|`;
@@ -72,6 +73,7 @@ function slotKey(world: World, { pod, claim, isDown, isCordoned, isHidden }: Slo
     key += String.fromCharCode(64 + flags) + (pod.isPending ? "^" : "");
   }
   if (!claim) return key;
+  if (claim.storage > 0) key += `s${claim.storage}`;
   if (claim.nodeGone) key += claim.nodeGone;
   return key + (claim.isTerminating ? "t" : "c") + diskKey(world, claim.disk);
 }

@@ -21,6 +21,10 @@ export interface World {
   template: number;
   /** The template of the StatefulSet. */
   appliedTemplate: number;
+  /** `spec.storage.generation`, with `renewal: Automatic`. A claim of another generation needs a renewal. */
+  storage: number;
+  /** The generation in the StatefulSet's claim template, which is immutable. */
+  appliedStorage: number;
   /** Whether a third party has changed another object of the cluster, so that it differs from its desired state. */
   isDrifted: boolean;
   /** Whether admission rejects every new pod. */
@@ -29,7 +33,7 @@ export interface World {
   refused: readonly string[];
   /** The steps that were rejected, now or earlier, and that the operator does not retry yet. */
   backedOff: readonly string[];
-  /** `spec.replicas` of the StatefulSet, if there is one. */
+  /** `spec.replicas` of the StatefulSet, if there is one. Pods without a StatefulSet keep running. */
   replicas: number | undefined;
   /** One slot for every possible ordinal. */
   slots: Slot[];
@@ -133,6 +137,8 @@ export interface ModelClaim {
   uid: string;
   isTerminating: boolean;
   disk: Disk;
+  /** The `spec.storage.generation` that it was made for. */
+  storage: number;
   /** Whether its label names this EtcdCluster. */
   isOwned: boolean;
   /** The incarnation for which a restore has prepared data next to the existing data. */
@@ -191,6 +197,8 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
     desiredSize,
     template: TEMPLATES.first,
     appliedTemplate: TEMPLATES.first,
+    storage: 0,
+    appliedStorage: 0,
     isDrifted: false,
     arePodsRefused: false,
     refused: [],
@@ -272,6 +280,7 @@ export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelCla
   return {
     uid,
     isTerminating: false,
+    storage: world.appliedStorage,
     isOwned: true,
     disk,
     prepared: undefined,
