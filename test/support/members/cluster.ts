@@ -47,6 +47,8 @@ export interface ClusterOptions {
    * member's wrapper can write its own files.
    */
   readonly wrapper?: (member: { readonly name: string; readonly folder: string }) => readonly string[];
+  /** Returns the address on which a member listens. The default is 127.0.0.1. */
+  readonly host?: (name: string) => string;
   /** Returns the port at which other members reach a member, so that a proxy can sit in front of its peer port. */
   readonly advertisedPeerPort?: (index: number, peerPort: number) => Promise<number> | number;
 }
@@ -199,7 +201,7 @@ export class ClusterMember {
   }
 }
 
-/** A cluster whose members run one binary on loopback. Their files are in a folder that is removed with the cluster. */
+/** A cluster whose members run on this machine. Their files are in a folder that is removed with the cluster. */
 export class Cluster {
   readonly folder: string;
   readonly #options: ClusterOptions;
@@ -304,11 +306,13 @@ export class Cluster {
     const [clientPort = 0, peerPort = 0] = await freePorts(2);
     const index = this.#nextMemberIndex++;
     const advertised = (await this.#options.advertisedPeerPort?.(index, peerPort)) ?? peerPort;
+    const name = `m${String(index)}`;
+    const host = this.#options.host?.(name) ?? "127.0.0.1";
     return {
-      name: `m${String(index)}`,
-      clientUrl: `${scheme}://127.0.0.1:${String(clientPort)}`,
-      listenPeerUrl: `${scheme}://127.0.0.1:${String(peerPort)}`,
-      peerUrl: `${scheme}://127.0.0.1:${String(advertised)}`,
+      name,
+      clientUrl: `${scheme}://${host}:${String(clientPort)}`,
+      listenPeerUrl: `${scheme}://${host}:${String(peerPort)}`,
+      peerUrl: `${scheme}://${host}:${String(advertised)}`,
     };
   }
 
