@@ -3,6 +3,8 @@ import { Command } from "commander";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { cold } from "./cold/cold.ts";
 import { coldCommand } from "./cold/options.ts";
+import { faults } from "./faults/faults.ts";
+import { faultsCommand } from "./faults/options.ts";
 import { growth } from "./growth/growth.ts";
 import { growthCommand } from "./growth/options.ts";
 import { large } from "./large/large.ts";
@@ -28,6 +30,7 @@ const BENCHMARKS = [
   [largeCommand(), large],
   [tenantsCommand(), tenants],
   [growthCommand(), growth],
+  [faultsCommand(), faults],
 ] as const;
 
 const MISSED_TARGETS = `

@@ -150,6 +150,7 @@ const verify: readonly Step[] = [
   { name: "bench", command: bench() },
   { name: "bench-production", command: bench("production") },
   { name: "bench-growth", command: bench("growth") },
+  { name: "bench-faults", command: bench("faults") },
 ];
 
 /** The steps of each tier. A tier is a named list of test steps that `tools/tier.ts` runs. */

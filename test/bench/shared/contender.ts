@@ -20,6 +20,12 @@ process.on("exit", () => {
   for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
+/** Removes a folder when this process exits. Returns a function that cancels the removal. */
+export function removeOnExit(folder: string): () => void {
+  folders.add(folder);
+  return () => void folders.delete(folder);
+}
+
 /**
  * Parses a server's name or path, followed by its flags. The name or path ends at the first flag, so a path may contain
  * spaces.

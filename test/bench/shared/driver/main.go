@@ -51,11 +51,14 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"tenant-put":    (*store).tenantPut,
 }
 
-// localSteps need no connection to a member.
+// localSteps use none of the store's connections.
 var localSteps = map[string]func(*store) error{
 	"flush": (*store).flush,
 	"evict": (*store).evict,
 	"relay": (*store).relay,
+
+	"history":          (*store).recordHistory,
+	"balanced-history": (*store).recordBalancedHistory,
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -85,6 +88,7 @@ func main() {
 	flag.IntVar(&s.largeKeys, "large-keys", 0, "large objects that the store holds beside those of the steady load")
 	flag.IntVar(&s.largeValueBytes, "large-value-bytes", 0, "size of each large object")
 	flag.IntVar(&s.largeRate, "large-rate", 0, "updates of large objects per second")
+	flag.StringVar(&s.prefix, "prefix", "", "the prefix of the keys whose history is recorded")
 	flag.StringVar(&s.listen, "listen", "", "the relay's address")
 	flag.StringVar(&s.target, "target", "", "the address to which the relay forwards")
 	flag.StringVar(&s.echo, "echo", "", "the address at which the relay returns what it receives")

@@ -25,6 +25,7 @@ type store struct {
 	clients     int
 	duration    time.Duration
 	folder      string
+	prefix      string
 	tls         transport.TLSInfo
 	attempts    uint
 	connections []*clientv3.Client

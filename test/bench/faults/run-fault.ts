@@ -1,0 +1,96 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { prefixEnd } from "../../../server/client/prefix-end.ts";
+import { Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import type { FaultMachines } from "../../support/faults/fault-machines.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { agreedLeader } from "../../support/members/leadership.ts";
+import type { ClientKind } from "./client-kinds.ts";
+import { ClientProgram } from "./client-program.ts";
+import type { Fault } from "./fault-list.ts";
+import { failureCounts, historyFigures, type FaultFigures } from "./figures.ts";
+import type { History } from "./history.ts";
+import type { Options } from "./options.ts";
+import { safetyViolations, type StoredKey } from "./safety.ts";
+import { monotonicMs } from "./workload.ts";
+
+/** How long the clients run before a fault, so that it does not measure their start. */
+const WARM_UP_MS = 500;
+
+/** A running cluster, which the faults of one round share. */
+export interface Testbed {
+  readonly machines: FaultMachines;
+  readonly members: readonly ClusterMember[];
+  readonly driverProgram: string;
+}
+
+/** What one kind of client has observed during one fault. */
+export interface FaultResult {
+  readonly client: ClientKind["name"];
+  readonly figures: FaultFigures;
+  readonly failures: Readonly<Record<string, number>>;
+  readonly violations: readonly string[];
+}
+
+/** Starts new clients, causes the fault, repairs it, and waits until the members and the clients have recovered. */
+export async function runFault(fault: Fault, testbed: Testbed, options: Options): Promise<readonly FaultResult[]> {
+  const { machines, members, driverProgram } = testbed;
+  const leader = await agreedLeader(members);
+  const victim = fault.victim === "follower" ? members.find((member) => member !== leader)! : leader;
+  const others = members.filter((member) => member !== victim);
+  const endpoints = [victim, ...others].map(({ clientUrl }) => clientUrl);
+  await using programs = new AsyncDisposableStack();
+  const clients = options.clients
+    .filter(({ name }) => name !== "others" || fault.victim !== "each")
+    .map(({ name, command }) => {
+      const prefix = `/${fault.name}/${name}/`;
+      return {
+        name,
+        prefix,
+        program: programs.use(new ClientProgram(name, command(driverProgram, prefix, endpoints))),
+      };
+    });
+  const pass = (timeMs: number): Promise<unknown> => Promise.all(clients.map(({ program }) => program.pass(timeMs)));
+  await pass(monotonicMs());
+  await sleep(WARM_UP_MS);
+  if ((await agreedLeader(members)) !== leader) throw new Error("the leader changed before the fault began");
+
+  const startMs = monotonicMs();
+  const scene = { machines, leader, victim, others, lastingMs: options.seconds * 1000 };
+  const { exitSeconds, ...times } = (await fault.inject(scene)) ?? {};
+  await machines.repair();
+  await agreedLeader(members);
+  const period = { startMs, endMs: monotonicMs(), ...times };
+  await pass(period.endMs);
+
+  const reader = await agreedLeader(members);
+  for (const { program } of clients) await markExpiredLeases(reader, program.history);
+  await programs.disposeAsync();
+  const allCalls = clients.flatMap(({ program }) => program.history.calls);
+  return await Promise.all(
+    clients.map(async ({ name, prefix, program: { history } }) => ({
+      client: name,
+      figures: { ...historyFigures(history, period), ...(exitSeconds !== undefined && { exitSeconds }) },
+      failures: failureCounts(history, period),
+      violations: safetyViolations(history, await storedKeys(reader, prefix), allCalls),
+    })),
+  );
+}
+
+/** Finds the leases that the cluster has expired, because their holders may not have noticed yet. */
+async function markExpiredLeases({ client }: ClusterMember, { holders }: History): Promise<void> {
+  for (const holder of holders) {
+    const { TTL } = await client.call(Lease.method.leaseTimeToLive, { ID: holder.leaseId! });
+    if (TTL < 0n) holder.isLeaseLost = true;
+  }
+}
+
+async function storedKeys({ client }: ClusterMember, prefix: string): Promise<ReadonlyMap<number, StoredKey>> {
+  const { kvs } = await client.range({ key: bytes(prefix), rangeEnd: prefixEnd(bytes(prefix)) });
+  return new Map(
+    kvs.map(({ key, modRevision, version }) => [
+      Number(Buffer.from(key).toString().slice(prefix.length)),
+      { modRevision: Number(modRevision), version: Number(version) },
+    ]),
+  );
+}
