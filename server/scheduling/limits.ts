@@ -60,7 +60,7 @@ export const RATE_BURST_SECONDS = 1;
  * client time out, so that their users see the reason.
  */
 export const MAX_RATE_WAIT_MS = 4000;
-/** The maximum number of requests that wait for one rate limit. */
+/** The maximum number of requests in one queue of a rate limit. */
 export const MAX_RATE_WAITERS = 1000;
-/** The maximum number of waiters that one rate limit resumes in one iteration. */
+/** The maximum number of waiters that one queue of a rate limit resumes in one iteration. */
 export const MAX_RESUMED_RATE_WAITERS = 32;

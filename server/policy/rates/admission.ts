@@ -1,6 +1,6 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { MAX_RATE_WAIT_MS } from "../../scheduling/limits.ts";
-import type { RateClock } from "../../scheduling/rate-limit.ts";
+import type { RateClock, RateLimit } from "../../scheduling/rate-limit.ts";
 import {
   RateWait,
   takeAvailable,
@@ -51,6 +51,7 @@ export class Admission {
   readonly #charges: readonly AccountCharge[];
   readonly #takenCharges: number;
   #wait: RateWait<AccountCharge> | undefined;
+  #advanceByLimit: ReadonlyMap<RateLimit, number> | undefined;
   #responseBytes = 0;
   readonly returnsKeys: boolean;
 
@@ -91,7 +92,8 @@ export class Admission {
     for (const { account, maxReadBytes } of this.#demands) {
       const chargedBytes = Math.min(this.#responseBytes, maxReadBytes) - Math.min(before, maxReadBytes);
       account.activity.readBytes += chargedBytes;
-      account.activity.rateLimit("readBytesPerSecond", this.#dependencies.clock)?.take(chargedBytes);
+      const limit = account.activity.rateLimit("readBytesPerSecond", this.#dependencies.clock);
+      limit?.take(chargedBytes, this.#advances.get(limit));
     }
   }
 
@@ -108,6 +110,11 @@ export class Admission {
       account.activity.writtenBytes += writeBytes;
     }
     if (this.returnsKeys) this.#addOpenRequests(1);
+  }
+
+  /** The amount with which each limit admitted the request. */
+  get #advances(): ReadonlyMap<RateLimit, number> {
+    return (this.#advanceByLimit ??= new Map(this.#charges.map(({ limit, amount }) => [limit, amount])));
   }
 
   #addOpenRequests(delta: 1 | -1): void {

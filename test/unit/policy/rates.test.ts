@@ -202,3 +202,18 @@ test("a tenant's range without its trailing slash does not use the empty shared 
   account("/a/x");
   expect(demands(range("/a", "/b")).map((demand) => demand.account.name)).toEqual(["/a/"]);
 });
+
+test("a small read passes the debt of a list, unless small reads have returned more than their share", () => {
+  const { send } = setUp({ prefix: "/a/", readBytesPerSecond: 1000 });
+  const read = (op: Op, size: number): void => {
+    const { admission, result } = send(op);
+    expect(result).toBe("admitted");
+    admission.countResponse(size);
+    admission.finish(false);
+  };
+  read(range("/a/", "/a0"), 100_000);
+  read(range("/a/x"), 10);
+  // A read of an earlier revision can return far more than the key's current size.
+  read(range("/a/x"), 5000);
+  expect(send(range("/a/x")).result).toBe("waiting");
+});

@@ -56,7 +56,7 @@ test("an amount above the burst needs a full bucket, and later requests wait for
   expect(requests.map(({ endMs }) => endMs)).toEqual([0, 500, 2600]);
 });
 
-test("a small request does not overtake a large one, but moves up as soon as that one is canceled", async () => {
+test("a request does not overtake a larger one of its queue, but moves up as soon as that one is canceled", async () => {
   const { send, advance, limit } = setUp();
   const bytes = limit(100);
   const [, large, small] = [50, 100, 10].map((amount) => send([{ limit: bytes, amount }]));
@@ -122,7 +122,7 @@ test("the admitted amounts never exceed rate × time + burst, and every waiter e
     }),
     cancels: fc.option(fc.nat(), { freq: 2, nil: undefined }),
   });
-  const rates = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 3, maxLength: 3 });
+  const rates = fc.array(fc.integer({ min: 1, max: 120 }), { minLength: 3, maxLength: 3 });
   const arrivals = fc.array(arrival, { maxLength: 60, size: "max" });
   await fc.assert(
     fc.asyncProperty(rates, arrivals, async (perSecond, plan) => {
@@ -144,8 +144,8 @@ test("the admitted amounts never exceed rate × time + burst, and every waiter e
         );
         const admitted = charged.filter(({ result }) => result === "admitted");
         const total = (some: typeof charged): number => some.reduce((sum, { amount }) => sum + amount, 0);
-        // A single amount above the burst is admitted too.
-        const burst = Math.max(each.burst, ...admitted.map(({ amount }) => amount));
+        // A single amount above the burst is admitted too, and small amounts can then still use their reserve.
+        const burst = Math.max(each.burst, ...admitted.map(({ amount }) => amount)) + each.burst / 4;
         // A period pays for the requests that arrive and are admitted in it. An earlier request that fails adds its refund.
         const excesses = [0, ...admitted.map(({ startMs }) => startMs)].flatMap((fromMs) =>
           admitted
@@ -163,4 +163,40 @@ test("the admitted amounts never exceed rate × time + burst, and every waiter e
     }),
     { numRuns: 50 },
   );
+});
+
+const KIB = 1024;
+
+test("small amounts pass the debt and the queue of large ones", async () => {
+  const { send, advance, limit } = setUp();
+  const bytes = limit(256 * KIB);
+  const large = times(4, () => send([{ limit: bytes, amount: 900_000 }]));
+  for (let second = 0; second < 4; second++) {
+    expect(send([{ limit: bytes, amount: 600 }]).result).toBe("admitted");
+    await advance(1000);
+  }
+  expect(large.map(({ result }) => result)).toEqual(["admitted", "admitted", "timeout", "timeout"]);
+});
+
+test("a large amount passes a flood of small ones that has filled its queue", async () => {
+  const { send, advance, limit } = setUp();
+  const bytes = limit(256 * KIB);
+  times(2 * MAX_RATE_WAITERS, () => send([{ limit: bytes, amount: 4 * KIB }]));
+  const large = send([{ limit: bytes, amount: 900_000 }]);
+  await advance(2100);
+  expect(large.result).toBe("admitted");
+});
+
+test("floods of small and of large amounts each get half of the rate", async () => {
+  const { send, advance, limit } = setUp();
+  const bytes = limit(1000);
+  const requests: Request[] = [];
+  for (let step = 0; step < 600; step++) {
+    requests.push(...[500, 30, 30, 30, 30].map((amount) => send([{ limit: bytes, amount }])));
+    await advance(100);
+  }
+  const admitted = requests.filter(({ result }) => result === "admitted").map(({ charges }) => charges[0]!.amount);
+  const total = (size: number): number => size * admitted.filter((amount) => amount === size).length;
+  expect(Math.min(total(30), total(500))).toBeGreaterThan(29_000);
+  expect(total(30) + total(500)).toBeLessThanOrEqual(61_250);
 });
