@@ -17,6 +17,8 @@ import {
   type CompactionRequest,
   type DeleteRangeRequest,
   type DowngradeRequest,
+  type LeaseTimeToLiveRequest,
+  type LeaseTimeToLiveResponse,
   type MemberAddRequest,
   type MemberUpdateRequest,
   type MoveLeaderRequest,
@@ -42,8 +44,8 @@ export interface AuditedMethod {
   readonly target?: (request: never) => Readonly<Record<string, string>>;
   /** Whether the call writes a key and then waits for any length of time. Each of its writes gets a line at once. */
   readonly waitsInQueue?: true;
-  /** Whether the call deletes keys that the request does not name. */
-  readonly deletesUnnamedKeys?: true;
+  /** Whether the call reads or deletes keys that the request does not name. */
+  readonly hasUnnamedKeys?: true;
 }
 
 interface Keys {
@@ -65,8 +67,8 @@ const RANGE: AuditedMethod = {
 };
 const USER_CHANGE: AuditedMethod = { ...ADMIN, target: ({ name }: Named<string>) => ({ user: name }) };
 const MEMBER_CHANGE: AuditedMethod = { ...ADMIN, target: ({ ID }: Identified) => ({ member: hexId(ID) }) };
-const LEASE_CHANGE: AuditedMethod = { operation: "Write", target: ({ ID }: Identified) => ({ lease: hexId(ID) }) };
-const REVOCATION: AuditedMethod = { ...LEASE_CHANGE, deletesUnnamedKeys: true };
+const LEASE_CHANGE: AuditedMethod = { operation: "Write", target: leaseTarget };
+const REVOCATION: AuditedMethod = { ...LEASE_CHANGE, hasUnnamedKeys: true };
 const ENQUEUE: AuditedMethod = { operation: "Write", keys: queueKeys("put"), waitsInQueue: true };
 
 /** The methods by name. The streams Watch and Observe are missing, because they report each watch themselves. */
@@ -81,6 +83,12 @@ export const AUDITED_METHODS: Readonly<Record<string, AuditedMethod>> = {
   LeaseGrant: LEASE_CHANGE,
   LeaseRevoke: REVOCATION,
   [LEASE_EXPIRY_METHOD]: REVOCATION,
+  LeaseTimeToLive: {
+    target: leaseTarget,
+    operation: ({ keys }: LeaseTimeToLiveRequest) => (keys ? "Read" : undefined),
+    keys: leaseKeys,
+    hasUnnamedKeys: true,
+  },
 
   Lock: ENQUEUE,
   Unlock: { operation: "Write", keys: (request: Keys) => [keyAccess("delete", request)] },
@@ -177,6 +185,14 @@ function* txnKeys(request: TxnRequest, response: TxnResponse | undefined): Gener
       }
     }
   }
+}
+
+function leaseTarget({ ID }: Identified): Readonly<Record<string, string>> {
+  return { lease: hexId(ID) };
+}
+
+function* leaseKeys(_request: unknown, response: LeaseTimeToLiveResponse | undefined): Generator<KeyAccess> {
+  for (const key of response?.keys ?? []) yield keyAccess("read", { key });
 }
 
 function queueKeys(action: KeyAction): (request: Named<Uint8Array>) => readonly KeyAccess[] {

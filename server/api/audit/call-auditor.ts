@@ -104,7 +104,7 @@ export class CallAuditor implements CallAudit {
   }
 
   #record(response: Response | undefined, error: string | undefined): Promise<void> | undefined {
-    const { operation: classify, keys, target, deletesUnnamedKeys } = this.#method;
+    const { operation: classify, keys, target, hasUnnamedKeys } = this.#method;
     const request = this.request as never;
     const operation = typeof classify === "function" ? classify(request) : classify;
     const result = this.#result(operation, error);
@@ -124,7 +124,7 @@ export class CallAuditor implements CallAudit {
       operation,
       changes: this.#write?.changes ?? NO_CHANGES,
       requestedKeys: () => keys?.(request, response as never) ?? [],
-      hasUnknownKeys: deletesUnnamedKeys === true && (result === "Unknown" || result === "Denied"),
+      hasUnknownKeys: hasUnnamedKeys === true && (result === "Unknown" || result === "Denied"),
     });
   }
 

@@ -1,15 +1,15 @@
 import { byteString } from "../../base/byte-string.ts";
 import type { Node } from "../../node/node.ts";
 import type { Admission } from "../../policy/rates/admission.ts";
+import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Demand } from "../../policy/rates/demand.ts";
-import type { Operation } from "../../policy/total-by-account.ts";
 import type { RangeRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../rpc/service.ts";
 import { checkTxnShape } from "../kv/kv-checks.ts";
 import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 import { LIMITED_OPERATIONS } from "./limited-operations.ts";
-import { DEMAND_BYTES, type RequestLimiter } from "./request-limiter.ts";
+import { DEMAND_BYTES, type LimitedOperation, type RequestLimiter } from "./request-limiter.ts";
 import { responseBytes, type KeysResponse } from "./response-bytes.ts";
 
 /** The key that `etcdctl endpoint health` reads. kube-apiserver's probes read it under their prefix. */
@@ -17,7 +17,7 @@ const HEALTH_KEY = "health";
 const LAST_HEALTH_BYTE = HEALTH_KEY.charCodeAt(HEALTH_KEY.length - 1);
 
 type Handle = UnaryHandler<unknown, unknown>;
-type OperationOf = (request: unknown) => Operation;
+type OperationOf = (request: unknown) => LimitedOperation;
 
 /** Makes the methods of `LIMITED_OPERATIONS` wait for the policy's rate limits, and counts their traffic. */
 export function limitRates(
@@ -94,12 +94,14 @@ function limitStream(
       const demands = await limiter.demands(call, operationOf(request));
       const admission = limiter.admission(demands);
       if (admission.mustWait) await waitForAdmission(admission, demands, call);
+      // A watch may wait indefinitely for its first response, so it returns its advance at once.
+      if (admission.returnsKeys && isWatch) admission.finish(false);
       const watch = isWatch ? limiter.countWatch(demands) : undefined;
       try {
-        return await handle(new AdmittedStream(call, request, admission));
+        return await handle(new AdmittedStream(call, request, admission, watch));
       } finally {
         watch?.release();
-        if (admission.returnsKeys) admission.finish(call.isCancelled);
+        if (admission.returnsKeys && !isWatch) admission.finish(call.isCancelled);
       }
     }
   };
@@ -130,19 +132,27 @@ function isHealthCheck(node: Node, { key, rangeEnd, revision }: RangeRequest): b
   return (name === HEALTH_KEY || name.endsWith(`/${HEALTH_KEY}`)) && !node.machine.mvcc.index.get(name)?.isAlive;
 }
 
-/** Hands an admitted request to its handler, and counts the responses. */
+/**
+ * Hands an admitted request to its handler, and counts the responses. The first response of a watch is a read, and its
+ * later ones are live events.
+ */
 class AdmittedStream extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
   readonly #admission: Admission;
+  readonly #watch: CountedWatch | undefined;
+  #hasResponded = false;
 
-  constructor(call: StreamCall<unknown, unknown>, request: unknown, admission: Admission) {
+  constructor(call: StreamCall<unknown, unknown>, request: unknown, admission: Admission, watch?: CountedWatch) {
     super(call);
+    this.#watch = watch;
     this.#admission = admission;
     this.requests = onlyRequest(request);
   }
 
   override send(message: unknown): boolean {
-    if (this.#admission.returnsKeys) this.#admission.countResponse(responseBytes(message as KeysResponse));
+    if (this.#watch && this.#hasResponded) this.#watch.countEvents(responseBytes(message as KeysResponse), "live");
+    else if (this.#admission.returnsKeys) this.#admission.countResponse(responseBytes(message as KeysResponse));
+    this.#hasResponded = true;
     return super.send(message);
   }
 }

@@ -6,6 +6,7 @@ import {
   PutRequestSchema,
   TxnRequestSchema,
   type DeleteRangeRequest,
+  type LeaseTimeToLiveRequest,
   type PutRequest,
   type RangeRequest,
   type TxnRequest,
@@ -13,7 +14,7 @@ import {
 import type { CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest } from "../../proto/gen/v3election_pb.js";
 import type { LockRequest, UnlockRequest } from "../../proto/gen/v3lock_pb.js";
 import { queuePrefix, queueRange } from "../concurrency/wait-queue.ts";
-import { NO_KEYS } from "./request-limiter.ts";
+import { NO_KEYS, type LimitedOperation } from "./request-limiter.ts";
 
 const EMPTY = new Uint8Array();
 
@@ -22,7 +23,7 @@ const EMPTY = new Uint8Array();
  * is admitted once for the whole call, because a refusal between its steps would leave its key behind. Watches are
  * admitted by `WatchAdmitter`. Lease keep-alives and the other services are never limited.
  */
-export const LIMITED_OPERATIONS: Readonly<Record<string, (request: never) => Operation>> = {
+export const LIMITED_OPERATIONS: Readonly<Record<string, (request: never) => LimitedOperation>> = {
   "/etcdserverpb.KV/Range": (value: RangeRequest) => ({ case: "requestRange", value }),
   "/etcdserverpb.KV/RangeStream": (value: RangeRequest) => ({ case: "requestRange", value }),
   "/etcdserverpb.KV/Put": (value: PutRequest) => ({ case: "requestPut", value }),
@@ -31,8 +32,9 @@ export const LIMITED_OPERATIONS: Readonly<Record<string, (request: never) => Ope
   "/etcdserverpb.KV/Compact": () => NO_KEYS,
   "/etcdserverpb.Lease/LeaseGrant": () => NO_KEYS,
   "/etcdserverpb.Lease/LeaseRevoke": () => NO_KEYS,
-  "/etcdserverpb.Lease/LeaseTimeToLive": () => NO_KEYS,
-  "/etcdserverpb.Lease/LeaseLeases": () => NO_KEYS,
+  "/etcdserverpb.Lease/LeaseTimeToLive": ({ ID, keys }: LeaseTimeToLiveRequest) =>
+    keys ? { case: "leaseKeys", id: ID } : NO_KEYS,
+  "/etcdserverpb.Lease/LeaseLeases": () => ({ case: "leaseList" }),
   "/v3lockpb.Lock/Lock": ({ name, lease }: LockRequest) => joinQueue(name, lease, EMPTY),
   "/v3lockpb.Lock/Unlock": ({ key }: UnlockRequest) => deletion(key),
   "/v3electionpb.Election/Campaign": ({ name, lease, value }: CampaignRequest) => joinQueue(name, lease, value),
@@ -41,8 +43,8 @@ export const LIMITED_OPERATIONS: Readonly<Record<string, (request: never) => Ope
       ? { case: "requestPut", value: create(PutRequestSchema, { key: leader.key, lease: leader.lease, value }) }
       : NO_KEYS,
   "/v3electionpb.Election/Resign": ({ leader }: ResignRequest) => (leader ? deletion(leader.key) : NO_KEYS),
-  "/v3electionpb.Election/Leader": ({ name }: LeaderRequest) => readQueue(name, false),
-  "/v3electionpb.Election/Observe": ({ name }: LeaderRequest) => readQueue(name, true),
+  "/v3electionpb.Election/Leader": ({ name }: LeaderRequest) => readQueue(name),
+  "/v3electionpb.Election/Observe": ({ name }: LeaderRequest) => readQueue(name),
 };
 
 function joinQueue(name: Uint8Array, lease: bigint, value: Uint8Array): Operation {
@@ -52,8 +54,8 @@ function joinQueue(name: Uint8Array, lease: bigint, value: Uint8Array): Operatio
   return { case: "requestTxn", value: create(TxnRequestSchema, { compare: [queueRange(prefix)], success: [put] }) };
 }
 
-function readQueue(name: Uint8Array, countOnly: boolean): Operation {
-  return { case: "requestRange", value: { ...queueRange(queuePrefix(name)), countOnly } };
+function readQueue(name: Uint8Array): Operation {
+  return { case: "requestRange", value: { ...queueRange(queuePrefix(name)), countOnly: false } };
 }
 
 function deletion(key: Uint8Array): Operation {

@@ -1,14 +1,23 @@
+import { checkLeaseReadable } from "../../apply/key-permissions.ts";
 import type { Caller } from "../../auth/caller.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import type { LeaseId } from "../../base/ids.ts";
+import type { Slices } from "../../base/slices.ts";
 import type { Node } from "../../node/node.ts";
 import type { Account } from "../../policy/account.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
 import { Admission, admissionDependencies, type AdmissionDependencies } from "../../policy/rates/admission.ts";
 import { CountedWatch } from "../../policy/rates/counted-watch.ts";
-import { simpleDemands, slicedDemands, type Demand } from "../../policy/rates/demand.ts";
+import { simpleDemands, slicedDemands, type Demand, type DemandSources } from "../../policy/rates/demand.ts";
+import { leaseKeysDemands, leaseListDemands } from "../../policy/rates/lease-demands.ts";
 import type { Operation } from "../../policy/total-by-account.ts";
 import type { CallContext } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
 import { isExempt } from "./is-exempt.ts";
+
+/** What a request does, as far as the limits are concerned. The reads of leases name no keys themselves. */
+export type LimitedOperation =
+  Operation | { readonly case: "leaseKeys"; readonly id: LeaseId } | { readonly case: "leaseList" };
 
 /** The operation of a request that counts only for its user. */
 export const NO_KEYS: Operation = { case: undefined };
@@ -44,7 +53,7 @@ export class RequestLimiter {
   }
 
   /** Returns what an operation needs from each account, which is nothing for an exempt call. Fails with `invalid-auth-token`. */
-  demands(call: CallContext, operation: Operation): readonly Demand[] | Promise<readonly Demand[]> {
+  demands(call: CallContext, operation: LimitedOperation): readonly Demand[] | Promise<readonly Demand[]> {
     if (!this.hasEntries) return NO_DEMANDS;
     const caller = this.#access.caller(call);
     return caller instanceof Promise
@@ -61,13 +70,32 @@ export class RequestLimiter {
     return new CountedWatch(this.#node.clock, demands);
   }
 
-  #demandsAs(caller: Caller, call: CallContext, operation: Operation): readonly Demand[] | Promise<readonly Demand[]> {
+  #demandsAs(
+    caller: Caller,
+    call: CallContext,
+    operation: LimitedOperation,
+  ): readonly Demand[] | Promise<readonly Demand[]> {
     const node = this.#node;
     if (isExempt(node, call, caller)) return NO_DEMANDS;
     const sources = { accounts: this.#policy.accounts, index: node.machine.mvcc.index, user: this.#user(caller, call) };
+    if (operation.case === "leaseList") return leaseListDemands(sources);
+    if (operation.case === "leaseKeys")
+      return node.read(this.#leaseKeysDemands(sources, caller, operation.id), cancellationOf(call));
     // A caller without permission must neither use a prefix's budget nor create accounts. The service rejects its call.
     const charged = this.#access.isEnabled && this.#access.findDenial(call, caller, operation) ? NO_KEYS : operation;
     return simpleDemands(sources, charged) ?? node.read(slicedDemands(sources, charged), cancellationOf(call));
+  }
+
+  *#leaseKeysDemands(sources: DemandSources, caller: Caller, id: LeaseId): Slices<readonly Demand[]> {
+    const { machine } = this.#node;
+    while (machine.lessor.isChanging) yield;
+    try {
+      checkLeaseReadable(machine, caller, id);
+    } catch (error) {
+      if (!(error instanceof DomainError)) throw error;
+      return yield* leaseKeysDemands(sources, []);
+    }
+    return yield* leaseKeysDemands(sources, machine.lessor.attachedKeys(id));
   }
 
   /** While auth is disabled, only a certificate can name the user. */

@@ -1,10 +1,17 @@
 import { WireResponse } from "../../mvcc/wire-response.ts";
 import type { KeyValue } from "../../proto/gen/kv_pb.js";
-import type { DeleteRangeResponse, PutResponse, RangeResponse, TxnResponse } from "../../proto/gen/rpc_pb.js";
+import type {
+  DeleteRangeResponse,
+  LeaseTimeToLiveResponse,
+  PutResponse,
+  RangeResponse,
+  TxnResponse,
+} from "../../proto/gen/rpc_pb.js";
 import type { LeaderResponse } from "../../proto/gen/v3election_pb.js";
 
-/** A response that can contain keys. The messages of RangeStream are all `WireResponse`s. */
-export type KeysResponse = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse | LeaderResponse;
+/** A response that can contain keys. The messages of RangeStream and LeaseLeases are all `WireResponse`s. */
+export type KeysResponse =
+  RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse | LeaderResponse | LeaseTimeToLiveResponse;
 
 /** Returns the approximate size of a response. It neither encodes the response nor decodes its records. */
 export function responseBytes(response: KeysResponse): number {
@@ -18,6 +25,8 @@ export function responseBytes(response: KeysResponse): number {
       return totalBytes(response.prevKvs);
     case "etcdserverpb.TxnResponse":
       return response.responses.reduce((sum, { response: { value } }) => sum + (value ? responseBytes(value) : 0), 0);
+    case "etcdserverpb.LeaseTimeToLiveResponse":
+      return response.keys.reduce((sum, key) => sum + key.length, 0);
     case "v3electionpb.LeaderResponse":
       return totalBytes([response.kv]);
   }

@@ -137,6 +137,11 @@ export class PreviousValues {
   }
 }
 
+/** Returns the size of the previous values of events. It reads only the key index. */
+export function previousValueBytes(mvcc: Mvcc, events: readonly Event[]): number {
+  return events.reduce((sum, event) => sum + (previousVersion(mvcc, event)?.rowBytes ?? 0), 0);
+}
+
 function hold(holds: SharedEvent[], shared: SharedEvent): Event {
   holds.push(shared);
   return shared.event;

@@ -11,6 +11,7 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { StreamCall } from "../../rpc/service.ts";
+import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchQueue } from "./watch-queue.ts";
@@ -45,6 +46,7 @@ export class WatchStream {
   readonly #queue: WatchQueue;
   readonly #memory: CallMemory | undefined;
   readonly #owner: WatcherOwner = {
+    previousValueBytes: (events) => previousValueBytes(this.#node.machine.mvcc, events),
     onBehind: (watcher) => {
       if (this.#watchers.get(watcher.queueState.id) === watcher) this.#unsynced.add(watcher);
     },

@@ -12,6 +12,8 @@ export interface WatcherOwner {
   onBehind(watcher: Watcher): void;
   /** Called when a compaction has canceled the watcher, just before its client is notified. */
   onCompacted(watcher: Watcher): void;
+  /** Returns the size of the previous values that the stream would add to these events. */
+  previousValueBytes(events: readonly Event[]): number;
 }
 
 interface WatcherOptions {
@@ -32,6 +34,7 @@ export class Watcher implements WatchSink {
   readonly wantsProgress: boolean;
   handle: WatchHandle | undefined;
   readonly #owner: WatcherOwner;
+  readonly #wantsPreviousValues: boolean;
   /** The watcher's place in the accounts of the policy, if it has one. */
   #counted: CountedWatch | undefined;
 
@@ -41,6 +44,7 @@ export class Watcher implements WatchSink {
     this.bytes = bytes;
     this.wantsProgress = request.progressNotify;
     this.#owner = owner;
+    this.#wantsPreviousValues = request.prevKv;
     this.#counted = counted;
   }
 
@@ -49,7 +53,9 @@ export class Watcher implements WatchSink {
     this.#queue.pushEvents(this.queueState, events, headerRevision);
     if (!this.#counted) return this.#queue.acceptsEvents;
     const source = this.queueState.historyBatch ? "history" : "live";
-    this.#counted.countEvents(totalEventBytes(events), source);
+    const previousBytes =
+      source === "history" && this.#wantsPreviousValues ? this.#owner.previousValueBytes(events) : 0;
+    this.#counted.countEvents(totalEventBytes(events) + previousBytes, source);
     return this.#queue.acceptsEvents && (source === "live" || this.#counted.mayReadHistory);
   }
 

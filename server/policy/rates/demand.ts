@@ -88,7 +88,8 @@ function rangeDemands(sources: DemandSources, { key, rangeEnd }: Keys, isRead: b
   });
 }
 
-function bareDemand(account: Account, writeBytes: number): Demand {
+/** Returns the demand of a request that returns no keys. */
+export function bareDemand(account: Account, writeBytes: number): Demand {
   return { account, containsKeys: true, writeBytes, knownReadBytes: 0, isList: false, maxReadBytes: 0 };
 }
 

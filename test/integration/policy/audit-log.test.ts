@@ -293,3 +293,17 @@ test("a member records its own removal before it exits", async () => {
   await follower.ended();
   expect(linesIn(follower.logPath)).toMatchObject([{ method: "MemberRemove" }]);
 });
+
+test("a read of a lease's keys gets a line with the keys that a rule selects", async () => {
+  const path = join(tempFolder(), "audit.log");
+  const { member } = await auditedCluster([{ prefix: "/a/", operations: ["Read"] }], {
+    flags: ["--audit-log-file", path],
+  });
+  await member.client.call(Lease.method.leaseGrant, { ID: 7n, TTL: 600n });
+  for (const key of ["/a/1", "/b/1"]) await member.client.call(KV.method.put, { key: bytes(key), lease: 7n });
+  for (const keys of [false, true]) await member.client.call(Lease.method.leaseTimeToLive, { ID: 7n, keys });
+  await member.stop();
+  expect(linesIn(path)).toMatchObject([
+    { method: "LeaseTimeToLive", target: { lease: "7" }, keys: [{ action: "read", key: "/a/1" }] },
+  ]);
+});
