@@ -72,6 +72,8 @@ export interface LessorOptions {
  */
 export class Lessor {
   readonly memory = new LeaseMemory();
+  /** Called when a lease has been revoked or has expired. It must not throw. */
+  onRevoked: ((id: LeaseId) => void) | undefined;
   readonly #options: LessorOptions;
   readonly #leases = new IdMap<Lease>();
   /** The lease of each key. It includes keys whose lease does not exist, which a restored snapshot may contain. */
@@ -150,6 +152,7 @@ export class Lessor {
     this.#checkpoints.remove(lease);
     this.#options.buffer.delete("lease", leaseKey(id));
     this.#options.sizes.removeRow(rowBytes(lease));
+    this.onRevoked?.(id);
   }
 
   /**

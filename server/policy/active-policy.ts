@@ -1,11 +1,13 @@
 import type { Slices } from "../base/slices.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 import { AccountTable } from "./account-table.ts";
+import { LeaseOwners } from "./lease-owners.ts";
 import type { Policy } from "./policy.ts";
 import { UsageCounter } from "./usage-counter.ts";
 
 /** The policy that a member enforces, with its accounts. It is empty until the first `adopt` has finished. */
 export class ActivePolicy {
+  readonly leaseOwners = new LeaseOwners();
   readonly #maxTenants: number | undefined;
   #policy: Policy = { limits: [], auditRules: [] };
   #accounts = new AccountTable([]);

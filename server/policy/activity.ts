@@ -16,6 +16,8 @@ export class Activity {
   openRequests = 0;
   /** The number of open watches. */
   watches = 0;
+  /** The number of existing leases that were granted through this member, and of the grants in flight. */
+  leases = 0;
   /** The totals of the admitted requests. */
   requests = 0;
   readBytes = 0;

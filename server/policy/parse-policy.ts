@@ -10,6 +10,7 @@ import {
   MAX_LIMIT_ENTRIES,
   MAX_NAME_BYTES,
   QUOTA_NAMES,
+  USER_LIMIT_NAMES,
   type AuditOperation,
   type AuditRule,
   type LimitEntry,
@@ -41,6 +42,8 @@ function parseEntry(value: unknown, path: PolicyPath): LimitEntry {
     if (quota) throw new PolicyError([...path, quota], "cannot apply to a user: set it on the user's prefix");
     return { kind, user: parseUser(fields.user, [...path, kind]), limits };
   }
+  const userLimit = USER_LIMIT_NAMES.find((name) => name in limits);
+  if (userLimit) throw new PolicyError([...path, userLimit], "cannot apply to a prefix: set it on the prefix's user");
   const prefix = parsePrefix(fields[kind], [...path, kind]);
   if (kind === "eachUnder" && !prefix.endsWith("/")) throw new PolicyError([...path, kind], 'must end with "/"');
   return { kind, prefix, limits };

@@ -11,8 +11,10 @@ export const MAX_NAME_BYTES = 256;
 export const QUOTA_NAMES = ["bytes", "keys"] as const;
 /** The limits on traffic. Each member counts them separately. */
 export const RATE_NAMES = ["requestsPerSecond", "readBytesPerSecond", "writeBytesPerSecond", "watches"] as const;
+/** The limits that apply only to users. A lease belongs to no prefix. */
+export const USER_LIMIT_NAMES = ["leases"] as const;
 /** The names of all limits, as the policy file and the metrics spell them. */
-export const LIMIT_NAMES = [...QUOTA_NAMES, ...RATE_NAMES] as const;
+export const LIMIT_NAMES = [...QUOTA_NAMES, ...RATE_NAMES, ...USER_LIMIT_NAMES] as const;
 /** One of `LIMIT_NAMES`. */
 export type LimitName = (typeof LIMIT_NAMES)[number];
 

@@ -139,7 +139,7 @@ export class SpaceAlarm {
 
   #raiseAlarm(): void {
     const { selfId, replica, flusher, logger, propose } = this.#options;
-    const { indexMemory, alarms, mvcc } = replica.machine;
+    const { indexMemory, alarms, mvcc, lessor } = replica.machine;
     // An active alarm ends the wait for compactions early. This member's size is then not final, so it must not raise
     // an alarm of its own.
     if (mvcc.compactionJobs.length > 0 && alarms.has(AlarmType.NOSPACE)) return;
@@ -150,7 +150,11 @@ export class SpaceAlarm {
       logger.warn("the key index has reached its memory limit; raising NOSPACE", {
         "index-memory-bytes": indexMemory.usedBytes,
         "index-memory-limit-bytes": indexMemory.limitBytes,
-        remedy: "raise the member's memory limit, or delete keys and compact; then run etcdctl alarm disarm",
+        keys: mvcc.keyCount,
+        leases: lessor.leaseCount,
+        "lease-memory-bytes": lessor.memory.bytes,
+        remedy:
+          "raise the member's memory limit, revoke leases, or delete keys and compact; then run etcdctl alarm disarm",
       });
     }
     if (alarms.isRaisedBy(selfId, AlarmType.NOSPACE)) return;

@@ -1,4 +1,4 @@
-import { LIMIT_NAMES, MAX_AUDIT_RULES, MAX_LIMIT_ENTRIES } from "../../server/policy/policy.ts";
+import { MAX_AUDIT_RULES, MAX_LIMIT_ENTRIES, QUOTA_NAMES, RATE_NAMES } from "../../server/policy/policy.ts";
 import type { BareApiServer } from "../support/kubernetes/bare-api-server.ts";
 import type { Verdicts } from "../support/harness/verdicts.ts";
 import { row, type InvalidRow } from "./crd-validation-invalid.ts";
@@ -19,6 +19,7 @@ export const INVALID_POLICIES: readonly InvalidRow[] = [
   row("a limit without a scope", limit({ keys: 1 }), SCOPE_ERROR),
   row("a limit with two scopes", limit({ prefix: "", user: "u" }), SCOPE_ERROR),
   row("a quota on a user", limit({ user: "u", bytes: "1Mi" }), "bytes and keys cannot apply to a user"),
+  row("a limit on the leases of a prefix", limit({ prefix: "/a", leases: 1 }), "leases cannot apply to a prefix"),
   row("an empty user", limit({ user: "" }), "spec.limits[1].user"),
   row("eachUnder without a slash", limit({ eachUnder: "/t/*" }), "eachUnder must end with a slash"),
   row("a pattern as a prefix", limit({ prefix: "/t/*" }), "a prefix is not a pattern"),
@@ -38,7 +39,10 @@ export const INVALID_POLICIES: readonly InvalidRow[] = [
 /** Checks that the largest policy fits the API server's cost budgets, in a cluster and in a restore. */
 export function checkLargestPolicy(server: BareApiServer, verdicts: Verdicts): void {
   const policy = {
-    limits: entries(MAX_LIMIT_ENTRIES, Object.fromEntries(LIMIT_NAMES.map((name) => [name, "1.5Mi"]))),
+    limits: entries(
+      MAX_LIMIT_ENTRIES,
+      Object.fromEntries([...QUOTA_NAMES, ...RATE_NAMES].map((name) => [name, "1.5Mi"])),
+    ),
     audit: {
       rules: entries(MAX_AUDIT_RULES, { user: "u", operations: ["Read", "Write", "Admin", "Login", "Denied"] }),
     },

@@ -31,6 +31,9 @@ spec:
       readBytesPerSecond: 50Mi
       writeBytesPerSecond: 1Mi
       watches: 5000
+    # A lease belongs to no prefix, so each tenant's user needs an entry.
+    - user: tenant-shop
+      leases: 1000
   audit:
     rules:
       - { prefix: /tenants/shop/, operations: [Write] }

@@ -10,6 +10,8 @@ export interface ObservedPolicy {
   readonly isConfigMissing: boolean;
   /** Whether the pod template is about to get another image. */
   readonly isImageChanging: boolean;
+  /** Whether the file lacks the spec's limits on leases, because a member's image may not know them. */
+  readonly omitsLeases: boolean;
   /** Whether an entry or a rule has the field `user`. */
   readonly namesUsers: boolean;
 }

@@ -9,6 +9,7 @@ const USAGE_METRICS: Readonly<Record<string, string>> = {
   readBytesPerSecond: "kvorum_tenant_read_bytes_total",
   writeBytesPerSecond: "kvorum_tenant_written_bytes_total",
   watches: "kvorum_tenant_watches",
+  leases: "kvorum_tenant_leases",
 };
 
 /** One limit of one prefix or user, as the members report it. */

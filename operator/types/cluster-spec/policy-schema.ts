@@ -33,6 +33,7 @@ const LIMIT_FIELDS = {
   readBytesPerSecond: { ...RATE, description: "The rate at which each member returns data, such as 10Mi." },
   writeBytesPerSecond: { ...RATE, description: "The rate at which each member accepts writes, such as 1Mi." },
   watches: { ...AMOUNT, description: "The maximum number of open watches on each member." },
+  leases: { ...AMOUNT, description: "The maximum number of existing leases that each member grants to the user." },
 } as const satisfies Record<LimitName, Schema>;
 
 const NO_STAR_RULE: Rule = {
@@ -82,6 +83,10 @@ export const LIMITS = {
       {
         rule: "!has(self.user) || !(has(self.bytes) || has(self.keys))",
         message: "bytes and keys cannot apply to a user: set them in an entry for the user's prefix",
+      },
+      {
+        rule: "has(self.user) || !has(self.leases)",
+        message: "leases cannot apply to a prefix: set it in an entry for the prefix's user",
       },
     ],
   },

@@ -24,11 +24,22 @@ export function renderPolicyFile(spec: PolicyFields): RenderedPolicy {
   const policy = { limits: spec.limits, audit: spec.audit };
   const error = findMistake(policy);
   if (error !== undefined) return { error: `spec.${error.replaceAll(/\p{Cc}/gu, unicodeEscape)}` };
-  // A member reads the file as YAML, which allows fewer characters than JSON.
-  const text = JSON.stringify(policy).replaceAll(/[^ -~]/g, unicodeEscape);
+  const text = asciiJson(policy);
   if (text.length <= MAX_FILE_BYTES) return { text };
   const size = `spec.limits and spec.audit take ${String(text.length)} bytes, but a ConfigMap holds 1 MiB`;
   return { error: `${size}: shorten the prefixes, or combine entries with eachUnder` };
+}
+
+/** Checks whether a valid file limits leases. */
+export function fileLimitsLeases(text: string): boolean {
+  const { limits = [] } = JSON.parse(text) as PolicyFields;
+  return limits.some(({ leases }) => leases !== undefined);
+}
+
+/** Removes the limits on leases from a valid file. A member that does not know them would not start with it. */
+export function withoutLeaseLimits(text: string): string {
+  if (!fileLimitsLeases(text)) return text;
+  return asciiJson(JSON.parse(text, (field, value: unknown) => (field === "leases" ? undefined : value)));
 }
 
 /** Checks whether a text has the form that `renderPolicyFile` produces, so that a member can start with it. */
@@ -50,6 +61,11 @@ function findMistake(policy: unknown): string | undefined {
     if (error instanceof PolicyError) return error.message;
     throw error;
   }
+}
+
+/** A member reads the file as YAML, which allows fewer characters than JSON. */
+function asciiJson(policy: unknown): string {
+  return JSON.stringify(policy).replaceAll(/[^ -~]/g, unicodeEscape);
 }
 
 function unicodeEscape(character: string): string {

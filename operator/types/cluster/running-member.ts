@@ -74,6 +74,8 @@ export interface PolicyReport {
   readonly error?: string;
   /** The sum of the byte quotas, including those of the tenants that currently have keys. */
   readonly committedBytes?: number;
+  /** The limits that the member knows. A release that does not report them knows all except `leases`. */
+  readonly limitNames?: readonly string[];
 }
 
 /** The result of a waiting pod's call to a peer URL of the etcd that it is about to join. */

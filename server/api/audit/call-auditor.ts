@@ -144,6 +144,11 @@ export function isProposalRefusal(error: unknown): boolean {
   return PROPOSAL_REFUSALS.has(errorName(error));
 }
 
+/** Checks whether a member stopped waiting for a change that the cluster may still apply. */
+export function isInterruption(error: unknown): boolean {
+  return INTERRUPTIONS.has(errorName(error));
+}
+
 /** Returns the name of an error's fault or status code. It never returns a message, which could quote the request. */
 function errorName(error: unknown): string {
   if (error instanceof DomainError) return error.fault;

@@ -8,6 +8,7 @@ import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler 
 import { checkTxnShape } from "../kv/kv-checks.ts";
 import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
+import { limitLeases } from "./limit-leases.ts";
 import { LIMITED_OPERATIONS } from "./limited-operations.ts";
 import { DEMAND_BYTES, type LimitedOperation, type RequestLimiter } from "./request-limiter.ts";
 import { responseBytes, type KeysResponse } from "./response-bytes.ts";
@@ -32,7 +33,7 @@ export function limitRates(
     if (!operationOf) return method;
     if (method.kind !== "unary")
       return { ...method, handle: limitStream(limiter, operationOf, method.handle, method.name === "Observe") };
-    const { handle } = method;
+    const handle = method.name === "LeaseGrant" ? limitLeases(node, limiter, method.handle) : method.handle;
     const limited = limitUnary(limiter, operationOf, handle);
     if (method.name === "Txn") {
       const checked: Handle = (request, call) => {

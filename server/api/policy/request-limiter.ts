@@ -47,6 +47,10 @@ export class RequestLimiter {
     return accounts.hasPrefixes || accounts.hasUsers;
   }
 
+  get hasUsers(): boolean {
+    return this.#policy.accounts.hasUsers;
+  }
+
   /** Returns the context in which `demands` and the service identify the caller of a unary call only once. */
   shareChecks(call: CallContext): CallContext {
     return this.hasEntries ? this.#access.shareChecks(call) : call;
@@ -68,6 +72,11 @@ export class RequestLimiter {
   /** Counts a new watch. Throws "too-many-watches". */
   countWatch(demands: readonly Demand[]): CountedWatch {
     return new CountedWatch(this.#node.clock, demands);
+  }
+
+  /** Counts a lease grant in flight, as `LeaseOwners.reserve` describes. */
+  reserveLease(user: Account): (created: LeaseId | undefined) => void {
+    return this.#policy.leaseOwners.reserve(user);
   }
 
   #demandsAs(

@@ -28,6 +28,11 @@ export function registerTenantMetrics(policy: ActivePolicy, metrics: Metrics): v
       ["kvorum_tenant_limit", "A limit of a prefix or a user.", series((account) => byLimit(account, account.limits))],
       ["kvorum_tenant_watches", "The number of open watches on this member.", traffic(({ watches }) => watches)],
       [
+        "kvorum_tenant_leases",
+        "The number of existing leases that this member has granted to a user since it started.",
+        traffic(({ leases }) => leases),
+      ],
+      [
         "kvorum_policy_too_many_tenants",
         "1 if some tenants share one account, because there are more than the maximum.",
         () => Number(policy.accounts.hasOverflowed),

@@ -5,6 +5,7 @@ import type { Config } from "../../config/config.ts";
 import type { Node } from "../../node/node.ts";
 import { ActivePolicy } from "../../policy/active-policy.ts";
 import { committedBytes } from "../../policy/committed-bytes.ts";
+import { LIMIT_NAMES } from "../../policy/policy.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { after } from "../../timers/after.ts";
@@ -24,6 +25,8 @@ export interface PolicyStatus {
   readonly error: string | undefined;
   /** The sum of the byte quotas at the last review or change of the policy. Computing it visits every tenant. */
   readonly committedBytes: number;
+  /** The limits that this release knows. The operator leaves any other out of the file. */
+  readonly limitNames: readonly string[];
 }
 
 /** Loads the file that --policy-file names, and keeps the member's policy up to date with it. */
@@ -65,7 +68,12 @@ export class MemberPolicy {
   }
 
   get status(): PolicyStatus {
-    return { checksum: this.#checksumInForce, error: this.#error, committedBytes: this.#committedBytes };
+    return {
+      checksum: this.#checksumInForce,
+      error: this.#error,
+      committedBytes: this.#committedBytes,
+      limitNames: LIMIT_NAMES,
+    };
   }
 
   /** Resolves once the policy is in force. From then on, it follows changes of the file and of the member's store. */
@@ -115,7 +123,9 @@ export class MemberPolicy {
   async #adopt(node: Node, warnings: PolicyWarnings): Promise<void> {
     const { policy, checksum } = this.#file;
     const isNew = policy !== this.active.policy;
-    await node.read(this.active.adopt(policy, node.machine.mvcc));
+    const { mvcc, lessor } = node.machine;
+    await node.read(this.active.leaseOwners.follow(lessor));
+    await node.read(this.active.adopt(policy, mvcc));
     this.#checksumInForce = checksum;
     const counts = { limits: policy.limits.length, "audit-rules": policy.auditRules.length };
     if (isNew) this.#logger.info("loaded the policy file", { path: this.#path, checksum, ...counts });

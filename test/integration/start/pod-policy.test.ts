@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { renderPolicyFile } from "../../../operator/types/cluster/policy-file.ts";
 import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE } from "../../../operator/types/names.ts";
+import { LIMIT_NAMES } from "../../../server/policy/policy.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
@@ -22,7 +23,7 @@ test("a pod's identity reports the policy file that its environment names, and w
   const command = [`${POLICY_FILE_VARIABLE}=${path}`, join(repositoryRoot, "dist/bin/kvorum")];
   const next = pod.recreated({ uid: "second", cluster: { ...podCluster(repositoryRoot, operator), command } });
   killAtEnd(next.server);
-  const loaded = { checksum: hash("sha256", text), committedBytes: 1024 };
+  const loaded = { checksum: hash("sha256", text), committedBytes: 1024, limitNames: LIMIT_NAMES };
   expect((await (await next.start()).reaches("Running")).policy).toEqual(loaded);
 
   writeFileSync(path, "limits: 1");

@@ -1913,11 +1913,19 @@ spec:
                         pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
                         minimum: 0
                         description: The maximum number of open watches on each member.
+                      leases:
+                        x-kubernetes-int-or-string: true
+                        maxLength: 32
+                        pattern: ^[0-9]+([.][0-9]+)?([KMGTP]i|[kMGTP])?$
+                        minimum: 0
+                        description: The maximum number of existing leases that each member grants to the user.
                     x-kubernetes-validations:
                       - rule: "(has(self.prefix) ? 1 : 0) + (has(self.eachUnder) ? 1 : 0) + (has(self.user) ? 1 : 0) == 1"
                         message: set exactly one of prefix, eachUnder and user
                       - rule: "!has(self.user) || !(has(self.bytes) || has(self.keys))"
                         message: "bytes and keys cannot apply to a user: set them in an entry for the user's prefix"
+                      - rule: has(self.user) || !has(self.leases)
+                        message: "leases cannot apply to a prefix: set it in an entry for the prefix's user"
                 audit:
                   type: object
                   description: The audit log, which each member writes to its standard output. See docs/operator/tenants.md.

@@ -6,7 +6,14 @@ import type { ClusterState } from "../../../resources/cluster-objects.ts";
 import { memberImage } from "../../../resources/pod/member-image.ts";
 import { mountsPolicy } from "../../../resources/pod/policy-mount.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { EMPTY_POLICY_FILE, hasPolicy, isPolicyFile, renderPolicyFile } from "../../../types/cluster/policy-file.ts";
+import {
+  EMPTY_POLICY_FILE,
+  fileLimitsLeases,
+  hasPolicy,
+  isPolicyFile,
+  renderPolicyFile,
+  withoutLeaseLimits,
+} from "../../../types/cluster/policy-file.ts";
 import { POLICY_FILE_KEY, policyConfigName } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { ownObject } from "../../own-object.ts";
@@ -37,7 +44,10 @@ export function observePolicy(
   if (!isRequested && !isMounted) return config ? { policyConfig: { text: undefined } } : {};
   const rendered = renderPolicyFile(spec);
   const storedText = config?.data?.[POLICY_FILE_KEY] ?? "";
-  const text = "text" in rendered ? rendered.text : validOrEmpty(storedText);
+  const fullText = "text" in rendered ? rendered.text : validOrEmpty(storedText);
+  const omitsLeases =
+    fileLimitsLeases(fullText) && !allImagesKnowLeases(dependencies, cluster, objects, pods, storedText);
+  const text = omitsLeases ? withoutLeaseLimits(fullText) : fullText;
   const image = template?.spec?.containers[0]?.image;
   const isImageChanging = image !== undefined && image !== memberImage(spec, dependencies.platform);
   // A pod that is missing only briefly comes back with the same image.
@@ -51,6 +61,7 @@ export function observePolicy(
       hasStoredPolicy: text === storedText && text !== EMPTY_POLICY_FILE,
       isConfigMissing: mountsPolicy(template) && !config,
       isImageChanging,
+      omitsLeases,
       namesUsers: [...(spec.limits ?? []), ...(spec.audit?.rules ?? [])].some(({ user }) => user !== undefined),
     },
   };
@@ -73,6 +84,29 @@ function storedConfig(
 /** If the previous policy was deleted or damaged, the members need an empty one to start. */
 function validOrEmpty(text: string): string {
   return isPolicyFile(text) ? text : EMPTY_POLICY_FILE;
+}
+
+/**
+ * Checks whether every image that may start with the file knows the limit `leases`. The operator's own image does. Any
+ * other must prove it through a running member, and that proof lasts while the cluster keeps the image.
+ */
+function allImagesKnowLeases(
+  { platform }: Pick<ControllerDependencies, "platform">,
+  { spec }: EtcdCluster,
+  objects: ClusterObjects,
+  pods: readonly Pod[],
+  storedText: string,
+): boolean {
+  const templates = [objects.statefulSet?.spec?.template, ...objects.pods.map(({ pod }) => pod)];
+  const images = new Set([
+    memberImage(spec, platform),
+    ...templates.flatMap((each) => each?.spec?.containers[0]?.image ?? []),
+  ]);
+  const reports = pods.flatMap(({ process }) =>
+    process.kind === "Running" && process.policy?.checksum !== undefined ? [process.policy] : [],
+  );
+  if (images.size > 1 || reports.some(({ limitNames }) => limitNames?.includes("leases") !== true)) return false;
+  return images.has(platform.image) || reports.length > 0 || fileLimitsLeases(validOrEmpty(storedText));
 }
 
 function supportsPolicy({ process }: Pod): boolean {

@@ -73,5 +73,5 @@ function indexTooLarge(observation: Observation, memoryBytes = Infinity): string
   const full = sizedVoters(observation).find(({ space }) => (space?.indexBytes ?? 0) >= limitBytes);
   if (!full) return undefined;
   const sizes = `has ${sizeText(full.space?.indexBytes ?? 0)}, and the new memory limit allows ${sizeText(limitBytes)}`;
-  return `the key index of ${full.pod.name} ${sizes}: increase spec.resources.limits.memory, or delete keys and compact`;
+  return `the key index of ${full.pod.name} ${sizes}: increase spec.resources.limits.memory, revoke leases, or delete keys and compact`;
 }

@@ -5,7 +5,7 @@ import type { Observation, Pod } from "../observation.ts";
 export function noSpaceText({ cluster, pods }: Observation, alarmedPod: Pod): string {
   const outOfMemory = pods.find((pod) => spaceOf(pod)?.isMemoryFull === true);
   if (outOfMemory)
-    return `the key index of ${outOfMemory.name} has reached its memory limit: increase spec.resources.limits.memory, or delete keys and compact, then run etcdctl alarm disarm`;
+    return `the key index of ${outOfMemory.name} has reached its memory limit: increase spec.resources.limits.memory, revoke leases, or delete keys and compact, then run etcdctl alarm disarm`;
   const failed = pods.find((pod) => spaceOf(pod)?.hasDefragmentationFailed === true);
   if (failed)
     return `the database has reached its quota, and the defragmentation of ${failed.name} failed: check its log and its free disk space`;

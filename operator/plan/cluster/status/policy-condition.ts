@@ -36,6 +36,7 @@ export function policyCondition(observation: Observation, previous: readonly Con
       (behind.length > 0 ? membersBehind(observation, policy, behind) : undefined) ??
       otherMembers(observation) ??
       silentMembers(observation, running, findCondition(previous, type)) ??
+      omittedLeases(policy, running) ??
       unidentifiedUsers(observation) ??
       applied(running),
   ];
@@ -103,6 +104,18 @@ function silentMembers(
   if (silent.length === 0 || wasApplied) return undefined;
   const message = `the running members have the current policy; waiting for a report from ${silent.join(", ")}`;
   return { type, status: "Unknown", reason: "PolicyPending", message };
+}
+
+function omittedLeases(policy: ObservedPolicy, running: readonly RunningPod[]): Update | undefined {
+  if (!policy.omitsLeases) return undefined;
+  const state = "the members have the current policy, except for its limits on leases";
+  const unable = running.filter(
+    ({ process, upToDate }) => upToDate && process.policy?.limitNames?.includes("leases") !== true,
+  );
+  if (unable.length === 0 || policy.isImageChanging)
+    return notApplied("PolicyPending", `${state}, which they get once they all run the same image`);
+  const remedy = "set spec.version or spec.image to a newer release";
+  return notApplied("PolicyUnsupported", `${state}, which the image of ${names(unable)} does not know: ${remedy}`);
 }
 
 /** A call has a user only if authentication is enabled, or if it has a client certificate. */

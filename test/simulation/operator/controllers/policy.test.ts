@@ -6,7 +6,7 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
-import { IMAGE_WITHOUT_POLICY } from "./simulated-environment.ts";
+import { IMAGE_WITHOUT_LEASES, IMAGE_WITHOUT_POLICY } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
@@ -177,4 +177,23 @@ test("a StatefulSet that is created again keeps the mount of its pods", async ()
   await simulation.settle({ storage: { renewal: "Automatic", generation: 1 } });
   expect(simulation.objects.get("statefulSets", "x").metadata.uid).not.toBe(uid);
   expect([mounts(), podsCreated()]).toEqual([[true], 1]);
+});
+
+const LEASE_LIMITS = [...LIMITS, { user: "u", leases: 5 }];
+
+test("an image that does not know the limit on leases gets the rest of the policy, also in a downgrade", async () => {
+  const version = `0.0.9-${IMAGE_WITHOUT_LEASES}`;
+  const reduced = JSON.stringify({ limits: [...LIMITS, { user: "u" }] });
+  await createHealthyCluster(simulation, { ...SPEC, version, limits: LEASE_LIMITS });
+  expect([[...files], condition()?.reason]).toEqual([[reduced], "PolicyUnsupported"]);
+  await simulation.settle({ version: null });
+  expect([file(), condition()?.status]).toEqual([JSON.stringify({ limits: LEASE_LIMITS }), "True"]);
+  await simulation.settle({ version });
+  expect([file(), isClusterHealthy(simulation), condition()?.reason]).toEqual([reduced, true, "PolicyUnsupported"]);
+});
+
+test("a pinned image that knows the limit on leases keeps it while no member runs", async () => {
+  await createHealthyCluster(simulation, { ...SPEC, version: "9.9.9", limits: LEASE_LIMITS });
+  await simulation.settle({ replicas: 0 });
+  expect(file()).toBe(JSON.stringify({ limits: LEASE_LIMITS }));
 });

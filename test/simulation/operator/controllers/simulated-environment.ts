@@ -1,4 +1,5 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
+import { LIMIT_NAMES } from "../../../../server/policy/policy.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { podUsesValueFiles } from "../../../../operator/resources/pod/value-files.ts";
 import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
@@ -42,6 +43,8 @@ export const NON_EXPANDING_CLASS = "rigid";
 export const CRASHING_IMAGE = "crashing";
 /** An image whose name contains this string ignores the policy file. */
 export const IMAGE_WITHOUT_POLICY = "nopolicy";
+/** An image whose name contains this string does not know the limit `leases`, and does not start with a file that has it. */
+export const IMAGE_WITHOUT_LEASES = "noleases";
 
 /**
  * Simulates the operator's environment, one event at a time: the StatefulSet controller, the kubelets, the Jobs and the
@@ -268,7 +271,9 @@ export class SimulatedEnvironment {
     const hasPolicyMount = mountsPolicy({ spec: { containers } });
     const file = hasPolicyMount ? this.#policyFile(cluster) : undefined;
     if (hasPolicyMount && file === undefined) return undefined;
-    const policy = containers[0]?.image.includes(IMAGE_WITHOUT_POLICY) ? undefined : { file };
+    const limitNames = containers[0]?.image.includes(IMAGE_WITHOUT_LEASES) ? undefined : LIMIT_NAMES;
+    if (!limitNames && file?.includes('"leases"')) return this.#crash(pod);
+    const policy = containers[0]?.image.includes(IMAGE_WITHOUT_POLICY) ? undefined : { file, limitNames };
     if (podUsesValueFiles({ spec: { containers } })) disk.dataFormat = 2;
     const release = podEtcdRelease({ spec: { containers } });
     const ip = `${this.#podDetails.network}.${String(Math.floor(++this.#addressCount / 250))}.${String((this.#addressCount % 250) + 1)}`;

@@ -45,7 +45,7 @@ export interface PodProcess {
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
   /** The mounted policy file, if there is one. Undefined if the image cannot enforce a policy. */
-  readonly policy?: { file: string | undefined; error?: string | undefined };
+  readonly policy?: { file: string | undefined; error?: string | undefined; limitNames?: readonly string[] };
 }
 
 const NAMESPACE = "ns";
@@ -173,6 +173,7 @@ export class SimulatedMembers {
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),
           error: process.policy.error,
+          limitNames: process.policy.limitNames,
         },
       };
     }
