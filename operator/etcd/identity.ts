@@ -139,11 +139,12 @@ function parseIdentity(text: string): Identity | undefined {
 }
 
 function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, unknown>>>): PolicyReport {
-  const { checksum, error, committedBytes, limitNames } = report;
+  const { checksum, error, committedBytes, lacksCompaction, limitNames } = report;
   return {
     ...(typeof checksum === "string" && { checksum }),
     ...(typeof error === "string" && { error }),
     ...(typeof committedBytes === "number" && { committedBytes }),
+    ...(typeof lacksCompaction === "boolean" && { lacksCompaction }),
     ...(Array.isArray(limitNames) && { limitNames: limitNames.filter((name) => typeof name === "string") }),
   };
 }

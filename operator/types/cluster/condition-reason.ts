@@ -72,6 +72,7 @@ export const CLUSTER_REASONS = {
   VolumesGrowing: "the database has reached 80% of its quota, and spec.storage.autoGrow expands the volumes",
   PolicyLoaded: "the members have the current limits and audit rules",
   QuotasOvercommitted: "the members have the current policy, but its byte quotas add up to more than the cluster's",
+  HistoryUnbounded: "the members have the current policy, but it has quotas, and nothing compacts the history",
   UsersUnidentified: "the members have the current policy, but it names users, and no call has one without TLS",
   PolicyPending: "a member does not have the current policy yet, or has not reported it",
   PolicyInvalid: "spec.limits or spec.audit has a mistake, so the members do not receive them",

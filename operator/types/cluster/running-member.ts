@@ -74,6 +74,8 @@ export interface PolicyReport {
   readonly error?: string;
   /** The sum of the byte quotas, including those of the tenants that currently have keys. */
   readonly committedBytes?: number;
+  /** Whether the policy has quotas, although nothing compacts the history. */
+  readonly lacksCompaction?: boolean;
   /** The limits that the member knows. A release that does not report them knows all except `leases`. */
   readonly limitNames?: readonly string[];
 }

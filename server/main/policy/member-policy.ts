@@ -9,9 +9,10 @@ import { LIMIT_NAMES } from "../../policy/policy.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { after } from "../../timers/after.ts";
+import { FileStability, type FileState } from "./file-stability.ts";
 import { MemberAudit } from "./member-audit.ts";
 import { PolicyWarnings } from "./policy-warnings.ts";
-import { fileVersion, readPolicyFile, type PolicyFile } from "./read-policy-file.ts";
+import { fileState, readPolicyFile, type PolicyFile } from "./read-policy-file.ts";
 
 const POLL_INTERVAL_MS = 500;
 /** The number of polls between two reviews. A review drops unused tenants, and reads a rejected file again. */
@@ -25,6 +26,8 @@ export interface PolicyStatus {
   readonly error: string | undefined;
   /** The sum of the byte quotas at the last review or change of the policy. Computing it visits every tenant. */
   readonly committedBytes: number;
+  /** Whether the policy had quotas at that time, although nothing compacts the history. */
+  readonly lacksCompaction: boolean;
   /** The limits that this release knows. The operator leaves any other out of the file. */
   readonly limitNames: readonly string[];
 }
@@ -40,18 +43,19 @@ export class MemberPolicy {
   #checksumInForce: string;
   #error: string | undefined;
   #committedBytes = 0;
-  /** The `fileVersion` that was last read, and the one that the last poll saw. */
+  #lacksCompaction = false;
+  /** The version of the file that was last read. */
   #readVersion: string | undefined;
-  #seenVersion: string;
+  readonly #stability: FileStability;
 
-  private constructor(path: string, logger: Logger, file: PolicyFile, version: string, audit: MemberAudit) {
+  private constructor(path: string, logger: Logger, file: PolicyFile, state: FileState, audit: MemberAudit) {
     this.audit = audit;
     this.#path = path;
     this.#logger = logger;
     this.#file = file;
     this.#checksumInForce = file.checksum;
-    this.#readVersion = version;
-    this.#seenVersion = version;
+    this.#readVersion = state.version;
+    this.#stability = new FileStability(state);
   }
 
   /** Resolves with undefined if the member has no policy file. Rejects if the file is invalid. */
@@ -61,10 +65,10 @@ export class MemberPolicy {
   ): Promise<MemberPolicy | undefined> {
     const path = config.policyFile;
     if (path === undefined) return undefined;
-    const version = await fileVersion(path);
+    const state = await fileState(path);
     const file = await readPolicyFile(path);
     if (!file.ok) throw new ExplainedError(`cannot use --policy-file ${path}: ${file.reason}`);
-    return new MemberPolicy(path, logger, file.value, version, await MemberAudit.open(config, logger));
+    return new MemberPolicy(path, logger, file.value, state, await MemberAudit.open(config, logger));
   }
 
   get status(): PolicyStatus {
@@ -72,13 +76,14 @@ export class MemberPolicy {
       checksum: this.#checksumInForce,
       error: this.#error,
       committedBytes: this.#committedBytes,
+      lacksCompaction: this.#lacksCompaction,
       limitNames: LIMIT_NAMES,
     };
   }
 
   /** Resolves once the policy is in force. From then on, it follows changes of the file and of the member's store. */
   async start(node: Node, metrics: Metrics, onFatal: (error: unknown) => void): Promise<void> {
-    const warnings = new PolicyWarnings(node.config.quotaBytes, this.#logger);
+    const warnings = new PolicyWarnings(node, this.#logger);
     // Leases can expire while the usage is being counted, so the audit rules come into force first.
     runToCompletion(this.active.adopt({ ...this.#file.policy, limits: [] }, node.machine.mvcc));
     this.audit.start(node, this.active);
@@ -103,15 +108,15 @@ export class MemberPolicy {
     if (this.#error !== undefined) this.#readVersion = undefined;
   }
 
-  /** Reads a changed file once it has stayed the same for one poll, so that a half-written file does not apply. */
+  /** Reads a changed file once it is stable, so that a half-written file does not apply. */
   async #reloadIfChanged(): Promise<void> {
-    const version = await fileVersion(this.#path);
-    const isSettled = version === this.#seenVersion;
-    this.#seenVersion = version;
-    if (!isSettled || version === this.#readVersion) return;
+    const state = await fileState(this.#path);
+    const { version } = state;
+    if (!this.#stability.poll(state) || version === this.#readVersion) return;
     const file = await readPolicyFile(this.#path);
-    if ((await fileVersion(this.#path)) !== version) return;
+    if ((await fileState(this.#path)).version !== version) return;
     this.#readVersion = version;
+    if (file.ok) this.#stability.accept(state);
     if (!file.ok && file.reason !== this.#error) {
       const fields = { path: this.#path, error: file.reason };
       this.#logger.error("rejected the policy file; the previous policy stays in force", fields);
@@ -129,12 +134,14 @@ export class MemberPolicy {
     this.#checksumInForce = checksum;
     const counts = { limits: policy.limits.length, "audit-rules": policy.auditRules.length };
     if (isNew) this.#logger.info("loaded the policy file", { path: this.#path, checksum, ...counts });
+    if (isNew) warnings.checkPrefixes(policy);
     this.#checkQuotas(warnings);
   }
 
   #checkQuotas(warnings: PolicyWarnings): void {
     this.#committedBytes = committedBytes(this.active.accounts);
     warnings.check(this.active.accounts, this.#committedBytes);
+    this.#lacksCompaction = warnings.checkCompaction(this.active.policy);
   }
 
   #registerMetrics(metrics: Metrics): void {

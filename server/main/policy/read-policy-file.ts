@@ -5,6 +5,7 @@ import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/message-of.ts";
 import { accepted, rejected, type Parsed } from "../../config/parsed.ts";
 import type { Policy } from "../../policy/policy.ts";
+import type { FileState } from "./file-stability.ts";
 
 const WORKER_FILE = new URL(
   import.meta.url.endsWith(".ts") ? "./decode-policy-worker.ts" : "./decode-policy-worker.js",
@@ -36,16 +37,13 @@ export async function readPolicyFile(path: string): Promise<Parsed<PolicyFile>> 
   }
 }
 
-/**
- * Returns a string that changes whenever the file does. It follows symbolic links, through which the kubelet updates a
- * mounted ConfigMap.
- */
-export async function fileVersion(path: string): Promise<string> {
+/** Examines a file. It follows symbolic links, through which the kubelet updates a mounted ConfigMap. */
+export async function fileState(path: string): Promise<FileState> {
   try {
     const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true });
-    return [dev, ino, size, mtimeNs, ctimeNs].join(":");
+    return { version: [dev, ino, size, mtimeNs, ctimeNs].join(":"), inode: ino, sizeBytes: Number(size) };
   } catch (error) {
-    return messageOf(error);
+    return { version: messageOf(error) };
   }
 }
 

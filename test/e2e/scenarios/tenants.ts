@@ -10,7 +10,7 @@ const limits = (keys: number): readonly object[] => [{ eachUnder: "/tenants/", k
 export const scenario: Scenario = {
   title: "add a policy, fill one tenant, edit the policy, and make a mistake in it",
   run: async (test) => {
-    const cluster = await test.createCluster("x", { replicas: 3 });
+    const cluster = await test.createCluster("x", { replicas: 3, server: { autoCompaction: { retention: "1h" } } });
     await cluster.waitUntilSettled(3);
     const originalUids = await podUids(cluster);
     await cluster.patch({ limits: limits(2), audit: { rules: [{ prefix: "/tenants/", operations: ["Write"] }] } });

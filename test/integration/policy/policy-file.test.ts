@@ -1,5 +1,6 @@
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
@@ -54,6 +55,17 @@ test("a member follows its policy file, and keeps the previous policy while the 
   expect(await errors()).toEqual({ "": 0 });
   expect(Object.values(await metricByLabel(member, "kvorum_tenant_bytes", "prefix"))).toEqual([0, 18, 10]);
   expect(await metricByLabel(member, "kvorum_tenant_refused_requests_total", "limit")).toEqual({ keys: 3 });
+});
+
+test("a member warns about a backslash and a lack of compaction, and keeps its policy while an editor empties the file", async () => {
+  const text = "limits:\n- { prefix: /a/, keys: 0 }\n- prefix: /b/\\xff/\n";
+  const volume = new PolicyVolume(tempFolder(), text);
+  const member = (await startCluster(volume)).member(0);
+  writeFileSync(volume.path, "");
+  await sleep(2000);
+  await expect(member.client.put("/a/1", "v")).rejects.toThrow("quota exceeded");
+  expect(member.lineWith("a backslash in a prefix is taken literally")).toContain("limits[1]");
+  expect(member.lineWith("nothing compacts the history")).toContain("--auto-compaction-retention");
 });
 
 test("the usage is the same after a lease expiry, a restart and a snapshot, also with value files", async () => {

@@ -23,10 +23,15 @@ test("a pod's identity reports the policy file that its environment names, and w
   const command = [`${POLICY_FILE_VARIABLE}=${path}`, join(repositoryRoot, "dist/bin/kvorum")];
   const next = pod.recreated({ uid: "second", cluster: { ...podCluster(repositoryRoot, operator), command } });
   killAtEnd(next.server);
-  const loaded = { checksum: hash("sha256", text), committedBytes: 1024, limitNames: LIMIT_NAMES };
+  const loaded = {
+    checksum: hash("sha256", text),
+    committedBytes: 1024,
+    lacksCompaction: true,
+    limitNames: LIMIT_NAMES,
+  };
   expect((await (await next.start()).reaches("Running")).policy).toEqual(loaded);
 
-  writeFileSync(path, "limits: 1");
+  writeFileSync(path, "limits: 1".padEnd(text.length));
   await waitUntil("the file is rejected", async () => (await next.identity()).policy.error);
   expect((await next.identity()).policy).toEqual({ ...loaded, error: expect.stringContaining("must be a list") });
 });

@@ -7,6 +7,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "RestoreBlocked",
   "QuotaAlmostReached",
   "QuotasOvercommitted",
+  "HistoryUnbounded",
   "UsersUnidentified",
   "PolicyInvalid",
   "PolicyRejected",

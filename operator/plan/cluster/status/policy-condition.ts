@@ -38,6 +38,7 @@ export function policyCondition(observation: Observation, previous: readonly Con
       silentMembers(observation, running, findCondition(previous, type)) ??
       omittedLeases(policy, running) ??
       unidentifiedUsers(observation) ??
+      missingCompaction(running) ??
       applied(running),
   ];
 }
@@ -129,6 +130,14 @@ function unidentifiedUsers({ cluster, policy }: Observation): Update | undefined
     reason: "UsersUnidentified",
     message: `the members have the current policy, but ${cause}: ${remedy}`,
   };
+}
+
+function missingCompaction(running: readonly RunningPod[]): Update | undefined {
+  if (!running.some(({ process }) => process.policy?.lacksCompaction === true)) return undefined;
+  const cause = "nothing compacts the history, which its quotas do not count, so one tenant can fill the cluster";
+  const remedy = "set spec.server.autoCompaction, such as {retention: 5m}";
+  const message = `the members have the current policy, but ${cause}: ${remedy}`;
+  return { type, status: "True", reason: "HistoryUnbounded", message };
 }
 
 function applied(running: readonly RunningPod[]): Update {

@@ -29,7 +29,16 @@ test.each([
   waitingIdentity,
   runningIdentity,
   { ...runningIdentity, policy: {} },
-  { ...runningIdentity, policy: { checksum: "ab", error: "line 1: wrong", committedBytes: 5 } },
+  {
+    ...runningIdentity,
+    policy: {
+      checksum: "ab",
+      error: "line 1: wrong",
+      committedBytes: 5,
+      lacksCompaction: true,
+      limitNames: ["leases"],
+    },
+  },
   { ...waitingIdentity, volume: "Foreign", message: "the volume belongs to y-0" },
 ])("reads an identity and ignores unknown fields: %o", async (identity) => {
   const url = await startPeerServer((request, response) => {

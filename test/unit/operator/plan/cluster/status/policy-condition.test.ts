@@ -28,6 +28,7 @@ test.each([
     { checksum: "new", committedBytes: 2 ** 31 },
     /^True QuotasOvercommitted: .* up to 2Gi, and the cluster's quota is 1Gi/,
   ],
+  [{ checksum: "new", lacksCompaction: true }, /^True HistoryUnbounded: .* set spec.server.autoCompaction/],
   [{ checksum: "old" }, "False PolicyPending: waiting for the kubelet to update the policy file of x-1,"],
   [{ checksum: "old", error: "line 1: wrong" }, /^False PolicyRejected: x-1 .* line 1: wrong$/],
   [{}, "False PolicyPending: waiting for x-1 to restart"],
