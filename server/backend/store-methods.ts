@@ -10,6 +10,8 @@ export function storeMethods(store: Store): Store {
     reclaim: (bytes) => store.reclaim(bytes),
     hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
     sizeOnDisk: () => store.sizeOnDisk(),
+    verify: (range) => store.verify(range),
+    findLostFiles: () => store.findLostFiles(),
     close: () => store.close(),
   };
 }

@@ -1,3 +1,6 @@
+import type { Damage } from "../ports/damage-error.ts";
+import type { VerifyRange, VerifyStep } from "./verification.ts";
+
 /** One change in a batch. It is a put if it has a value, and a delete otherwise. */
 export interface StoreOperation {
   readonly key: Uint8Array;
@@ -56,6 +59,13 @@ export interface RowStore {
   hasFreeSpace(bytes: number): Promise<boolean>;
   /** Returns the bytes on disk, for monitoring. The quota uses `SizeAccounting` instead. */
   sizeOnDisk(): Promise<number>;
+  /**
+   * Verifies the stored checksums in small steps, which the caller paces. Damage that keeps the pass from continuing
+   * is thrown as a DamageError.
+   */
+  verify(range: VerifyRange): AsyncIterable<VerifyStep>;
+  /** Returns the files that are missing or too short, or throws a DamageError. It reads no data, so it is cheap. */
+  findLostFiles(): Promise<readonly Damage[]>;
   close(): Promise<void>;
 }
 

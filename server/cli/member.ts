@@ -186,14 +186,14 @@ async function superviseMember(
         identity: () => ({
           ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plaintextConnections,
-          progress: run.progress,
-          dataFormat: run.dataFormat,
+          ...run.report,
           // Even without fields, this tells the operator that the release has policies.
           policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),
+        verify: (request) => run.verifier.request(request),
         offer: (permit) => run.offer(permit),
       }),
     );

@@ -2,6 +2,7 @@ import { ExplainedError } from "../base/explained-error.ts";
 import { dirname, join } from "node:path";
 import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import type { Index } from "../base/ids.ts";
+import { DamageError, type Damage } from "../ports/damage-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
@@ -88,6 +89,11 @@ export async function removeLeftovers(disk: Disk, folder: DataFolder, currentSto
  */
 export class DataFolderError extends ExplainedError {
   override readonly name = "DataFolderError";
+}
+
+/** Creates the error for a data directory whose damage is proven. `damageOf` returns that damage. */
+export function damagedFolderError(message: string, damage: Damage): DataFolderError {
+  return new DataFolderError(message, { cause: new DamageError("open", damage) });
 }
 
 /** A newer release wrote the data directory. The data is intact, although this release cannot read it. */

@@ -12,6 +12,7 @@ import { WalError } from "../wal/wal-error.ts";
 import { Wal, walExists } from "../wal/wal.ts";
 import {
   checkDataFolder,
+  damagedFolderError,
   DataFolderError,
   prepareDataFolder,
   removeLeftovers,
@@ -87,7 +88,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     await release();
     // These errors mean that the contents of the WAL or the store cannot be read.
     if (!(error instanceof WalError || error instanceof WireError)) throw error;
-    throw new DataFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, { cause: error });
+    const damage = error instanceof WalError ? error.damage : { file: folder.member, reason: error.message };
+    throw damagedFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, damage);
   }
 }
 
@@ -114,7 +116,10 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
     checkStateUsable(machine, folder);
     warnOfUnreadableNames(machine, options.logger);
     const position = checkLogPositions(verdict.log, storeInfo, state);
-    if (position.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${position.reason}`);
+    if (position.kind === "refuse") {
+      const damage = { file: folder.member, reason: "the WAL and the store do not reach the same entry" };
+      throw damagedFolderError(`data directory ${folder.root}: ${position.reason}`, damage);
+    }
     if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
     const opened = await openLog(options, verdict.log, position, state);
     const log = options.forcesNewCluster

@@ -22,6 +22,7 @@ import { resolveDataFolder, startMember } from "./start-member.ts";
 import { setUpTls } from "./listeners/tls.ts";
 import { createTracer } from "./create-tracer.ts";
 import { onShutdownSignal } from "./signals.ts";
+import { DataVerifier } from "./verification/data-verifier.ts";
 
 /** The grace period for running calls after a shutdown signal. It equals etcd's request timeout. */
 const STOP_GRACE_MS = 7000;
@@ -49,11 +50,14 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
       if (policy && error instanceof RemovedError) void policy.audit.flush().then(() => onFatal(error), onFatal);
       else onFatal(error);
     };
-    const node = await startMember({ config, logger, peerServer, peerTls, onFatal: onMemberExit });
+    const verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
+    verifier.registerMetrics(metrics);
+    const node = await startMember({ config, logger, peerServer, peerTls, verifier, onFatal: onMemberExit });
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
       await clientPort.stop(STOP_GRACE_MS);
+      verifier.stop();
       await node.stop();
       peerServer.stop();
       await policy?.audit.flush();

@@ -19,6 +19,7 @@ import type { NodeDependencies } from "../node/node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { sameUrlsByAddress, type SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import { startNode } from "../node/start-node.ts";
+import { damageOf } from "../ports/damage-error.ts";
 import type { DiskLock } from "../ports/disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -34,6 +35,7 @@ import { peerServerName, withServerName } from "./listeners/peer-server-name.ts"
 import { peerClientTls, type PeerTlsSettings } from "./listeners/peer-tls.ts";
 import { slowApplyText } from "./slow-requests.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
+import type { DataVerifier } from "./verification/data-verifier.ts";
 
 /** As in etcd, the timeout for dialing a peer is this plus the election timeout. */
 const BASE_DIAL_TIMEOUT_MS = 1000;
@@ -44,6 +46,8 @@ export interface MemberOptions {
   readonly peerServer: PeerServer;
   readonly peerTls: PeerTlsSettings;
   readonly onFatal: (error: unknown) => void;
+  /** It is started with the member. The caller stops it before the member. */
+  readonly verifier: DataVerifier;
   /** The hooks of an operator-managed member. Without them, the flags alone determine how the member starts. */
   readonly supervision?: Supervision;
 }
@@ -65,34 +69,28 @@ export async function startMember({
   logger,
   peerServer,
   peerTls,
-  onFatal,
+  onFatal: exit,
+  verifier,
   supervision,
 }: MemberOptions): Promise<Node> {
+  const onFatal = (error: unknown): void => exit(verifier.beforeExit(error));
   const clock = memberClock;
   const folder = resolveDataFolder(providedConfig);
-  // Check for stored data before discovery registers a new member, because this may be an existing member whose WAL is
-  // missing.
-  const isBootstrapped = await hasStoredMembership(nodeDisk, folder);
-  const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock, logger });
-  const config = isBootstrapped
-    ? ignoreDiscovery(providedConfig, folder.wal, logger)
-    : await prepareBootstrap(providedConfig, logger, sameUrls);
-  // As in etcd, a restarted member reads the membership from its log and verifies each peer by its own host name.
-  const serverName = isBootstrapped ? undefined : peerServerName(config);
+  const { config, serverName, sameUrls } = await resolveConfig(providedConfig, folder, logger);
   const { cluster, ...rest } = nodeConfig(config);
   const stats = createStats(config, logger);
   const localAddress = chooseLocalAddress(config, logger);
-  const reservedSpace = new ReservedSpace(
-    nodeDisk,
-    providedConfig.walDir ? [folder.member, folder.wal] : [folder.member],
-    logger,
-  );
+  const reservedFolders = providedConfig.walDir ? [folder.member, folder.wal] : [folder.member];
+  const reservedSpace = new ReservedSpace(nodeDisk, reservedFolders, logger);
   const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, reservedSpace);
   const tls = withServerName(peerClientTls(peerTls, logger), serverName);
   const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + providedConfig.electionTimeoutMs;
   const addresses = { localAddress, podAddresses: supervision?.podAddresses };
   const callClient = new PeerClient({ tls, security: peerTls.security, ...addresses, clock, dialTimeoutMs });
-  const storeOptions = { reservedSpace, onUnreadable: onFatal };
+  // Damage that the start meets rejects the start, so that a pod can stay up to report it.
+  const onUnreadable = (error: unknown): void => {
+    if (verifier.isStarted || !damageOf(error)) onFatal(error);
+  };
   const settings = {
     localPeerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionTimeoutMs: config.electionTimeoutMs,
@@ -113,7 +111,7 @@ export async function startMember({
       onFatal,
       random: cryptoRandom,
       sameUrls,
-      openStore: memberStoreOpener(folder.snapshots, storeOptions),
+      openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable }),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may
@@ -128,12 +126,30 @@ export async function startMember({
       },
     },
   );
-  const urls = config.initialAdvertisePeerUrls.map((url) => url.text);
-  const advice = swappedDataAdvice(node.machine.membership.members, node.selfId, urls);
+  await verifier.start(node.replica);
+  const advice = swappedDataAdvice(node.machine.membership.members, node.selfId, settings.localPeerUrls);
   if (advice !== undefined) logger.error(advice);
   reservedSpace.reserve();
   await watchFolders([folder.member, folder.wal], logger);
   return node;
+}
+
+/** Completes the configuration of a new member through discovery. A member with stored data needs none. */
+async function resolveConfig(
+  providedConfig: Config,
+  folder: DataFolder,
+  logger: Logger,
+): Promise<{ readonly config: Config; readonly serverName: string | undefined; readonly sameUrls: SameUrls }> {
+  // Check for stored data before discovery registers a new member, because this may be an existing member whose WAL is
+  // missing.
+  const isBootstrapped = await hasStoredMembership(nodeDisk, folder);
+  const sameUrls = sameUrlsByAddress({ resolveHost: resolveAddress, clock: memberClock, logger });
+  const config = isBootstrapped
+    ? ignoreDiscovery(providedConfig, folder.wal, logger)
+    : await prepareBootstrap(providedConfig, logger, sameUrls);
+  // As in etcd, a restarted member reads the membership from its log and verifies each peer by its own host name.
+  const serverName = isBootstrapped ? undefined : peerServerName(config);
+  return { config, serverName, sameUrls };
 }
 
 /** Returns the member's folders as absolute paths, because the paths are stored and appear in messages. */

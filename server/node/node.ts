@@ -105,6 +105,11 @@ export class Node {
     return this.#components.replica.machine;
   }
 
+  /** The state together with its store, for the verification of the stored data. */
+  get replica(): Replica {
+    return this.#components.replica;
+  }
+
   get leadership(): Leadership {
     return this.#components.leadership;
   }

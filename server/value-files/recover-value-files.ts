@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { DAMAGE_ADVICE, DiskError } from "../ports/disk-error.ts";
+import { DamageError, type Damage } from "../ports/damage-error.ts";
+import { DiskError } from "../ports/disk-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import type { ValueFile } from "./file-table.ts";
 import { parseValueFileName, valueFilePath } from "./value-file-options.ts";
@@ -10,15 +11,13 @@ import { parseValueFileName, valueFilePath } from "./value-file-options.ts";
  */
 export async function recoverValueFiles(disk: Disk, folder: string, files: readonly ValueFile[]): Promise<void> {
   const names = await disk.list(folder);
-  const existing = new Set(names.map(parseValueFileName));
   const tooLong: ValueFile[] = [];
   for (const file of files) {
     const path = valueFilePath(folder, file.number);
-    if (!existing.has(file.number)) throw damageError(path, "the value file is missing");
     const size = await fileSize(disk, path);
-    if (size < file.sizeBytes)
-      throw damageError(path, `the value file has ${String(size)} of its ${String(file.sizeBytes)} bytes`);
-    if (size > file.sizeBytes) tooLong.push(file);
+    const damage = describeLoss(path, size, file);
+    if (damage) throw new DamageError("open", damage);
+    if (size !== file.sizeBytes) tooLong.push(file);
   }
   for (const { number, sizeBytes } of tooLong) await truncate(disk, valueFilePath(folder, number), sizeBytes);
   const listed = new Set(files.map(({ number }) => number));
@@ -28,12 +27,24 @@ export async function recoverValueFiles(disk: Disk, folder: string, files: reado
   }
 }
 
-function damageError(path: string, reason: string): DiskError {
-  return new DiskError("open", path, new Error(`${reason}: ${DAMAGE_ADVICE}`));
+/** Returns the damage if a value file is missing or shorter than the file table says. */
+export async function findLoss(disk: Disk, folder: string, file: ValueFile): Promise<Damage | undefined> {
+  const path = valueFilePath(folder, file.number);
+  return describeLoss(path, await fileSize(disk, path), file);
 }
 
-async function fileSize(disk: Disk, path: string): Promise<number> {
-  const file = await disk.open(path, "read");
+function describeLoss(file: string, size: number | undefined, { sizeBytes }: ValueFile): Damage | undefined {
+  if (size === undefined) return { file, reason: "the value file is missing" };
+  if (size >= sizeBytes) return undefined;
+  return { file, reason: `the value file has ${String(size)} of its ${String(sizeBytes)} bytes` };
+}
+
+/** Returns undefined if the file does not exist. */
+async function fileSize(disk: Disk, path: string): Promise<number | undefined> {
+  const file = await disk.open(path, "read").catch((error: unknown) => {
+    if (!(error instanceof DiskError && error.code === "ENOENT")) throw error;
+  });
+  if (!file) return undefined;
   try {
     return await file.size();
   } finally {

@@ -1,15 +1,18 @@
 import type { RowStore, ScanOptions, Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
 import { Pins } from "../base/pins.ts";
+import type { Damage } from "../ports/damage-error.ts";
 import { BatchWriter } from "./batch-writer.ts";
 import { FileTable } from "./file-table.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
 import { PointerCache } from "./pointer-cache.ts";
 import type { StoreComponents } from "./record-mover.ts";
-import { recoverValueFiles } from "./recover-value-files.ts";
+import { findLoss, recoverValueFiles } from "./recover-value-files.ts";
 import { isPointer, lookUpRows } from "./row-lookup.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
 import { LOOKUP_GAP_BYTES, ValueReader } from "./value-reader.ts";
 import { ValueScan } from "./value-scan.ts";
+import { verifyRecords } from "./verify-records.ts";
 
 /**
  * Opens the value files of an open row store. The result owns the row store and the range reader. Both are closed if the
@@ -34,10 +37,12 @@ export async function openValueFileStore(rows: RowStore, options: ValueFileOptio
  */
 class ValueFileStore implements Store {
   readonly #components: StoreComponents;
+  readonly #table: FileTable;
   readonly #collector: GarbageCollector;
   readonly #pointerCache: PointerCache;
 
   constructor(rows: RowStore, table: FileTable, options: ValueFileOptions) {
+    this.#table = table;
     this.#pointerCache = new PointerCache(options.limits.cachedPointers);
     this.#components = {
       options,
@@ -56,7 +61,8 @@ class ValueFileStore implements Store {
     try {
       const found = await lookUpRows(rows, this.#pointerCache, keys);
       const pointers = found.filter(isPointer);
-      const records = pointers.length > 0 ? await reader.read(pointers, LOOKUP_GAP_BYTES) : [];
+      const rowKeyOf = (index: number): Uint8Array => keys[found.indexOf(pointers[index])] as Uint8Array;
+      const records = pointers.length > 0 ? await reader.read(pointers, LOOKUP_GAP_BYTES, rowKeyOf) : [];
       let next = 0;
       return found.map((row) => (isPointer(row) ? records[next++] : row));
     } finally {
@@ -89,6 +95,27 @@ class ValueFileStore implements Store {
   /** The row store measures its whole folder, which includes the value files. */
   sizeOnDisk(): Promise<number> {
     return this.#components.rows.sizeOnDisk();
+  }
+
+  async *verify(range: VerifyRange): AsyncGenerator<VerifyStep> {
+    let areRowsIntact = true;
+    for await (const step of this.#components.rows.verify(range)) {
+      areRowsIntact &&= step.damage.length === 0;
+      yield step;
+    }
+    // Reading a damaged row would stop the member.
+    if (areRowsIntact && !this.#table.isEmpty) yield* verifyRecords(this.#components, range);
+  }
+
+  async findLostFiles(): Promise<readonly Damage[]> {
+    const { rows, options } = this.#components;
+    const lost = [...(await rows.findLostFiles())];
+    for (const file of this.#table.files) {
+      const damage = await findLoss(options.disk, options.folder, file);
+      // A collection may have deleted the file in the meantime.
+      if (damage && this.#table.files.some(({ number }) => number === file.number)) lost.push(damage);
+    }
+    return lost;
   }
 
   async close(): Promise<void> {

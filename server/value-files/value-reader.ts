@@ -1,6 +1,9 @@
-import type { ValuePointer } from "../backend/value-pointer.ts";
+import type { StoreRow } from "../backend/store.ts";
+import { decodePointer, type ValuePointer } from "../backend/value-pointer.ts";
+import { damageOfRow } from "../backend/verification.ts";
 import { crc32c } from "../base/crc32c.ts";
-import { DAMAGE_ADVICE, DiskError } from "../ports/disk-error.ts";
+import { DamageError, type Damage } from "../ports/damage-error.ts";
+import { DiskError } from "../ports/disk-error.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 
 /** A lookup merges only reads that nearly touch, because its caller may keep the records and with them the gaps. */
@@ -18,6 +21,12 @@ interface MergedRead {
   readonly indexes: number[];
 }
 
+interface ReadRecords {
+  /** An element is undefined if its record could not be read. */
+  readonly records: readonly (Uint8Array | undefined)[];
+  readonly findDamage: (rowKeyOf: (index: number) => Uint8Array) => readonly Damage[];
+}
+
 /** Reads records from value files and verifies their checksums. */
 export class ValueReader {
   readonly #options: ValueFileOptions;
@@ -31,17 +40,51 @@ export class ValueReader {
 
   /**
    * Returns the records in the order of the pointers. Records that are at most `maxGapBytes` apart share one read. The
-   * caller must keep the files from being deleted.
+   * caller must keep the files from being deleted. `rowKeyOf` returns the store key of a pointer's row, for an error.
    */
-  async read(pointers: readonly ValuePointer[], maxGapBytes: number): Promise<readonly Uint8Array[]> {
+  async read(
+    pointers: readonly ValuePointer[],
+    maxGapBytes: number,
+    rowKeyOf: (index: number) => Uint8Array,
+  ): Promise<readonly Uint8Array[]> {
     try {
-      const reads = this.#mergeReads(pointers, maxGapBytes);
-      return extractRecords(pointers, reads, await this.#options.rangeReader.read(reads));
+      const { records, findDamage } = await this.#readRecords(pointers, maxGapBytes);
+      const [damage] = records.includes(undefined) ? findDamage(rowKeyOf) : [];
+      if (damage) throw new DamageError("read", damage);
+      return records as readonly Uint8Array[];
     } catch (error) {
       // Reads are expected to fail once the store has closed.
       if (!this.#isClosed) this.#options.onFailure?.(error);
       throw error;
     }
+  }
+
+  /** Returns the damage to the records that these rows point to. Unlike `read`, it reports no failure of the store. */
+  async verify(rows: readonly StoreRow[]): Promise<readonly Damage[]> {
+    const pointers = rows.map(([, value]) => decodePointer(value));
+    const { findDamage } = await this.#readRecords(pointers, SCAN_GAP_BYTES);
+    return findDamage((index) => (rows[index] as StoreRow)[0]);
+  }
+
+  async #readRecords(pointers: readonly ValuePointer[], maxGapBytes: number): Promise<ReadRecords> {
+    const reads = this.#mergeReads(pointers, maxGapBytes);
+    let records: readonly (Uint8Array | undefined)[];
+    let missingPath: string | undefined;
+    try {
+      records = extractRecords(pointers, reads, await this.#options.rangeReader.read(reads));
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === "ENOENT")) throw error;
+      records = pointers.map(() => undefined);
+      missingPath = error.path;
+    }
+    const findDamage: ReadRecords["findDamage"] = (rowKeyOf) =>
+      pointers.flatMap(({ file: number, offset }, index) => {
+        const file = this.#path(number);
+        if (records[index] || (missingPath !== undefined && missingPath !== file)) return [];
+        const state = missingPath === undefined ? `corrupt at offset ${String(offset)}` : "missing";
+        return [damageOfRow({ file, reason: `the value file is ${state}` }, rowKeyOf(index))];
+      });
+    return { records, findDamage };
   }
 
   closeFile(file: number): Promise<void> {
@@ -81,22 +124,19 @@ export class ValueReader {
   }
 }
 
+/** Returns the records in the order of the pointers, with undefined for each that does not match its checksum. */
 function extractRecords(
   pointers: readonly ValuePointer[],
   reads: readonly MergedRead[],
   contents: readonly Uint8Array[],
-): readonly Uint8Array[] {
-  const records = Array.from<Uint8Array>({ length: pointers.length });
-  for (const [readIndex, { path, position, indexes }] of reads.entries()) {
+): readonly (Uint8Array | undefined)[] {
+  const records = Array.from<Uint8Array | undefined>({ length: pointers.length });
+  for (const [readIndex, { position, indexes }] of reads.entries()) {
     const bytes = contents[readIndex] as Uint8Array;
     for (const index of indexes) {
       const { offset, length, crc } = pointers[index] as ValuePointer;
       const record = bytes.subarray(offset - position, offset - position + length);
-      if (record.length !== length || crc32c(record) !== crc) {
-        const reason = `the value file is corrupt at offset ${String(offset)}: ${DAMAGE_ADVICE}`;
-        throw new DiskError("read", path, new Error(reason));
-      }
-      records[index] = record;
+      if (record.length === length && crc32c(record) === crc) records[index] = record;
     }
   }
   return records;

@@ -1,5 +1,5 @@
 import type { StoreRow, StoreScan } from "../backend/store.ts";
-import { decodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
+import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
 import { SCAN_GAP_BYTES, type ValueReader } from "./value-reader.ts";
 
 /** A scan of the row store that replaces pointers with their records. */
@@ -59,10 +59,10 @@ export function resolvedBytes([key, value]: StoreRow): number {
 
 /** Returns the rows with records in place of pointers. */
 export async function resolveRows(rows: readonly StoreRow[], reader: ValueReader): Promise<readonly StoreRow[]> {
-  const pointers: ValuePointer[] = [];
-  for (const [key, value] of rows) if (isPointerRow(key, value)) pointers.push(decodePointer(value));
-  if (pointers.length === 0) return rows;
-  const records = await reader.read(pointers, SCAN_GAP_BYTES);
+  const pointerRows = rows.filter(([key, value]) => isPointerRow(key, value));
+  if (pointerRows.length === 0) return rows;
+  const pointers = pointerRows.map(([, value]) => decodePointer(value));
+  const records = await reader.read(pointers, SCAN_GAP_BYTES, (index) => (pointerRows[index] as StoreRow)[0]);
   let next = 0;
   return rows.map((row) => (isPointerRow(row[0], row[1]) ? [row[0], records[next++] as Uint8Array] : row));
 }

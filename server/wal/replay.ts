@@ -58,14 +58,16 @@ interface SegmentEnd extends LogEnd {
 interface SegmentContext {
   readonly isLast: boolean;
   readonly crc: number;
+  readonly windowBytes?: number;
 }
 
-async function replaySegment(
+/** Reads one segment. `crc` is the running CRC at its start, or 0 if that is unknown. */
+export async function replaySegment(
   file: DiskFile,
   segmentContext: SegmentContext,
   visit: RecordVisitor,
 ): Promise<SegmentEnd> {
-  const window = new ReadWindow(file, await file.size());
+  const window = new ReadWindow(file, await file.size(), segmentContext.windowBytes ?? WINDOW_BYTES);
   let crc = segmentContext.crc;
   let offset = 0;
   for (;;) {
@@ -162,11 +164,13 @@ function isTorn({ bytes, from, to, padBytes, offset }: Frame): boolean {
 class ReadWindow {
   readonly size: number;
   readonly #file: DiskFile;
+  readonly #minReadBytes: number;
   start = 0;
   bytes = new Uint8Array();
 
-  constructor(file: DiskFile, size: number) {
+  constructor(file: DiskFile, size: number, minReadBytes: number) {
     this.#file = file;
+    this.#minReadBytes = minReadBytes;
     this.size = size;
   }
 
@@ -176,7 +180,7 @@ class ReadWindow {
 
   /** Loads at least [offset, offset + length). The file must contain that range. */
   async moveTo(offset: number, length: number): Promise<void> {
-    const readBytes = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
+    const readBytes = Math.min(Math.max(length, this.#minReadBytes), this.size - offset);
     this.bytes = new Uint8Array(await this.#file.read(offset, readBytes));
     this.start = offset;
     if (this.bytes.length < length) throw new WalError("the file was truncated during reading", this.path, offset);

@@ -67,7 +67,7 @@ function requireConsecutive(folder: string, segments: readonly SegmentName[]): r
 /**
  * Decodes a record's data. The checksum does not cover the record's type, so a corrupt type can only be detected here.
  */
-function decodeItem(record: WalRecord, file: string, offset: number): WalItem {
+export function decodeItem(record: WalRecord, file: string, offset: number): WalItem {
   try {
     return decodeByType(record, file, offset);
   } catch (error) {

@@ -3,7 +3,7 @@ import { hexId, type Index } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
-import { DataFolderError, NewerFormatError } from "../data-folder.ts";
+import { damagedFolderError, NewerFormatError } from "../data-folder.ts";
 import type { DataOrigin } from "./data-origin.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import { parseHexId } from "../permits/permit.ts";
@@ -88,9 +88,9 @@ async function readMarkerFile<T>(disk: Disk, folder: string, parse: (fields: Fie
   try {
     return parse(parseFields(content));
   } catch (error) {
-    if (error instanceof SyntaxError)
-      throw new DataFolderError(`${path} cannot be used: ${error.message}; ${REPAIR_ADVICE}`);
-    throw error;
+    if (!(error instanceof SyntaxError)) throw error;
+    const reason = error.message;
+    throw damagedFolderError(`${path} cannot be used: ${reason}; ${REPAIR_ADVICE}`, { file: path, reason });
   }
 }
 

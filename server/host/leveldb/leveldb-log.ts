@@ -1,4 +1,6 @@
+import { concatBytes } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { nodeDisk } from "../disk/node-disk.ts";
 
 /** LevelDB's log consists of blocks of this size. A record fragment never crosses a block boundary. */
 export const LOG_BLOCK_BYTES = 32 * 1024;
@@ -10,14 +12,16 @@ const [FULL, FIRST, LAST] = [1, 2, 4];
 const MASK_DELTA = 0xa282ead8;
 
 /**
- * Checks LevelDB's own write-ahead log, and distinguishes corruption from a partially written last batch. LevelDB skips
- * unreadable data and continues with the next block, which would silently lose the batches in between. Batches are
- * synced one by one, so a crash can damage only the last batch. A batch that starts in a block after the damage
- * therefore proves corruption.
+ * Reads a file in LevelDB's log format, which its write-ahead log and its manifest have. It distinguishes corruption
+ * from a partially written last batch. LevelDB skips unreadable data and continues with the next block, which would
+ * silently lose the batches in between. Batches are synced one by one, so a crash can damage only the last batch. A
+ * batch that starts in a block after the damage therefore proves corruption.
  */
 export class LogInspector {
   #blockCount = 0;
+  #fragments: Uint8Array[] = [];
   #damageOffset: number | undefined;
+  #mismatchOffset: number | undefined;
   #hasGap = false;
 
   /** The offset of the damage if later batches follow it. Undefined as long as the log is safe to read. */
@@ -25,27 +29,50 @@ export class LogInspector {
     return this.#hasGap ? this.#damageOffset : undefined;
   }
 
-  /** Checks the next block. Only the last block may be short. */
-  addBlock(bytes: Uint8Array): void {
+  /** The offset of the first fragment that is complete and has a wrong checksum. LevelDB refuses such a manifest. */
+  get mismatchOffset(): number | undefined {
+    return this.#mismatchOffset;
+  }
+
+  /** Reads a file, and yields the records that each block completes. It yields no record that follows damage. */
+  async *read(path: string): AsyncGenerator<readonly Uint8Array[]> {
+    const file = await nodeDisk.open(path, "read");
+    try {
+      for (let isLast = false; !isLast && !this.#hasGap;) {
+        const block = await file.read(this.#blockCount * LOG_BLOCK_BYTES, LOG_BLOCK_BYTES);
+        isLast = block.length < LOG_BLOCK_BYTES;
+        yield this.#addBlock(block);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  #addBlock(bytes: Uint8Array): readonly Uint8Array[] {
     const start = this.#blockCount++ * LOG_BLOCK_BYTES;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const records: Uint8Array[] = [];
     for (let offset = 0; offset + HEADER_BYTES <= bytes.length;) {
       const end = offset + HEADER_BYTES + view.getUint16(offset + 4, true);
       const type = view.getUint8(offset + 6);
-      const isIntact =
-        end <= bytes.length && type >= FULL && type <= LAST && hasValidChecksum(view, bytes, offset, end);
-      if (!isIntact) {
+      const isComplete = end <= bytes.length && type >= FULL && type <= LAST;
+      if (!isComplete || crc32c(bytes, 0, offset + HEADER_BYTES - 1, end) !== unmask(view.getUint32(offset, true))) {
         this.#damageOffset ??= start + offset;
-        return;
+        if (isComplete) this.#mismatchOffset ??= start + offset;
+        break;
       }
-      if (this.#damageOffset !== undefined && type <= FIRST) this.#hasGap = true;
+      if (this.#damageOffset === undefined) {
+        this.#fragments.push(bytes.subarray(offset + HEADER_BYTES, end));
+        if (type === FULL || type === LAST) records.push(concatBytes(this.#fragments.splice(0)));
+      } else if (type <= FIRST) this.#hasGap = true;
       offset = end;
     }
+    return records;
   }
 }
 
-function hasValidChecksum(view: DataView, bytes: Uint8Array, offset: number, end: number): boolean {
-  const crc = crc32c(bytes, 0, offset + HEADER_BYTES - 1, end);
-  const masked = (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
-  return masked === view.getUint32(offset, true);
+/** Returns the CRC-32C that a checksum in one of LevelDB's files stands for. */
+export function unmask(stored: number): number {
+  const rotated = (stored - MASK_DELTA) >>> 0;
+  return ((rotated >>> 17) | (rotated << 15)) >>> 0;
 }

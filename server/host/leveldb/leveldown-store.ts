@@ -3,8 +3,10 @@ import * as path from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
+import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
+import type { Damage } from "../../ports/damage-error.ts";
 import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
@@ -19,6 +21,7 @@ import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 import { openFilesMax } from "../open-files-max.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
+import { LeveldownVerifier } from "./leveldown-verifier.ts";
 
 /**
  * The maximum number of reads in libuv's thread pool at a time. In addition, the store runs at most one write, one
@@ -43,6 +46,8 @@ const LAST_KEY = Buffer.alloc(16, 0xff);
  * MVCC compactions wait for scans long before that point (`replica/store/compactor`).
  */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
+/** A member verifies this many bytes of tables before it starts, and leaves the rest to the background. */
+const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
 /** Options that only a running member needs. Command-line tools omit them. */
@@ -55,7 +60,7 @@ export interface MemberStoreOptions {
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
 export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<RowStore> {
-  await checkStoreFiles(folder);
+  await checkStoreFiles(folder, memberOptions ? MAX_START_CHECK_BYTES : Infinity);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
@@ -84,6 +89,7 @@ class LeveldownStore implements RowStore {
   readonly #readSemaphore = new Semaphore(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
+  readonly #verifier: LeveldownVerifier;
   #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
   /**
@@ -107,6 +113,12 @@ class LeveldownStore implements RowStore {
     this.#database = database;
     this.#smallBatch = new LeveldownBatch(database);
     this.#memberOptions = memberOptions;
+    this.#verifier = new LeveldownVerifier(folder, () =>
+      this.#read(async () => {
+        if (this.#isClosed) throw storeClosedError("verify", folder);
+        return this.#database.getProperty("leveldb.sstables");
+      }),
+    );
     this.#holdFiles();
   }
 
@@ -120,6 +132,8 @@ class LeveldownStore implements RowStore {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
+    const damageError = this.#verifier.lookupError(keys);
+    if (damageError) this.#reportUnreadable(damageError);
     const values = await this.#read(() => this.#lookUp(keys));
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
     return values.map((value) => value && plainBytes(value));
@@ -155,7 +169,8 @@ class LeveldownStore implements RowStore {
    * Reports a failed read and rethrows the error. Failures after the store has closed are expected, so they are not
    * reported.
    */
-  #reportUnreadable(error: unknown): never {
+  #reportUnreadable(cause: unknown): never {
+    const error = withRecoveryAdvice(cause, this.#folder);
     if (!this.#isClosed) this.#memberOptions?.onUnreadable(error);
     throw error;
   }
@@ -242,6 +257,8 @@ class LeveldownStore implements RowStore {
       open: ({ from, to }) => {
         if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
+        const damageError = this.#verifier.scanError({ first: bounds.gte, last: bounds.lt ?? LAST_KEY });
+        if (damageError) this.#reportUnreadable(damageError);
         return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
       pendingWrite: this.#pendingWrite,
@@ -310,7 +327,7 @@ class LeveldownStore implements RowStore {
    * the failure is permanent.
    */
   async #recoverFromFullDisk(cause: unknown): Promise<void> {
-    if (!(cause instanceof DiskError) || !cause.isFull) throw cause;
+    if (!(cause instanceof DiskError) || !cause.isFull) throw withRecoveryAdvice(cause, this.#folder);
     this.#lastFailure = cause;
     const reopening = this.#reopen();
     this.#reopening = reopening;
@@ -341,6 +358,14 @@ class LeveldownStore implements RowStore {
     } catch (error) {
       throw new DiskError("measure", this.#folder, error);
     }
+  }
+
+  verify({ from }: VerifyRange): AsyncIterable<VerifyStep> {
+    return this.#verifier.verify(from);
+  }
+
+  findLostFiles(): Promise<readonly Damage[]> {
+    return this.#verifier.findLostFiles();
   }
 
   async close(): Promise<void> {

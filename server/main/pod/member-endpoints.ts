@@ -13,11 +13,14 @@ import {
 
 const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
+const VERIFY_PATH = "/kvorum/v1/verify";
+const OPERATOR_PATHS: ReadonlySet<string> = new Set([IDENTITY_PATH, PERMIT_PATH, VERIFY_PATH]);
+const MAX_REQUEST_ID_LENGTH = 128;
 
 /**
- * The dependencies of the two endpoints that an operator-managed member serves on its peer port. One endpoint reports
- * the pod's identity. The other accepts a permit, which is the operator's signed permission to start a member on this
- * pod's volume.
+ * The dependencies of the endpoints that an operator-managed member serves on its peer port. They report the pod's
+ * identity, start a verification, and accept a permit, which is the operator's signed permission to start a member on
+ * this pod's volume.
  */
 export interface MemberEndpoints {
   readonly identity: () => IdentityResponse;
@@ -26,18 +29,19 @@ export interface MemberEndpoints {
   readonly isSigned: (permit: SignedPermit) => boolean;
   /** Offers a permit to the member. Resolves with the reason if it is rejected, or with undefined if it is accepted. */
   readonly offer: (permit: Permit) => Promise<string | undefined>;
+  /** Begins to verify all data, unless this request has done so before. Returns false if no member is running. */
+  readonly verify: (request: string) => boolean;
 }
 
 /**
- * Creates the handler for the peer port. It always serves the operator's two endpoints, and serves etcd's peer protocol
+ * Creates the handler for the peer port. It always serves the operator's endpoints, and serves etcd's peer protocol
  * while a member is running.
  */
 export function memberPeerHandler(handler: SimpleHandler, getRaftHandler: () => PeerHandler | undefined): PeerHandler {
-  const fallback = httpHandler(handler, (path) => path === PERMIT_PATH);
+  const fallback = httpHandler(handler, (path) => path === PERMIT_PATH || path === VERIFY_PATH);
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
-    const isOperatorPath = path === IDENTITY_PATH || path === PERMIT_PATH;
-    return ((!isOperatorPath && getRaftHandler()) || fallback)(request, response);
+    return ((!OPERATOR_PATHS.has(path) && getRaftHandler()) || fallback)(request, response);
   };
 }
 
@@ -49,6 +53,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         return checkMethod(request, "GET") ?? json(200, endpoints.identity());
       case PERMIT_PATH:
         return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
+      case VERIFY_PATH:
+        return checkMethod(request, "POST") ?? handleVerify(endpoints, request);
       case "/version":
         // Before peers use joint consensus, they check the version of every member, including a newly added member that
         // has not started yet.
@@ -77,6 +83,27 @@ async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: Simp
   if ("refusal" in parsed) return errorResponse(parsed.status, parsed.refusal);
   const refusal = await offer(parsed.permit);
   return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
+}
+
+function handleVerify({ verify }: MemberEndpoints, { body = "" }: SimpleRequest): SimpleResponse {
+  const request = readRequestId(body);
+  if (request === undefined)
+    return errorResponse(
+      400,
+      `the body must be {"request": ID}, with 1 to ${String(MAX_REQUEST_ID_LENGTH)} characters`,
+    );
+  return verify(request) ? json(200, {}) : errorResponse(409, "no member is running here");
+}
+
+function readRequestId(body: string): string | undefined {
+  try {
+    const { request } = (JSON.parse(body) ?? {}) as { readonly request?: unknown };
+    return typeof request === "string" && request !== "" && request.length <= MAX_REQUEST_ID_LENGTH
+      ? request
+      : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 type PermitParseResult = { readonly permit: Permit } | { readonly status: 400 | 403; readonly refusal: string };

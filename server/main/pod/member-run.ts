@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { messageOf } from "../../base/message-of.ts";
 import { hexId, NO_NODE } from "../../base/ids.ts";
 import { registerNodeMetrics } from "../../api/telemetry/node-metrics.ts";
 import type { Config } from "../../config/config.ts";
@@ -23,6 +24,7 @@ import {
   type VolumeState,
 } from "../../data-dir/permits/volume-verdict.ts";
 import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
+import { DamageError, damageOf, type Damage } from "../../ports/damage-error.ts";
 import type { DiskLock } from "../../ports/disk.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -31,12 +33,14 @@ import type { ClientHttp } from "../listeners/client-http.ts";
 import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
 import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
-import type { Phase } from "./phase.ts";
+import type { IdentityResponse, Phase } from "./phase.ts";
 import type { ServicePresence } from "./service-presence.ts";
 import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
-import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
+import { lockFolder, resolveDataFolder, startMember, type MemberOptions } from "../start-member.ts";
+import { DataVerifier } from "../verification/data-verifier.ts";
+import { takeFailedStart } from "../verification/verification-file.ts";
 
 /**
  * The interval between attempts to start the member, after a start failed because the peers rejected it or did not
@@ -94,7 +98,8 @@ export interface MemberRunOptions extends MethodDependencies {
 export class MemberRun {
   readonly #options: MemberRunOptions;
   readonly #folder: DataFolder;
-  readonly #lock: DiskLock;
+  readonly verifier: DataVerifier;
+  #lock: DiskLock | undefined;
   #contents: VolumeContents;
   #phase: Phase;
   #node: Node | undefined;
@@ -105,6 +110,9 @@ export class MemberRun {
     this.#options = options;
     this.#folder = folder;
     this.#lock = lock;
+    const { config, logger, metrics } = options;
+    this.verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
+    this.verifier.registerMetrics(metrics);
     this.#contents = contents;
     this.#phase = phaseForVolume(options.recipient, contents);
   }
@@ -123,12 +131,14 @@ export class MemberRun {
     return this.#phase;
   }
 
-  get dataFormat(): DataFormat | undefined {
-    return this.#dataFormat;
+  /** The fields of the pod's identity that describe the member's data. */
+  get report(): Pick<IdentityResponse, "progress" | "dataFormat" | "damage" | "verification"> {
+    const { damage, requested } = this.verifier;
+    return { progress: this.#progress, dataFormat: this.#dataFormat, damage, verification: requested };
   }
 
   /** A number that grows while a starting member or a learner receives or loads a snapshot, or applies entries. */
-  get progress(): number | undefined {
+  get #progress(): number | undefined {
     if (!this.#node || (this.#phase.kind !== "starting" && !this.#node.isLearner)) return undefined;
     const { snapshots, bytes } = this.#node.stats.catchUp;
     return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
@@ -186,9 +196,10 @@ export class MemberRun {
       // The member may have won an election in the meantime.
       await node.transferLeadershipAway();
       await this.#options.clientPort.stop(STOP_GRACE_MS);
+      this.verifier.stop();
       await node.stop();
     }
-    await this.#lock.release();
+    await this.#lock?.release();
   }
 
   /**
@@ -242,8 +253,11 @@ export class MemberRun {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
     this.#phase = { kind: "starting", owner, message: "the member is starting" };
+    const failedStart = owner.state === "started" ? await takeFailedStart(this.#folder) : undefined;
+    if (failedStart) return this.#refuse(owner, new DamageError("read", failedStart), failedStart);
     for (;;) {
       const outcome = await this.#tryStart(owner);
+      if (outcome === "damaged") return;
       if (!(outcome instanceof BootstrapError)) return this.#serve(outcome);
       this.#options.logger.warn("failed to start the member", { error: outcome.message });
       const shouldGiveUp = outcome instanceof WrongMemberError || nodeClock.monotonicMs() >= deadlineMs;
@@ -253,7 +267,7 @@ export class MemberRun {
     }
   }
 
-  async #tryStart(owner: OwnerFile): Promise<Node | BootstrapError> {
+  async #tryStart(owner: OwnerFile): Promise<Node | BootstrapError | "damaged"> {
     if (owner.state === "granted" && owner.permit.mode !== "Restore") {
       await discardData(nodeDisk, this.#folder);
       this.#contents = { ...this.#contents, restored: { kind: "absent" }, data: "none" };
@@ -265,8 +279,25 @@ export class MemberRun {
       return node;
     } catch (error) {
       if (error instanceof BootstrapError) return error;
-      throw error;
+      const damage = damageOf(error);
+      if (!damage || owner.state !== "started") throw error;
+      await this.#refuse(owner, error, damage);
+      return "damaged";
     }
+  }
+
+  /**
+   * Keeps the pod up without a member, because a process that exits could not report the damage to the operator. It
+   * releases the volume, so that an administrator can run a tool on it.
+   */
+  async #refuse(owner: OwnerFile, error: unknown, damage: Damage): Promise<void> {
+    const message = messageOf(error);
+    this.verifier.reportRefusal(damage);
+    this.#options.logger.error(message, { error: message });
+    const lock = this.#lock;
+    this.#lock = undefined;
+    await lock?.release();
+    this.#phase = { kind: "starting", owner, message, refusesToStart: true };
   }
 
   #memberOptions(owner: OwnerFile): MemberOptions {
@@ -279,6 +310,7 @@ export class MemberRun {
       peerServer,
       peerTls,
       onFatal,
+      verifier: this.verifier,
       supervision: {
         joinsAs: ownerMember(owner),
         podAddresses: this.#options.podAddresses,
@@ -398,6 +430,7 @@ export class MemberRun {
       `member ${hexId(member.selfId)} was removed from the cluster: delete its PersistentVolumeClaim, then the pod`,
       member,
     );
+    this.verifier.stop();
     this.#options.clientHttp.stopGateway();
     await this.#options.clientPort.stopGrpc(REMOVED_GRACE_MS);
     await node.stop();

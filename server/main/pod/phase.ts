@@ -4,6 +4,8 @@ import type { Node } from "../../node/node.ts";
 import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
 import { ownerMember } from "../../data-dir/permits/permitted-member.ts";
 import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts";
+import type { Damage } from "../../ports/damage-error.ts";
+import type { RequestedPass } from "../verification/data-verifier.ts";
 import type { PeerCheck } from "./peer-checks.ts";
 import type { SpaceReport } from "./space-report.ts";
 
@@ -24,7 +26,13 @@ export type Phase =
    * The member is starting, either from its existing data or with a permit (the operator's permission to start). It
    * does not serve clients yet. `message` explains what it is waiting for.
    */
-  | { readonly kind: "starting"; readonly owner: OwnerFile; readonly message: string }
+  | {
+      readonly kind: "starting";
+      readonly owner: OwnerFile;
+      readonly message: string;
+      /** Whether damage keeps this process from ever starting the member. */
+      readonly refusesToStart?: true;
+    }
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
 
 /** The response of GET /kvorum/v1/identity. IDs are in lowercase hexadecimal. */
@@ -48,6 +56,12 @@ export interface IdentityResponse extends Pod {
   readonly space?: SpaceReport | undefined;
   /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */
   readonly peerChecks?: readonly PeerCheck[] | undefined;
+  /** The first finding in each file whose damage is proven. Only a release that verifies its data has this field. */
+  readonly damage?: readonly Damage[];
+  /** Present if that damage keeps the member from starting. The phase is then Starting. */
+  readonly refusesToStart?: true;
+  /** The last verification that this process was asked for. */
+  readonly verification?: RequestedPass | undefined;
 }
 
 /**
@@ -72,6 +86,7 @@ export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Ph
         phase: "Starting",
         volume: phase.owner.state === "started" ? "Owned" : "Granted",
         ...idFields(ownerMember(phase.owner)),
+        ...(phase.refusesToStart && { refusesToStart: true }),
         message: phase.message,
       };
     case "running":

@@ -137,6 +137,14 @@ class SimulatedStore implements RowStore {
     return this.#memory.sizeOnDisk();
   }
 
+  async *verify(): AsyncGenerator<never> {
+    yield* [];
+  }
+
+  findLostFiles(): Promise<readonly never[]> {
+    return Promise.resolve([]);
+  }
+
   async close(): Promise<void> {
     await this.#lastWrite;
     await this.#process.beforeIo("close", this.#folder);

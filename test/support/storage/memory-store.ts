@@ -39,6 +39,14 @@ export class MemoryStore implements Store {
     };
   }
 
+  async *verify(): AsyncGenerator<never> {
+    yield* [];
+  }
+
+  findLostFiles(): Promise<readonly never[]> {
+    return Promise.resolve([]);
+  }
+
   hasFreeSpace(_bytes: number): Promise<boolean> {
     return Promise.resolve(true);
   }

@@ -339,7 +339,8 @@ test("a record with a wrong checksum is reported, and is never returned", async 
   const store = await machine.open();
   await put(store, [1, 2]);
   await (await machine.disk.open(FIRST_FILE, "existing")).write([Uint8Array.of(0)], 450);
-  const message = /read \/store\/000001\.val: the value file is corrupt at offset 300: restore an intact copy/;
+  const message =
+    /read \/store\/000001\.val: the value file is corrupt at offset 300 \(revision 2\): restore an intact copy/;
   expect(await store.getMany([recordKey(1)])).toEqual([record(1)]);
   await expect(store.getMany([recordKey(2)])).rejects.toThrow(message);
   await expect(readAll(store.scan(RECORDS))).rejects.toThrow(message);

@@ -22,6 +22,7 @@ async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandle
     identity: () => IDENTITY,
     isSigned: () => true,
     offer: async () => undefined,
+    verify: () => true,
     ...endpoints,
   });
   const handler = memberPeerHandler(endpointHandler, () => raft);
@@ -122,4 +123,16 @@ describe("the peer port of a supervised member", () => {
     for (const path of ["/members", "/version", "/raft"]) expect((await send(url + path)).text).toBe("raft");
     expect((await send(`${url}/kvorum/v1/identity`)).status).toBe(200);
   });
+});
+
+test.each([
+  [`{"request":"a"}`, true, 200],
+  [`{"request":"a"}`, false, 409],
+  [`{"request":""}`, true, 400],
+  [JSON.stringify({ request: "a".repeat(129) }), true, 400],
+  ["null", true, 400],
+  ["{", true, 400],
+])("the request to verify %s, while a member runs is %s, gets the status %i", async (body, isRunning, status) => {
+  const url = await serve({ verify: () => isRunning });
+  expect((await send(`${url}/kvorum/v1/verify`, "POST", body)).status).toBe(status);
 });

@@ -1,0 +1,47 @@
+import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { compareBytes } from "../../base/bytes.ts";
+import type { KeyBounds } from "./leveldb-manifest.ts";
+import type { TableDamage } from "./leveldb-table.ts";
+
+/**
+ * The file in a store's folder that lists the damage that a running member has found in tables. LevelDB may compact a
+ * damaged table, and then writes the wrong rows with valid checksums. This file is then the only evidence.
+ */
+const DAMAGED_ROWS_FILE = "damaged-rows.json";
+
+type SavedDamage = Readonly<Record<"table" | "reason" | "first" | "last", string>>;
+
+/** Reads the list. It is empty if the file is missing or unreadable. */
+export async function readDamagedRows(folder: string): Promise<readonly TableDamage[]> {
+  try {
+    const saved = JSON.parse(await readFile(join(folder, DAMAGED_ROWS_FILE), "utf8")) as readonly SavedDamage[];
+    return saved.map(({ table, reason, first, last }) => ({
+      damage: { file: join(folder, table), reason },
+      first: Buffer.from(first, "hex"),
+      last: Buffer.from(last, "hex"),
+    }));
+  } catch {
+    return [];
+  }
+}
+
+/** Replaces the list atomically. */
+export async function writeDamagedRows(folder: string, list: readonly TableDamage[]): Promise<void> {
+  const path = join(folder, DAMAGED_ROWS_FILE);
+  if (list.length === 0) return rm(path, { force: true });
+  const saved = list.map(({ damage: { file, reason }, first, last }): SavedDamage => {
+    return { table: basename(file), reason, first: hex(first), last: hex(last) };
+  });
+  await writeFile(`${path}.new`, JSON.stringify(saved), { flush: true });
+  await rename(`${path}.new`, path);
+}
+
+/** Checks whether two bounds have a key in common. */
+export function overlaps(a: KeyBounds, b: KeyBounds): boolean {
+  return compareBytes(a.first, b.last) <= 0 && compareBytes(b.first, a.last) <= 0;
+}
+
+function hex(key: Uint8Array): string {
+  return Buffer.from(key).toString("hex");
+}

@@ -1,0 +1,80 @@
+import { renameSync, writeFileSync } from "node:fs";
+import { readFile, rename, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { VERIFIED_PARTS, type VerifyPosition } from "../../backend/verification.ts";
+import { newestStoreFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import type { Damage } from "../../ports/damage-error.ts";
+
+const FORMAT_VERSION = 1;
+
+/** What the next process needs to know about the verification of a store. */
+export interface SavedVerification {
+  readonly position?: VerifyPosition | undefined;
+  readonly damage: readonly Damage[];
+  /** Whether damage made the last process exit soon after its start. Another start would probably end the same way. */
+  readonly hasFailedAtStart?: boolean;
+}
+
+/**
+ * The file `member/verification.json`. Its loss costs only a repeated pass, so it is not synced, a failed write is
+ * ignored, and a file that is unreadable or belongs to another store counts as empty.
+ */
+export class VerificationFile {
+  readonly #path: string;
+  readonly #store: string;
+
+  constructor(folder: DataFolder, storeFolder: string) {
+    this.#path = join(folder.member, "verification.json");
+    this.#store = basename(storeFolder);
+  }
+
+  async read(): Promise<SavedVerification> {
+    try {
+      const { format, store, position, damage, hasFailedAtStart } = JSON.parse(
+        await readFile(this.#path, "utf8"),
+      ) as SavedVerification & { readonly format: unknown; readonly store: unknown };
+      if (format !== FORMAT_VERSION || store !== this.#store) return { damage: [] };
+      const isValid = position && VERIFIED_PARTS.includes(position.part) && Number.isSafeInteger(position.at);
+      return {
+        position: isValid === true ? position : undefined,
+        damage: damage.filter(({ file, reason }) => typeof file === "string" && typeof reason === "string"),
+        hasFailedAtStart: hasFailedAtStart === true,
+      };
+    } catch {
+      return { damage: [] };
+    }
+  }
+
+  async write(saved: SavedVerification): Promise<void> {
+    const temporary = `${this.#path}.new`;
+    await writeFile(temporary, this.#format(saved))
+      .then(() => rename(temporary, this.#path))
+      .catch(() => undefined);
+  }
+
+  /** Writes the file on the event loop, because the process is about to exit. */
+  writeBeforeExit(saved: SavedVerification): void {
+    try {
+      writeFileSync(`${this.#path}.exit`, this.#format(saved));
+      renameSync(`${this.#path}.exit`, this.#path);
+    } catch {
+      // The last log line reports the damage too.
+    }
+  }
+
+  #format(saved: SavedVerification): string {
+    return `${JSON.stringify({ format: FORMAT_VERSION, store: this.#store, ...saved })}\n`;
+  }
+}
+
+/** Returns the damage that ended the last process soon after its start, if any. The process after this one retries. */
+export async function takeFailedStart(folder: DataFolder): Promise<Damage | undefined> {
+  const storeFolder = await newestStoreFolder(nodeDisk, folder);
+  if (storeFolder === undefined) return undefined;
+  const file = new VerificationFile(folder, storeFolder);
+  const { damage, hasFailedAtStart } = await file.read();
+  if (hasFailedAtStart !== true) return undefined;
+  await file.write({ damage });
+  return damage[0];
+}

@@ -1,0 +1,52 @@
+import type { ByteString } from "../base/byte-string.ts";
+import type { Revision } from "../base/ids.ts";
+import { DAMAGE_ADVICE, DiskError } from "./disk-error.ts";
+
+/** A longer key is cut off in reports. */
+const MAX_KEY_BYTES = 1024;
+
+/**
+ * Proof that a file does not hold what the member wrote: a checksum is wrong, or the file is missing or too short. A
+ * failed system call, a full disk and a newer format prove nothing, and are never reported as damage.
+ */
+export interface Damage {
+  readonly file: string;
+  readonly reason: string;
+  /** The revision of the affected record, and its position among the changes of that revision. */
+  readonly revision?: Revision | undefined;
+  readonly subRevision?: number | undefined;
+  /** The key of the affected record, as `printableKey` formats it. */
+  readonly key?: string | undefined;
+}
+
+/** An operation has met damaged data. The message ends with the remedy. */
+export class DamageError extends DiskError {
+  readonly damage: Damage;
+
+  constructor(operation: string, damage: Damage, advice = DAMAGE_ADVICE) {
+    super(operation, damage.file, new Error(`${damage.reason}${recordName(damage)}: ${advice}`));
+    this.damage = damage;
+  }
+}
+
+/** Returns the damage that an error or one of its causes proves, if any. */
+export function damageOf(error: unknown): Damage | undefined {
+  if (error instanceof DamageError) return error.damage;
+  return error instanceof Error ? damageOf(error.cause) : undefined;
+}
+
+/** Formats a key for a report. Backslashes, quotes and bytes outside printable ASCII appear as `\xNN`. */
+export function printableKey(key: ByteString): string {
+  return (
+    key.slice(0, MAX_KEY_BYTES).replaceAll(/[^ -~]|["\\]/g, escapeByte) + (key.length > MAX_KEY_BYTES ? "..." : "")
+  );
+}
+
+function recordName({ key, revision }: Damage): string {
+  if (revision === undefined) return "";
+  return ` (${key === undefined ? "" : `key "${key}", `}revision ${String(revision)})`;
+}
+
+function escapeByte(byte: string): string {
+  return `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
+}

@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test, type TestContext } from "vitest";
+import type { IdentityResponse } from "../../../server/main/pod/phase.ts";
+import { ManualOperator } from "../../support/operator/manual-operator.ts";
+import { kvorumCommand, Pod } from "../../support/operator/pod.ts";
+import { flipBit } from "../../support/storage/damaged-files.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
+
+/** Starts the only member of a cluster, with one record in a value file at revision 2. */
+async function podWithData({ onTestFinished }: TestContext): Promise<Pod> {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-damaged-pod-"));
+  const operator = new ManualOperator("uid", () => [pod]);
+  const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand("source")];
+  const pod = await Pod.create(
+    { clusterUid: "uid", publicKey: operator.signer.publicKey, folder, command },
+    "x-0",
+    "a",
+  );
+  onTestFinished(async () => {
+    await pod.server.kill();
+    pod.server.client.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  await operator.offer(await pod.start(), operator.newPermit(pod));
+  await pod.reaches("Running");
+  await pod.server.client.put("large", `large value ${"x".repeat(4000)}`);
+  await pod.server.stop();
+  return pod;
+}
+
+async function verify(pod: Pod, request: string): Promise<IdentityResponse> {
+  await fetch(`${pod.server.listenPeerUrl}/kvorum/v1/verify`, { method: "POST", body: JSON.stringify({ request }) });
+  return waitUntil("the pass has ended", async () => {
+    const identity = await pod.identity();
+    return identity.verification?.state === "Running" ? undefined : identity;
+  });
+}
+
+const refusal = (pod: Pod): Promise<IdentityResponse> =>
+  waitUntil("the member refuses to start", () => pod.identity().then((id) => id.refusesToStart && id));
+
+test.concurrent("a pod verifies its data on request, and reports damage whether it runs or not", async (context) => {
+  const pod = await (await podWithData(context)).start();
+  await pod.reaches("Running");
+  const clean = await verify(pod, "first");
+  expect(clean).toMatchObject({ damage: [], verification: { request: "first", state: "Clean" } });
+  expect(clean.verification?.verifiedBytes).toBeGreaterThan(4000);
+
+  const file = flipBit(pod.server.dataDir, ".val", "large value");
+  expect((await verify(pod, "first")).verification).toEqual(clean.verification);
+  expect(await verify(pod, "second")).toMatchObject({
+    phase: "Running",
+    damage: [{ file, key: "large", revision: 2 }],
+    verification: { request: "second", state: "Damaged" },
+  });
+
+  await pod.server.kill();
+  const refused = await refusal(await pod.start());
+  expect(refused).toMatchObject({ phase: "Starting", volume: "Owned", damage: [{ file, revision: 2 }] });
+  expect((await pod.probe("/livez", "health")).status).toBe(200);
+  expect((await pod.probe("/metrics")).text).toContain("\nkvorum_damaged_files 1\n");
+  await pod.server.stop();
+  expect(pod.server.exit).toBe(0);
+});
+
+test.concurrent("a pod reports the damage that ended its last process, and retries after a repair", async (context) => {
+  const pod = await (await podWithData(context)).start();
+  await pod.reaches("Running");
+  flipBit(pod.server.dataDir, ".val", "large value");
+  await expect(pod.server.client.range({ key: Buffer.from("large") })).rejects.toThrow("UNAVAILABLE");
+  await pod.server.ended();
+  flipBit(pod.server.dataDir, ".val", "large valud");
+  expect((await refusal(await pod.start())).damage).toMatchObject([{ key: "large", revision: 2 }]);
+  await pod.server.kill();
+  await (await pod.start()).reaches("Running");
+  expect(await verify(pod, "repaired")).toMatchObject({ damage: [], verification: { state: "Clean" } });
+});
+
+test.concurrent("a newer format is not damage, so the process exits", async (context) => {
+  const { server } = await podWithData(context);
+  writeFileSync(join(server.dataDir, "member/format"), "99\n");
+  server.start();
+  await server.ended();
+  expect(server.lastLog(1)).toContain("written by a newer release");
+  expect(server.lineWith("found damaged data")).toBeUndefined();
+});
