@@ -7,7 +7,12 @@ import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { keepOption, parseNumber, seedOption, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
-import { makeStoreCertificate, startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
+import {
+  makeStoreCertificate,
+  startControlPlane,
+  STORE_FLAGS,
+  type ControlPlane,
+} from "./control-plane/start-control-plane.ts";
 import {
   verifyRun,
   stopAndVerifyKills,
@@ -16,6 +21,7 @@ import {
   verifyClientCertificateRequired,
   printStats,
 } from "./control-plane/verify-run.ts";
+import { MemberKiller } from "./control-plane/member-killer.ts";
 import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
 const values = suiteCommand(
@@ -46,11 +52,6 @@ A short run of three minutes: --minutes 2 --deployments 10 --rounds 4`,
 const binary = serverBinary(values.server);
 
 const MEMBERS = 3;
-/**
- * The flag that kubeadm passes to etcd. Without it, a watch on a quiet resource resumes at its last event when its
- * member is killed. If that revision has been compacted, the API server must refill its cache.
- */
-const STORE_FLAGS = ["--watch-progress-notify-interval=5s"];
 const MINUTE_MS = 60_000;
 /** A run of at least this length covers Kubernetes' default compaction interval several times. */
 const LONG_RUN_MINUTES = 15;
@@ -63,7 +64,6 @@ const options: RunOptions = {
   replicas: values.replicas,
   nodes: values.nodes,
   compactionMs: 1000 * (values.compaction ?? (minutes < LONG_RUN_MINUTES ? 30 : 300)),
-  killEveryMs: 1000 * values.killEvery,
   seed: values.seed,
 };
 
@@ -93,10 +93,11 @@ async function testControlPlane(cluster: Cluster, plane: ControlPlane): Promise<
   await verifyClientCertificateRequired(verdicts, run);
   const startMs = performance.now();
   run.churn.start();
-  run.killer.start();
+  const killer = new MemberKiller(cluster, 1000 * values.killEvery);
+  killer.start();
   await scale(run, startMs);
   await sleep(Math.max(0, startMs + minutes * MINUTE_MS - performance.now()));
-  await stopAndVerifyKills(verdicts, run);
+  await stopAndVerifyKills(verdicts, killer, Math.floor((minutes * 60) / values.killEvery));
   await run.churn.stop();
   await verifyDeploymentSizes(verdicts, run);
   await run.nodes.stop();

@@ -10,6 +10,7 @@ export const SUITES = {
   clients: "test/conformance/clients/run.ts",
   conformance: "tools/etcd-suites/conformance.ts",
   "control-plane": "test/integration/control-plane.ts",
+  "control-plane-faults": "test/integration/control-plane-faults.ts",
   cost: "test/integration/cost.ts",
   crash: "test/integration/crash.ts",
   "crd-validation": "test/integration/crd-validation.ts",

@@ -119,6 +119,7 @@ const verify: readonly Step[] = [
   { name: "chart-upgrade", command: suite("chart-upgrade") },
   { name: "cost", command: suite("cost") },
   { name: "control-plane", command: withRandomSeed(suite("control-plane")) },
+  { name: "control-plane-faults", command: suite("control-plane-faults") },
   { name: "shared-control-planes", command: suite("shared-control-planes") },
   { name: "login-time", command: suite("login-time") },
   { name: "promises", command: testFiles("test/integration/promises/", "test/package/release") },

@@ -16,22 +16,16 @@ process.on("exit", () => {
 export class ControlPlaneProgram {
   readonly name: string;
   readonly logPath: string;
-  readonly #child: ChildProcess;
-  readonly #identity: string | undefined;
+  readonly #flags: readonly string[];
+  #child: ChildProcess;
+  #identity: string | undefined;
   #hasExited = false;
 
   constructor(folder: string, name: string, flags: readonly string[]) {
     this.name = name;
     this.logPath = join(folder, `${name}.log`);
-    const log = openSync(this.logPath, "w");
-    this.#child = spawn(kubernetesBinary(name), flags, { stdio: ["ignore", log, log] });
-    closeSync(log);
-    running.add(this.#child);
-    this.#child.once("exit", () => {
-      running.delete(this.#child);
-      this.#hasExited = true;
-    });
-    this.#identity = processIdentity(this.#child.pid ?? 0);
+    this.#flags = flags;
+    this.#child = this.#spawn("w");
   }
 
   get pid(): number {
@@ -54,5 +48,25 @@ export class ControlPlaneProgram {
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), STOP_TIMEOUT_MS);
     await exited;
     clearTimeout(timer);
+  }
+
+  /** Replaces the process with a new one, which continues the log. */
+  async restart(): Promise<void> {
+    await this.stop();
+    this.#child = this.#spawn("a");
+  }
+
+  #spawn(logMode: "w" | "a"): ChildProcess {
+    const log = openSync(this.logPath, logMode);
+    const child = spawn(kubernetesBinary(this.name), this.#flags, { stdio: ["ignore", log, log] });
+    closeSync(log);
+    running.add(child);
+    this.#hasExited = false;
+    child.once("exit", () => {
+      running.delete(child);
+      this.#hasExited = true;
+    });
+    this.#identity = processIdentity(child.pid ?? 0);
+    return child;
   }
 }

@@ -11,7 +11,8 @@ const PATTERNS = {
   "store returned etcdserver: …": /etcdserver: /,
   "store not reached": /connection refused|connection reset|transport is closing|error reading from server/,
   "timed out": /context deadline exceeded|Timeout: request did not complete/,
-  panic: /panic|fatal error:/,
+  // A request that ends after its timeout is logged with "panicked: false" and "panic-reason: <nil>".
+  panic: /panic(?!ked: false|-reason: <nil>)|fatal error:/,
 } as const;
 /** A kind of line that is counted. */
 export type LogKind = keyof typeof PATTERNS;

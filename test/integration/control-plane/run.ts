@@ -3,7 +3,6 @@ import type { Cluster } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ControlPlane } from "./start-control-plane.ts";
 import type { KubeApi } from "./kube-api.ts";
-import { MemberKiller } from "./member-killer.ts";
 import { metricValues } from "./metric-values.ts";
 import { ObjectChurn } from "./object-churn.ts";
 import { ResourceWatcher } from "./resource-watcher.ts";
@@ -27,7 +26,6 @@ export interface RunOptions {
   readonly replicas: number;
   readonly nodes: number;
   readonly compactionMs: number;
-  readonly killEveryMs: number;
   readonly seed: number;
 }
 
@@ -40,7 +38,6 @@ export interface Run {
   readonly nodes: SimulatedNodes;
   readonly scaling: ScalingRounds;
   readonly churn: ObjectChurn;
-  readonly killer: MemberKiller;
   readonly times: WriteTimes;
   /** The number of times that each watch cache had been initialized before the first member was killed. */
   readonly cachesAtStart: ReadonlyMap<string, number>;
@@ -79,7 +76,6 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
     pauseMs: WRITER_PAUSE_MS,
     times,
   });
-  const killer = new MemberKiller(cluster, options.killEveryMs);
   return {
     options,
     cluster,
@@ -88,7 +84,6 @@ export async function prepareRun(options: RunOptions, cluster: Cluster, plane: C
     nodes,
     scaling,
     churn,
-    killer,
     times,
     cachesAtStart: await cacheInitializationCounts(api),
   };

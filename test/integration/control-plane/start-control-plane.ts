@@ -10,6 +10,12 @@ import { KubeApi } from "./kube-api.ts";
 
 const START_TIMEOUT_MS = 120_000;
 
+/**
+ * The flag that kubeadm passes to etcd. Without it, a watch on a quiet resource resumes at its last event when its
+ * member is killed. If that revision has been compacted, the API server must refill its cache.
+ */
+export const STORE_FLAGS = ["--watch-progress-notify-interval=5s"];
+
 /** The API server's users, with the groups that grant their permissions. */
 const USERS = {
   admin: "system:masters",
@@ -25,6 +31,8 @@ export interface ControlPlaneOptions {
   readonly storeUrls: readonly string[];
   readonly storeTls: ClientTls;
   readonly compactionMs: number;
+  /** Whether the controller manager and the scheduler each hold a Lease, and exit if they cannot renew it. */
+  readonly isLeaderElected?: boolean;
 }
 
 /** kube-apiserver, kube-controller-manager and kube-scheduler on loopback, backed by a store that accepts only TLS. */
@@ -36,9 +44,12 @@ export interface ControlPlane {
 }
 
 /** Creates one certificate that the members and their clients share. */
-export async function makeStoreCertificate(folder: string): Promise<ClientTls> {
+export async function makeStoreCertificate(
+  folder: string,
+  addresses: readonly string[] = ["127.0.0.1"],
+): Promise<ClientTls> {
   const ca = await TestCA.make(folder, "store");
-  const files = await ca.issue("member", ["127.0.0.1", "localhost"]);
+  const files = await ca.issue("member", [...addresses, "localhost"]);
   return { caFile: ca.caFile, ...files };
 }
 
@@ -70,14 +81,14 @@ export async function startApiServer(options: ControlPlaneOptions, flags: readon
 
 /** Starts all three programs and resolves once the API server is ready. */
 export async function startControlPlane(options: ControlPlaneOptions): Promise<ControlPlane> {
-  const { folder } = options;
+  const { folder, isLeaderElected = false } = options;
   const { api, apiServer, kubeconfig, accountKey, caFile } = await startApiServer(options);
   const controllerManager = new ControlPlaneProgram(folder, "kube-controller-manager", [
     `--kubeconfig=${kubeconfig("system:kube-controller-manager")}`,
     "--use-service-account-credentials",
     `--service-account-private-key-file=${accountKey}`,
     `--root-ca-file=${caFile}`,
-    "--leader-elect=false",
+    `--leader-elect=${String(isLeaderElected)}`,
     "--secure-port=0",
     // With the default of 20 requests per second, this rate limit would determine how long a scaling round takes.
     "--kube-api-qps=200",
@@ -85,7 +96,7 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
   ]);
   const scheduler = new ControlPlaneProgram(folder, "kube-scheduler", [
     `--kubeconfig=${kubeconfig("system:kube-scheduler")}`,
-    "--leader-elect=false",
+    `--leader-elect=${String(isLeaderElected)}`,
     "--secure-port=0",
     "--kube-api-qps=200",
     "--kube-api-burst=400",

@@ -4,6 +4,7 @@ import { compareAllKeys, compareMembers, compareWatcher } from "./compare-views.
 import type { ControlPlaneProgram } from "./control-plane-program.ts";
 import { verifyStreaming } from "./verify-streaming.ts";
 import { matchingLines, logCounts } from "./log-counts.ts";
+import type { MemberKiller } from "./member-killer.ts";
 import { metricSum, metricValues } from "./metric-values.ts";
 import { cacheInitializationCounts, type Run } from "./run.ts";
 import { WATCHED_RESOURCES } from "./watched-resources.ts";
@@ -54,10 +55,9 @@ export async function verifyDeploymentSizes(verdicts: Verdicts, { scaling }: Run
  * Stops killing members and reports which ones were killed. Checks that there were enough kills, and that at least one
  * of them hit a leader.
  */
-export async function stopAndVerifyKills(verdicts: Verdicts, { killer, options }: Run): Promise<void> {
+export async function stopAndVerifyKills(verdicts: Verdicts, killer: MemberKiller, expected: number): Promise<void> {
   await killer.stop();
   const { kills } = killer;
-  const expected = Math.floor((options.minutes * MINUTE_MS) / options.killEveryMs);
   const leaders = kills.filter(({ isLeader }) => isLeader).length;
   const victims = kills.map(({ member, isLeader }) => `${member}${isLeader ? "*" : ""}`).join(" ");
   verdicts.check(
@@ -81,7 +81,8 @@ export function printStats(verdicts: Verdicts, { times, churn, watchers, nodes }
   );
 }
 
-async function verifyNoObjectLost(verdicts: Verdicts, { churn, plane, nodes }: Run): Promise<void> {
+/** Checks the ConfigMaps, Secrets and pods against the responses that their writers got. */
+export async function verifyNoObjectLost(verdicts: Verdicts, { churn, plane, nodes }: Run): Promise<void> {
   const { objects, mismatches } = await churn.verify();
   const { items } = await plane.api.list("/api/v1/pods");
   const pods = nodes.ledger.verify(new Set(items.map(({ metadata }) => metadata.uid)));
@@ -111,7 +112,8 @@ async function verifyWatchesAgree(verdicts: Verdicts, { plane, watchers }: Run):
   }
 }
 
-async function verifyMembersAgree(verdicts: Verdicts, { plane, cluster }: Run): Promise<void> {
+/** Checks that each member holds the objects that the API server lists. */
+export async function verifyMembersAgree(verdicts: Verdicts, { plane, cluster }: Run): Promise<void> {
   const mismatches: string[] = [];
   let objects = 0;
   for (const resource of WATCHED_RESOURCES) {
@@ -168,9 +170,14 @@ async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): 
   );
 }
 
-function verifyLog(verdicts: Verdicts, log: string): void {
+/** Prints how many lines of each kind the API server has logged. */
+export function printLogCounts(verdicts: Verdicts, log: string): void {
   verdicts.report("the API server's log, lines:");
   for (const [kind, count] of Object.entries(logCounts(log))) verdicts.report(`${String(count).padStart(7)} ${kind}`);
+}
+
+function verifyLog(verdicts: Verdicts, log: string): void {
+  printLogCounts(verdicts, log);
   const fatal = (["panic", "cache inconsistent", "watch cache terminated its watchers"] as const).flatMap((kind) =>
     matchingLines(log, kind),
   );

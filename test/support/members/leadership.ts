@@ -22,3 +22,11 @@ export async function transferLeadership(leader: ClusterMember, target: ClusterM
   const targetID = must((await target.client.status()).header).memberId;
   await leader.client.call(Maintenance.method.moveLeader, { targetID }, 10_000);
 }
+
+/** Transfers leadership to a member unless it leads already, and waits until all members agree on the leader. */
+export async function makeLeader(members: readonly ClusterMember[], target: ClusterMember): Promise<void> {
+  const previous = await agreedLeader(members);
+  if (previous !== target) await transferLeadership(previous, target);
+  const leader = await agreedLeader(members);
+  if (leader !== target) throw new Error(`${leader.name} leads after a transfer to ${target.name}`);
+}

@@ -1,0 +1,56 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { FaultMachines } from "../../support/faults/fault-machines.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
+import { ElectedController } from "./elected-controller.ts";
+import type { Run } from "./run.ts";
+
+/** What one fault did to the control plane. */
+export interface Impairment {
+  readonly fault: string;
+  /** The controllers that lost their leadership. */
+  readonly deposed: readonly string[];
+  /** The writes of ConfigMaps and Secrets that got a server error or no response. */
+  readonly failedWrites: number;
+  readonly acknowledgedWrites: number;
+}
+
+/**
+ * Cuts each member off from its peers, and then stalls its disk. The second member is a follower when its faults begin,
+ * and the others are the leader. Both controllers lead before each fault, and at the end.
+ */
+export async function* impairMembers(machines: FaultMachines, run: Run, lastingMs: number): AsyncGenerator<Impairment> {
+  const { cluster, plane, churn, times } = run;
+  const { members } = cluster;
+  const controllers = [plane.controllerManager, plane.scheduler].map((each) => new ElectedController(plane.api, each));
+  const lead = (): Promise<unknown> => Promise.all(controllers.map((controller) => controller.lead()));
+  for (const [index, victim] of members.entries()) {
+    const leader = index === 1 ? cluster.member(0) : victim;
+    for (const [description, inject] of faultsOf(machines, victim, members)) {
+      await makeLeader(members, leader);
+      await lead();
+      const [failedBefore, acknowledgedBefore] = [churn.unanswered, times.count];
+      await inject();
+      await sleep(lastingMs);
+      const acknowledgedWrites = times.count - acknowledgedBefore;
+      await machines.repair();
+      await agreedLeader(members);
+      const hasKept = await Promise.all(controllers.map((controller) => controller.hasKeptLeadership()));
+      yield {
+        fault: `${victim.name}, ${victim === leader ? "the leader" : "a follower"}, ${description}`,
+        deposed: controllers.filter((_, position) => !hasKept[position]).map(({ name }) => name),
+        failedWrites: churn.unanswered - failedBefore,
+        acknowledgedWrites,
+      };
+    }
+  }
+  await lead();
+}
+
+function faultsOf(machines: FaultMachines, victim: ClusterMember, members: readonly ClusterMember[]) {
+  const peers = members.filter((member) => member !== victim).map(({ name }) => name);
+  return [
+    ["is cut off", () => machines.network.cut(victim.name, peers)],
+    ["has a stalled disk", () => machines.disk(victim).freeze()],
+  ] as const;
+}
