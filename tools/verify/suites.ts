@@ -26,6 +26,7 @@ export const SUITES = {
   "login-time": "test/integration/login-time.ts",
   membership: "test/integration/membership.ts",
   "memory-limit": "test/integration/memory-limit.ts",
+  "mixed-clusters": "test/integration/mixed-clusters.ts",
   mixin: "test/integration/mixin.ts",
   "operator-idle": "test/integration/operator-idle.ts",
   permits: "test/integration/permits.ts",

@@ -101,6 +101,7 @@ const verify: readonly Step[] = [
   },
   { name: "standstills", command: withRandomSeed(suite("standstills")) },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
+  { name: "mixed-clusters", command: suite("mixed-clusters") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
   { name: "event-loop", command: suite("event-loop") },
   { name: "heartbeats", command: suite("heartbeats") },

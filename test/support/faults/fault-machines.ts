@@ -43,7 +43,7 @@ export class FaultMachines implements AsyncDisposable {
   }
 
   /** Configures a cluster with one member on each machine. The members' logs stay outside the disks. */
-  async createCluster(options: Pick<ClusterOptions, "binary" | "flags" | "tls">): Promise<Cluster> {
+  async createCluster(options: Pick<ClusterOptions, "binary" | "firstBinaries" | "flags" | "tls">): Promise<Cluster> {
     const cluster = await Cluster.create({
       ...options,
       size: NAMES.length,

@@ -32,6 +32,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 
 export interface ClusterOptions {
   readonly binary: ServerBinary;
+  /** The binaries of the first members, if they differ from `binary`. */
+  readonly firstBinaries?: readonly ServerBinary[];
   readonly size: number;
   /** Extra flags for every member. They come after the flags that the cluster sets. */
   readonly flags?: readonly string[];
@@ -219,8 +221,8 @@ export class Cluster {
     const allAddresses = [];
     for (let i = 0; i < options.size; i++) allAddresses.push(await cluster.#allocateAddresses());
     const initialCluster = allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-    for (const addresses of allAddresses)
-      cluster.#members.push(cluster.#createMember(addresses, initialCluster, "new"));
+    for (const [index, addresses] of allAddresses.entries())
+      cluster.#members.push(cluster.#createMember(addresses, initialCluster, "new", options.firstBinaries?.[index]));
     return cluster;
   }
 
