@@ -4,6 +4,9 @@ import net, { type BoundSocket } from "node:net";
 export type ListenTarget =
   { readonly host: string; readonly port: number; readonly reusePort?: boolean } | { readonly path: string };
 
+/** The host that stands for all addresses. As in Go, it includes those of IPv6. */
+export const ALL_ADDRESSES = "0.0.0.0";
+
 /**
  * Converts a listen URL to a target. `localhost` means the IPv4 loopback address, which Go prefers. An empty host means
  * all addresses.
@@ -12,7 +15,7 @@ export function listenTarget(
   url: { readonly host: string; readonly port: number; readonly reusePort?: true } | { readonly path: string },
 ): ListenTarget {
   if ("path" in url) return { path: url.path };
-  const host = url.host === "localhost" ? "127.0.0.1" : url.host === "" ? "::" : url.host;
+  const host = url.host === "localhost" ? "127.0.0.1" : url.host === "" ? ALL_ADDRESSES : url.host;
   return { host, port: url.port, reusePort: url.reusePort ?? false };
 }
 

@@ -7,7 +7,8 @@ import { WorkQueue } from "../scheduling/work-queue.ts";
 import { eventLoop } from "../timers/event-loop.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { peekFirstBytes, TLS_CLOSED_MESSAGE } from "./first-bytes.ts";
-import { bindIfIpv4, type ListenTarget } from "./listen-target.ts";
+import { listenIpv6Companion } from "./ipv6-companion.ts";
+import { ALL_ADDRESSES, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES } from "../memory/limits.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 import { underlyingSocket } from "./underlying-socket.ts";
@@ -65,6 +66,7 @@ export interface ListenerOptions {
 /** Serves gRPC and plain HTTP on one port, as etcd does. The HTTP/2 preface distinguishes them. */
 export class SharedListener {
   readonly #server: NetServer;
+  #ipv6Server: NetServer | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #handshakeQueue = new WorkQueue(eventLoop, HANDSHAKES);
   /**
@@ -84,8 +86,11 @@ export class SharedListener {
     });
   }
 
-  /** Resolves once the port accepts connections. Rejects with the system's error if it cannot be bound. */
-  async listen(target: ListenTarget): Promise<void> {
+  /**
+   * Resolves once the port accepts connections. Rejects with the system's error if it cannot be bound. `isIpv4Only`
+   * leaves the port's IPv6 addresses to another listener.
+   */
+  async listen(target: ListenTarget, { isIpv4Only = false }: { readonly isIpv4Only?: boolean } = {}): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
       this.#server.listen(bindIfIpv4(target), BACKLOG, () => {
@@ -93,6 +98,8 @@ export class SharedListener {
         resolve();
       });
     });
+    if (isIpv4Only || !("host" in target) || target.host !== ALL_ADDRESSES) return;
+    this.#ipv6Server = await listenIpv6Companion(this.#server, { ...target, port: this.port(), backlog: BACKLOG });
   }
 
   /** Returns the bound port, which is useful if port 0 was requested. */
@@ -105,6 +112,7 @@ export class SharedListener {
   stopAccepting(): void {
     this.#isStopped = true;
     this.#server.close();
+    this.#ipv6Server?.close();
   }
 
   /** Closes all connections immediately. */

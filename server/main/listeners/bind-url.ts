@@ -1,8 +1,13 @@
 import { statSync, unlinkSync } from "node:fs";
 import { connect } from "node:net";
+import type { Config } from "../../config/config.ts";
 import type { ServerUrl } from "../../config/values/server-url.ts";
 import { listenTarget } from "../../grpc/listen-target.ts";
 import type { SharedListener } from "../../grpc/shared-listener.ts";
+
+/** The listen URLs of a member. */
+export type ListenUrls = Pick<Config, "listenPeerUrls"> &
+  Partial<Pick<Config, "listenClientUrls" | "listenClientHttpUrls" | "listenMetricsUrls">>;
 
 /** Groups URLs by address. One listener serves each group, and detects TLS from the first byte of a connection. */
 export function groupByAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerUrl[]> {
@@ -12,9 +17,16 @@ export function groupByAddress(urls: readonly ServerUrl[]): Iterable<readonly Se
 }
 
 /** Binds a listener to a listen URL. As in etcd, a stale Unix socket that a killed process left behind is replaced. */
-export async function bindUrl(listener: SharedListener, url: Parameters<typeof listenTarget>[0]): Promise<void> {
+export async function bindUrl(listener: SharedListener, url: ServerUrl, all: ListenUrls): Promise<void> {
   if ("path" in url && isSocket(url.path) && !(await hasListener(url.path))) unlinkSync(url.path);
-  await listener.listen(listenTarget(url));
+  await listener.listen(listenTarget(url), { isIpv4Only: "port" in url && hasIpv6Url(all, url.port) });
+}
+
+/** Checks whether a URL names the port on an IPv6 address. It could not be bound after all IPv6 addresses. */
+function hasIpv6Url(all: ListenUrls, port: number): boolean {
+  return [all.listenPeerUrls, all.listenClientUrls, all.listenClientHttpUrls, all.listenMetricsUrls]
+    .flatMap((urls) => urls ?? [])
+    .some((url) => "port" in url && url.port === port && url.host.includes(":"));
 }
 
 function isSocket(path: string): boolean {

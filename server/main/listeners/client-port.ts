@@ -239,7 +239,7 @@ export class ClientPort {
       acceptsPlaintext: security === "both",
     });
     try {
-      await bindUrl(listener, url);
+      await bindUrl(listener, url, this.#config);
     } catch (error) {
       throw new ExplainedError(`cannot listen on ${url.text} for clients: ${(error as Error).message}`, {
         cause: error,

@@ -2,7 +2,6 @@ import { createServer, type RequestListener } from "node:http";
 import type { Socket } from "node:net";
 import { must } from "../../base/assert.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
-import type { Config } from "../../config/config.ts";
 import { computeMaxConnections } from "../../config/features/max-connections.ts";
 import { isTlsUrl } from "../../config/values/server-url.ts";
 import { ConnectionLimiter } from "../../grpc/connection-limiter.ts";
@@ -19,7 +18,7 @@ import type { Logger } from "../../ports/logger.ts";
 import { sendError } from "../../transport/http-exchange.ts";
 import { senderUrls } from "../../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../../transport/peer-http.ts";
-import { bindUrl, groupByAddress } from "./bind-url.ts";
+import { bindUrl, groupByAddress, type ListenUrls } from "./bind-url.ts";
 
 /** The path that bootstrapping members request from each other to find out whether the cluster already exists. */
 const MEMBERS_PATH = "/members";
@@ -32,7 +31,7 @@ const MAX_WAITING_PEER_URLS = 32;
  * otherwise wait for each other's response.
  */
 export class PeerPort {
-  readonly #config: Pick<Config, "listenPeerUrls">;
+  readonly #config: ListenUrls;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
   readonly #connectionLimiter: ConnectionLimiter;
@@ -43,7 +42,7 @@ export class PeerPort {
   readonly #server = createServer(PEER_SERVER_OPTIONS);
   readonly #earlyRequests: Parameters<RequestListener>[] = [];
 
-  constructor(config: Pick<Config, "listenPeerUrls">, logger: Logger, guard: ClientGuard) {
+  constructor(config: ListenUrls, logger: Logger, guard: ClientGuard) {
     this.#config = config;
     this.#logger = logger;
     this.#guard = guard;
@@ -77,7 +76,7 @@ export class PeerPort {
         { acceptsPlaintext: !urls.every(isTlsUrl) },
       );
       try {
-        await bindUrl(listener, url);
+        await bindUrl(listener, url, this.#config);
       } catch (error) {
         throw new ExplainedError(`cannot listen on ${url.text} for peers: ${(error as Error).message}`, {
           cause: error,

@@ -53,7 +53,8 @@ export class TcpGateway {
   async listen(target: { readonly host: string; readonly port: number }): Promise<number> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen(target, () => {
+      // As in Go, 0.0.0.0 includes IPv6. Without a host, Node listens on both families if the machine has them.
+      this.#server.listen(target.host === "0.0.0.0" ? { port: target.port } : target, () => {
         this.#server.off("error", reject);
         resolve();
       });
