@@ -8,6 +8,7 @@ import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etc
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";
 import { CommandError } from "../command-error.ts";
+import { returnFiles } from "./return-files.ts";
 
 /** The data directory and open store of a stopped member. */
 export interface StoppedMember {
@@ -48,11 +49,14 @@ export async function withStoppedMember<T>(
       );
     const store = await openDiskStore(path, { writesValueFiles });
     try {
+      // This also covers a command that is interrupted.
+      await returnFiles(folder);
       return await work({ folder, store });
     } finally {
       await store.close();
     }
   } finally {
+    await returnFiles(folder);
     await lock.release();
   }
 }
