@@ -72,8 +72,11 @@ export function addImport(program: Command, open: OpenSession): void {
 function parseEndpoints(text: string, previous: readonly string[] = []): readonly string[] {
   const endpoints = text
     .split(",")
-    .map((endpoint) => (endpoint.includes("://") ? endpoint.trim() : `http://${endpoint.trim()}`));
-  if (endpoints.every((endpoint) => new RegExp(ENDPOINT_PATTERN).test(endpoint))) return [...previous, ...endpoints];
+    .map((endpoint) => endpoint.trim())
+    .filter((endpoint) => endpoint !== "")
+    .map((endpoint) => (endpoint.includes("://") ? endpoint : `http://${endpoint}`));
+  if (endpoints.length > 0 && endpoints.every((endpoint) => new RegExp(ENDPOINT_PATTERN).test(endpoint)))
+    return [...previous, ...endpoints];
   throw new InvalidArgumentError("Use URLs with a port, such as http://etcd.shop.svc:2379.");
 }
 

@@ -27,7 +27,11 @@ export async function clientOptions(flags: ConnectionFlags): Promise<CommandOpti
 }
 
 function parseEndpoints(list: string): readonly string[] {
-  const endpoints = list.split(",").map((endpoint) => endpoint.trim());
+  const endpoints = list
+    .split(",")
+    .map((endpoint) => endpoint.trim())
+    .filter((endpoint) => endpoint !== "");
+  if (endpoints.length === 0) throw invalidFlagError("--endpoints names no endpoint");
   const invalidEndpoint = endpoints.find((endpoint) => !/^(unixs?:.+|(https?:\/\/)?[^\s/]+:\d+\/?)$/.test(endpoint));
   if (invalidEndpoint !== undefined)
     throw invalidFlagError(`--endpoints: "${invalidEndpoint}" is not HOST:PORT, http://HOST:PORT or https://HOST:PORT`);

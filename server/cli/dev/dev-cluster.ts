@@ -10,6 +10,7 @@ import { CommandError } from "../command-error.ts";
 import { commandForUser } from "../own-command.ts";
 import { DevMember, type MemberAddress } from "./dev-member.ts";
 import { DEV_FOLDER_PREFIX } from "./exit-with-parent.ts";
+import { inheritedVariables } from "./inherited-variables.ts";
 
 /** The difference between the client ports of consecutive members. */
 const PORT_STEP = 10;
@@ -39,8 +40,10 @@ export async function runDevCluster({ memberCount, firstPort, isSmokeTest }: Dev
     for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => resolve());
     process.on("SIGHUP", () => isUnderNohup() || resolve());
   });
+  const { inherited, ignored } = inheritedVariables(process.env);
+  if (ignored.length > 0) process.stderr.write(`Warning: kvorum dev ignores ${ignored.join(", ")}\n`);
   const folder = mkdtempSync(join(tmpdir(), DEV_FOLDER_PREFIX));
-  const members = addresses.map((address) => new DevMember(address, addresses, folder));
+  const members = addresses.map((address) => new DevMember(address, addresses, folder, inherited));
   const stopping = new AbortController();
   const cleanUp = (): void => {
     for (const member of members) member.kill();

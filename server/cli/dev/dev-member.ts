@@ -2,7 +2,6 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { flagVariableName } from "../../config/sources/environment.ts";
 import { pause } from "../../timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
@@ -27,7 +26,12 @@ export class DevMember {
   readonly exited: Promise<unknown>;
   readonly #child: ChildProcess;
 
-  constructor(address: MemberAddress, allAddresses: readonly MemberAddress[], folder: string) {
+  constructor(
+    address: MemberAddress,
+    allAddresses: readonly MemberAddress[],
+    folder: string,
+    inherited: NodeJS.ProcessEnv,
+  ) {
     const flags = {
       name: address.name,
       "data-dir": join(folder, address.name),
@@ -37,10 +41,7 @@ export class DevMember {
       "initial-advertise-peer-urls": address.peerUrl,
       "initial-cluster": allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
     };
-    const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
-    // Do not inherit these variables, because their values are meant for another member. With an inherited
-    // configuration file or WAL directory, this member would use the other member's data.
-    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[flagVariableName(flag)];
+    const env = { ...inherited, [DEV_FOLDER_VARIABLE]: folder };
     this.address = address;
     this.logPath = join(folder, `${address.name}.log`);
     const logDescriptor = openSync(this.logPath, "a");

@@ -47,6 +47,8 @@ test("put, get and del print what etcdctl prints", async () => {
   expect(kvorum(["put", "--", "ü", "--dash"], { env })).toBe("OK\n");
   expect(kvorum(["get", "a/1"], { env })).toBe("a/1\none\n");
   expect(kvorum(["get", "a/"], { env })).toBe("");
+  expect(kvorum(["get", "a/1"], { env: { ETCDCTL_ENDPOINTS: `${url}, ,` } })).toBe("a/1\none\n");
+  expect(kvorum(["get", "a/1", "--endpoints=,"])).toMatch(/^exit 128: .*--endpoints names no endpoint/);
   expect(kvorum(["get", "--prefix", ""], { env })).toBe("a/1\none\na/2\nfrom\nstdin\nü\n--dash\n");
   expect(kvorum(["put", "a/1"], { env })).toMatch(/^exit 128: .*needs a value/);
   expect(kvorum(["del", "a/", "--prefix"], { env })).toBe("2\n");
@@ -138,6 +140,17 @@ test.each([
     timeout: 20_000,
   });
   expect(stderr).toMatch(/^Error: .* is not valid UTF-8: .*\n$/);
+});
+
+test("kvorum dev ignores the variables that conflict with its layout, and names them", async () => {
+  const variables = {
+    ETCD_DISCOVERY_SRV: "cluster.invalid",
+    ETCD_INITIAL_CLUSTER_STATE: "existing",
+    ETCD_LISTEN_METRICS_URLS: `http://127.0.0.1:${String((await freePorts(1))[0])}`,
+    ETCD_PEER_CERT_FILE: "/missing.crt",
+  };
+  const { output } = await startDev([KVORUM], { ...process.env, ...variables, ETCD_LOG_LEVEL: "debug" });
+  expect(output).toContain(`Warning: kvorum dev ignores ${Object.keys(variables).join(", ")}\n`);
 });
 
 test("kvorum dev survives SIGHUP under nohup, and its members exit when it is killed", async () => {

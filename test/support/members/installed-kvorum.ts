@@ -59,6 +59,7 @@ export async function startDev(command: readonly string[], env = userEnvironment
     child,
     exited,
     port,
+    output,
     folder: /data in (.+)/.exec(output)![1]!,
     lines: output.match(/^ {2}\S.*$/gm)!.join("\n"),
   };

@@ -709,6 +709,7 @@ describe("import", () => {
   test.each([
     ["--source-server-name 0.0.0.0", { tlsServerName: "0.0.0.0" }],
     ["--source-skip-verify", { insecureSkipTLSVerify: true }],
+    ["--endpoints https://b:1,", { endpoints: ["https://a:1", "https://b:1"] }],
     ["--endpoints https://b:1", { endpoints: ["https://a:1", "https://b:1"] }],
   ])("%s is passed on to the backup", async (flags, fields) => {
     const { items } = parse((await dryRunImport(flags)).stdout);
