@@ -6,6 +6,12 @@ import { UnfitSecretError } from "./tls/unfit-secret-error.ts";
 
 /** The length to which the API server's message is truncated, so that it fits into a condition. */
 const MAX_MESSAGE_LENGTH = 600;
+/**
+ * The admission plugin OwnerReferencesPermissionEnforcement learns of a new CRD only every 30 seconds. Until then it
+ * forbids objects with an owner of that kind, and only this text tells that from a missing permission (Kubernetes
+ * plugin/pkg/admission/gc/gc_admission.go).
+ */
+const UNKNOWN_OWNER_KIND = "cannot find RESTMapping";
 
 /** The reason and message of a refusal. */
 export type RefusalDetails = Pick<Refusal, "reason" | "message">;
@@ -28,6 +34,7 @@ export function stepRefusal(error: unknown, step: Step): RefusalDetails | undefi
 
 /** Checks whether a write was rejected. A webhook that does not respond shows up as a server error or a timeout. */
 export function isRefusal(error: unknown): error is KubeError {
+  if (isFault(error, "Forbidden") && error.message.includes(UNKNOWN_OWNER_KIND)) return false;
   return (
     isFault(error, "Forbidden", "Invalid", "Timeout") || (error instanceof KubeError && (error.status ?? 0) >= 500)
   );

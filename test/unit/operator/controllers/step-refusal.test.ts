@@ -20,6 +20,15 @@ test.each<[name: string, error: Error, isRefusal: boolean]>([
     true,
   ],
   ["an unreachable API server is not a refusal", kubeError({ kind: "Unavailable", isSent: false }), false],
+  [
+    "an owner of a kind that the API server's admission does not know yet is not a refusal",
+    new KubeError(
+      { kind: "Forbidden" },
+      "cannot set blockOwnerDeletion in this case because cannot find RESTMapping for APIVersion kvorum.io/v1alpha1",
+      { status: 403 },
+    ),
+    false,
+  ],
   ["a conflict is not a refusal", kubeError({ kind: "Conflict" }, 409), false],
   ["an error from the members is not a refusal", new StepError("no"), false],
 ])("%s: %#", (_name, error, isRefusal) => {
