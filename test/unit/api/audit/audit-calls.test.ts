@@ -94,7 +94,7 @@ test.each([
 test("every method has an operation, except those that change nothing and return no keys", () => {
   const others = METHODS.map(({ name }) => name).filter((name) => !(name in AUDITED_METHODS));
   expect(others.join(" ")).toBe(
-    "Watch LeaseKeepAlive LeaseTimeToLive LeaseLeases MemberList Status Hash HashKV AuthStatus UserGet UserList " +
+    "Watch LeaseKeepAlive LeaseLeases MemberList Status Hash HashKV AuthStatus UserGet UserList " +
       "RoleGet RoleList Observe",
   );
 });
