@@ -3,6 +3,16 @@ import { SETTINGS } from "./kernel-settings.ts";
 import { missingPackages } from "./packages.ts";
 import { addresses, linkName, stateFolder } from "./layout.ts";
 
+/** The folders that containerd, the kubelet, buildah and kubectl create. Other installations share them, so they stay. */
+export const KEPT_FOLDERS = [
+  "/etc/cni",
+  "/opt/containerd",
+  "/usr/libexec/kubernetes",
+  "/var/lib/containers",
+  "/var/lib/kubelet",
+  "~/.kube/cache",
+] as const;
+
 /** Describes, for the user, what a throwaway cluster changes on this machine. */
 export function hostChanges(): string {
   const packages = missingPackages();
@@ -13,6 +23,8 @@ export function hostChanges(): string {
     `  the kubelet's kernel settings: ${SETTINGS.map((name) => name.replaceAll("/", ".")).join(", ")}`,
     "These stay:",
     `  programs and images in ${cacheFolder()}`,
+    `  the folders ${KEPT_FOLDERS.join(", ")}`,
+    "  Go's module cache and build cache, if a program has to be built",
     ...(packages.length === 0 ? [] : [`  the Debian packages ${packages.join(", ")}`]),
   ].join("\n");
 }

@@ -18,7 +18,7 @@ const MODULES: readonly GoModule[] = [
     releaseLayout: etcdRelease(ETCD),
     builds: [
       { name: "etcd", path: "go.etcd.io/etcd/server/v3", seconds: 40 },
-      { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
+      { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 60 },
       { name: "etcdutl", path: "go.etcd.io/etcd/etcdutl/v3", seconds: 6 },
     ],
   },

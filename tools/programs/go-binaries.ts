@@ -65,7 +65,9 @@ export function goBinaries(modules: readonly GoModule[]): string {
   requireGo();
   const seconds = toBuild.flatMap(({ missing }) => missing).reduce((sum, program) => sum + program.seconds, 0);
   const names = toBuild.flatMap(({ missing }) => missing.map(({ name }) => name)).join(", ");
-  console.log(`building ${names} (once, kept in ${binFolder()}; about ${formatDuration(seconds)} on two cores)`);
+  console.log(
+    `building ${names} (once, kept in ${binFolder()}; about ${formatDuration(seconds)} on two cores, plus downloads)`,
+  );
   const startMs = performance.now();
   for (const { module, missing } of toBuild) build(module, missing);
   if (toBuild.length > 1) console.log(`all built in ${formatElapsed(startMs)}`);
@@ -183,12 +185,12 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   if (module.staging !== undefined) go("mod", "edit", ...stagingReplacements(module.staging, go));
   for (const file of module.sources ?? []) copyFileSync(file, join(source, basename(file)));
   if (module.require.length > 0) {
-    console.log(`  ${module.name}: reading its modules …`);
+    console.log(`  ${module.name}: downloading its Go modules, which can take several minutes …`);
     go("get", ...module.require);
   }
   for (const { name, path, seconds } of missing) {
     const startMs = performance.now();
-    console.log(`  ${name}: building (up to ${formatDuration(seconds)}) …`);
+    console.log(`  ${name}: building (about ${formatDuration(seconds)}) …`);
     const tags = module.tags === undefined ? [] : ["-tags", module.tags];
     installProgram(module, name, (tempPath) => {
       go("build", "-trimpath", "-ldflags", module.ldflags ?? "-s -w", ...tags, "-o", tempPath, path);
@@ -221,7 +223,8 @@ function runGo(cwd: string, args: readonly string[], architecture?: Architecture
     cwd,
     encoding: "utf8",
     maxBuffer: 16 << 20,
-    stdio: ["ignore", "pipe", "pipe"],
+    // Go reports each download and each error there, which is the only progress that this synchronous call can show.
+    stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, GOFLAGS: "-mod=mod", CGO_ENABLED: "0", ...(architecture && { GOARCH: architecture }) },
   });
 }
