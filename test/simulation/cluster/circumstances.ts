@@ -9,6 +9,8 @@ export interface Circumstances {
   readonly maxFaultIntervalMs: number;
   /** The percentage of faults that are process pauses. */
   readonly pausePercent: number;
+  /** The percentage of the other faults that are slow or stalled disks. */
+  readonly diskFaultPercent: number;
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
   readonly snapshotCount: number;
@@ -25,6 +27,7 @@ export function randomCircumstances(random: Random): Circumstances {
     members: pick([1, 3, 3, 3, 5]),
     maxFaultIntervalMs: pick([1000, 2000, 6000, 20_000]),
     pausePercent: pick([5, 5, 70]),
+    diskFaultPercent: pick([10, 10, 60]),
     strictReconfigCheck: pick([true, false, false]),
     preVote: pick([true, true, true, false]),
     snapshotCount: pick([10, 25, 100]),

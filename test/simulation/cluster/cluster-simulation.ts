@@ -101,7 +101,7 @@ export class ClusterSimulation {
 
   /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
-    const { members, maxFaultIntervalMs, pausePercent } = this.#circumstances;
+    const { members, maxFaultIntervalMs, pausePercent, diskFaultPercent } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
     const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
@@ -112,6 +112,7 @@ export class ClusterSimulation {
       members: () => this.#members,
       maxFaultIntervalMs,
       pausePercent,
+      diskFaultPercent,
     });
     const driver = new MembershipDriver({
       time: this.#time,

@@ -1,11 +1,14 @@
 import type { Random } from "../../../server/base/prng.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
+import type { DiskFault } from "./simulated-process.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const MAX_DOWNTIME_MS = 3000;
 const MAX_NETWORK_FAULT_MS = 6000;
 const MAX_CALLS_BEFORE_CRASH = 120;
+const MAX_DISK_FAULT_MS = 9000;
+const MAX_SLOW_WRITE_MS = 200;
 const MIN_PAUSE_MS = 500;
 const MAX_PAUSE_MS = 10_000;
 
@@ -17,6 +20,8 @@ export interface NemesisOptions {
   readonly maxFaultIntervalMs: number;
   /** The percentage of faults that are process pauses. */
   readonly pausePercent: number;
+  /** The percentage of the other faults that are slow or stalled disks. */
+  readonly diskFaultPercent: number;
 }
 
 /** Injects random faults into the members' environment, and repairs each one after a while. */
@@ -52,8 +57,9 @@ export class Nemesis {
   }
 
   #injectFault(): void {
-    const { random, pausePercent } = this.#options;
+    const { random, pausePercent, diskFaultPercent } = this.#options;
     if (random.below(100) < pausePercent) return this.#pauseProcess();
+    if (random.below(100) < diskFaultPercent) return this.#impairDisk();
     const roll = random.below(100);
     if (roll < 18)
       this.#withMember("crash", (member) => member.scheduleCrash(random.below(MAX_CALLS_BEFORE_CRASH), false));
@@ -130,6 +136,26 @@ export class Nemesis {
     const { random } = this.#options;
     const lengthMs = MIN_PAUSE_MS + random.below(MAX_PAUSE_MS - MIN_PAUSE_MS);
     this.#withMember("process pause", ({ process }) => process?.pause(lengthMs), random.below(2) === 0);
+  }
+
+  /** Slows or stalls a disk. Half of the faults target the leader, and one in three ends with a power cut. */
+  #impairDisk(): void {
+    const { random, time } = this.#options;
+    const lengthMs = random.below(MAX_DISK_FAULT_MS);
+    const [kind, fault] = [
+      ["slow disk", { lengthMs, maxDelayMs: 1 + random.below(MAX_SLOW_WRITE_MS) }],
+      ["stalled disk", { lengthMs }],
+      ["stalled store", { lengthMs, sparesWal: true }],
+      ["stalled WAL", { lengthMs, sparesStore: true }],
+    ][random.below(4)] as [string, DiskFault];
+    const inject = (member: SimulatedMember): void => {
+      member.process?.impairDisk(fault);
+      if (random.below(3) > 0) return;
+      time.after(random.below(lengthMs + 1), () => {
+        if (!this.#isStopped && member.isAlive) member.cutPower();
+      });
+    };
+    this.#withMember(kind, inject, random.below(2) === 0);
   }
 
   #transferLeadership(): void {

@@ -7,6 +7,19 @@ import type { VirtualTime } from "./virtual-time.ts";
 const SLOW_IO_ONE_IN = 6;
 const MAX_IO_DELAY_MS = 8;
 
+/** The I/O calls that a frozen file system still completes. */
+const READ_OPERATIONS = new Set(["read", "get", "scan", "size", "list", "exists"]);
+
+/** A fault of a process's disk. It affects the calls that write. */
+export interface DiskFault {
+  readonly lengthMs: number;
+  /** The longest delay of a call. Without it, every call waits until the fault ends. */
+  readonly maxDelayMs?: number;
+  /** Set if the WAL and the store are on different disks, of which one is healthy. */
+  readonly sparesWal?: boolean;
+  readonly sparesStore?: boolean;
+}
+
 /** How a process's clock differs from the simulation's. */
 export interface ClockSkew {
   /** The speed of the process's clock relative to the simulation's. */
@@ -29,6 +42,7 @@ export class SimulatedProcess implements Clock {
   readonly #death = Promise.withResolvers<never>();
   #isAlive = true;
   #pausedUntilMs = 0;
+  #diskFault: (DiskFault & { readonly endMs: number }) | undefined;
   /** The tasks that arrived while the process was paused, in order of arrival. */
   readonly #queuedTasks: (() => void)[] = [];
 
@@ -59,6 +73,11 @@ export class SimulatedProcess implements Clock {
   pause(lengthMs: number): void {
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#options.time.nowMs + lengthMs);
     this.#drainQueueAfter(lengthMs);
+  }
+
+  /** Makes the disk slow, or stalls it, while the process keeps running. */
+  impairDisk(fault: DiskFault): void {
+    this.#diskFault = { ...fault, endMs: this.#options.time.nowMs + fault.lengthMs };
   }
 
   /** Ends a pause early. */
@@ -112,9 +131,19 @@ export class SimulatedProcess implements Clock {
   async beforeIo(operation: string, path: string): Promise<void> {
     const { time, random, diesAt } = this.#options;
     if (this.#isAlive && random.below(SLOW_IO_ONE_IN) === 0) await time.sleep(random.below(MAX_IO_DELAY_MS));
+    const faultDelayMs = this.#faultDelayMs(operation, path);
+    if (faultDelayMs > 0) await time.sleep(faultDelayMs);
     if (this.#isAlive && diesAt(operation, path)) this.kill();
     await this.waitUntilRunning();
     if (!this.#isAlive) await new Promise<never>(() => undefined);
+  }
+
+  #faultDelayMs(operation: string, path: string): number {
+    const { time, random } = this.#options;
+    const fault = this.#diskFault;
+    if (!fault || fault.endMs <= time.nowMs || READ_OPERATIONS.has(operation)) return 0;
+    if (path.includes("/wal") ? fault.sparesWal : fault.sparesStore) return 0;
+    return fault.maxDelayMs === undefined ? fault.endMs - time.nowMs : random.below(fault.maxDelayMs);
   }
 
   monotonicMs(): number {

@@ -1,19 +1,11 @@
 import { expect, test } from "vitest";
-import { writeAs } from "../../../server/api/write.ts";
-import { must } from "../../../server/base/assert.ts";
-import { DomainError } from "../../../server/base/domain-error.ts";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import type { NodeConfig } from "../../../server/node/node-options.ts";
-import type { Node } from "../../../server/node/node.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
 import type { Command } from "../../../server/replica/command.ts";
-import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { flushLimits } from "../../../server/replica/store/flush-limits.ts";
 import { bytes } from "../../support/storage/test-machine.ts";
-import { randomCircumstances } from "./circumstances.ts";
-import { SimulatedMember } from "./simulated-member.ts";
-import { SimulatedNetwork } from "./simulated-network.ts";
-import { VirtualTime } from "./virtual-time.ts";
+import { SmallCluster } from "./small-cluster.ts";
 
 const LIMITS = {
   quota: { quotaBytes: 200_000 },
@@ -21,71 +13,9 @@ const LIMITS = {
 } satisfies Record<string, Partial<NodeConfig>>;
 
 /** A cluster whose members flush rarely, so that a crash makes them replay much of their log. */
-class SmallCluster {
-  readonly members: readonly SimulatedMember[];
-  readonly #time = new VirtualTime();
-  #failure: unknown;
-
+class FillingCluster extends SmallCluster {
   constructor(size: number, random: Random, config: Partial<NodeConfig>) {
-    const time = this.#time;
-    const world = {
-      time,
-      random,
-      network: new SimulatedNetwork(time, random),
-      planted: {},
-      circumstances: { ...randomCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
-      config: { flushLimits: flushLimits(10_000, 100_000), ...config },
-      onLog: () => undefined,
-      onStarted: () => undefined,
-      onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
-    };
-    const initialMembers = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
-    this.members = initialMembers.map(
-      ({ name, peerUrls }) =>
-        new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => initialMembers, clusterState: "new" }),
-    );
-  }
-
-  node(index = 0): Node {
-    return must(this.members[index]?.node);
-  }
-
-  advance(ms: number): Promise<void> {
-    return this.#time.run(this.#time.nowMs + ms, () => {
-      if (this.#failure !== undefined) throw this.#failure;
-    });
-  }
-
-  async advanceUntil(isDone: () => boolean): Promise<void> {
-    for (let ms = 0; !isDone(); ms += 2) {
-      expect(ms).toBeLessThan(60_000);
-      await this.advance(2);
-    }
-  }
-
-  async runToCompletion<T>(work: Promise<T>): Promise<T> {
-    let isSettled = false;
-    void Promise.allSettled([work]).then(() => (isSettled = true));
-    await this.advanceUntil(() => isSettled);
-    return work;
-  }
-
-  async start(): Promise<void> {
-    for (const member of this.members) member.start();
-    await this.advanceUntil(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
-  }
-
-  /**
-   * Makes a client write. Resolves with the error's fault code if the write fails, and with undefined if it succeeds.
-   */
-  async write(command: Command, index = 0): Promise<string | undefined> {
-    try {
-      await this.runToCompletion(writeAs(this.node(index), undefined, INTERNAL_CONTEXT, command));
-      return undefined;
-    } catch (error) {
-      if (error instanceof DomainError) return error.fault;
-      throw error;
-    }
+    super(size, random, { flushLimits: flushLimits(10_000, 100_000), ...config });
   }
 
   async compact(): Promise<void> {
@@ -130,7 +60,7 @@ test.each(CASES)(
   "a crash does not undo any acknowledged call near the $limit limit (seed $seed)",
   async ({ limit, seed }) => {
     const random = seededRandom(seed);
-    const cluster = new SmallCluster(1, random, LIMITS[limit]);
+    const cluster = new FillingCluster(1, random, LIMITS[limit]);
     await cluster.start();
     const observe = () => {
       const { sizes, mvcc, indexMemory } = cluster.node().machine;
@@ -165,7 +95,7 @@ test.each(CASES)(
   "a member that is catching up does not block writes at the $limit limit (seed $seed)",
   async ({ limit, seed }) => {
     const random = seededRandom(seed);
-    const cluster = new SmallCluster(3, random, { ...LIMITS[limit], compactionPauseMs: 200 });
+    const cluster = new FillingCluster(3, random, { ...LIMITS[limit], compactionPauseMs: 200 });
     await cluster.start();
     await cluster.runToCompletion(cluster.node(2).published);
     cluster.members[2]!.kill();
@@ -187,7 +117,7 @@ test.each(CASES)(
 
 test("a member that catches up does not raise an alarm that the cluster has already resolved", async () => {
   const random = seededRandom(1);
-  const cluster = new SmallCluster(3, random, LIMITS.memory);
+  const cluster = new FillingCluster(3, random, LIMITS.memory);
   await cluster.start();
   cluster.members[2]!.kill();
   await cluster.advance(4000);
@@ -205,7 +135,7 @@ test("a member that catches up does not raise an alarm that the cluster has alre
 
 test("a member that stays over its quota raises the alarm, although no client writes through it", async () => {
   const random = seededRandom(1);
-  const cluster = new SmallCluster(3, random, LIMITS.quota);
+  const cluster = new FillingCluster(3, random, LIMITS.quota);
   await cluster.start();
   for (let n = 0; n < 60; n++) await cluster.runToCompletion(cluster.node().propose(randomPut(random)));
   await cluster.advance(1000);
@@ -213,7 +143,7 @@ test("a member that stays over its quota raises the alarm, although no client wr
 });
 
 test("a compaction that is blocked by a snapshot does not delay the NOSPACE alarm", async () => {
-  const cluster = new SmallCluster(1, seededRandom(1), { quotaBytes: 20 << 20, maxRequestBytes: 2 << 20 });
+  const cluster = new FillingCluster(1, seededRandom(1), { quotaBytes: 20 << 20, maxRequestBytes: 2 << 20 });
   await cluster.start();
   const put: Command = { put: { key: bytes("large"), value: new Uint8Array(1 << 20) } };
   for (let n = 0; n < 18; n++) expect(await cluster.write(put)).toBeUndefined();

@@ -1,0 +1,84 @@
+import { expect } from "vitest";
+import { writeAs } from "../../../server/api/write.ts";
+import { must } from "../../../server/base/assert.ts";
+import { DomainError } from "../../../server/base/domain-error.ts";
+import type { Random } from "../../../server/base/prng.ts";
+import type { NodeConfig } from "../../../server/node/node-options.ts";
+import type { Node } from "../../../server/node/node.ts";
+import type { Command } from "../../../server/replica/command.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
+import { randomCircumstances } from "./circumstances.ts";
+import { SimulatedMember } from "./simulated-member.ts";
+import { SimulatedNetwork } from "./simulated-network.ts";
+import { VirtualTime } from "./virtual-time.ts";
+
+/** A simulated cluster without random faults, which a test drives step by step. */
+export class SmallCluster {
+  readonly members: readonly SimulatedMember[];
+  readonly time = new VirtualTime();
+  readonly network: SimulatedNetwork;
+  #failure: unknown;
+
+  constructor(size: number, random: Random, config: Partial<NodeConfig> = {}) {
+    const time = this.time;
+    this.network = new SimulatedNetwork(time, random);
+    const world = {
+      time,
+      random,
+      network: this.network,
+      planted: {},
+      circumstances: { ...randomCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
+      config,
+      onLog: () => undefined,
+      onStarted: () => undefined,
+      onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
+    };
+    const initialMembers = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
+    this.members = initialMembers.map(
+      ({ name, peerUrls }) =>
+        new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => initialMembers, clusterState: "new" }),
+    );
+  }
+
+  node(index = 0): Node {
+    return must(this.members[index]?.node);
+  }
+
+  advance(ms: number): Promise<void> {
+    return this.time.run(this.time.nowMs + ms, () => {
+      if (this.#failure !== undefined) throw this.#failure;
+    });
+  }
+
+  async advanceUntil(isDone: () => boolean): Promise<void> {
+    for (let ms = 0; !isDone(); ms += 2) {
+      expect(ms).toBeLessThan(60_000);
+      await this.advance(2);
+    }
+  }
+
+  async runToCompletion<T>(work: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([work]).then(() => (isSettled = true));
+    await this.advanceUntil(() => isSettled);
+    return work;
+  }
+
+  async start(): Promise<void> {
+    for (const member of this.members) member.start();
+    await this.advanceUntil(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
+  }
+
+  /**
+   * Makes a client write. Resolves with the error's fault code if the write fails, and with undefined if it succeeds.
+   */
+  async write(command: Command, index = 0): Promise<string | undefined> {
+    try {
+      await this.runToCompletion(writeAs(this.node(index), undefined, INTERNAL_CONTEXT, command));
+      return undefined;
+    } catch (error) {
+      if (error instanceof DomainError) return error.fault;
+      throw error;
+    }
+  }
+}
