@@ -4,6 +4,7 @@ import type { Fault } from "../base/domain-error.ts";
 export class ConsensusStats {
   pendingProposals: () => number = () => 0;
   failedProposals = 0;
+  repeatedProposals = 0;
   slowReads = 0;
   failedReads = 0;
   snapshotsInstalling = 0;

@@ -43,7 +43,8 @@ interface QueuedProposal {
  * leader drops a proposal, so without the queue the follower would wait for its whole timeout.
  *
  * A proposal stays queued during a leadership transfer, during another membership change, or while the log is full.
- * Raft then accepts it or forwards it to the new leader.
+ * Raft then accepts it or forwards it to the new leader. If the proposal is bound to a term that has ended, Raft ignores
+ * it, and the follower proposes it again.
  */
 export class ForwardedProposals {
   readonly #options: ForwardedProposalsOptions;

@@ -103,14 +103,11 @@ export class ReadBarrier {
     if (to < batch.length) this.#clock.nextIteration(() => this.#release(batch, to));
   }
 
-  /**
-   * Fails the batch in flight, because the former leader will not respond. Readers that arrived later get a new
-   * request.
-   */
+  /** Repeats the request in flight without waiting for its retry, because the former leader will not respond. */
   onLeaderChanged(): void {
     if (!this.#inFlight) return;
     this.#stats.failedReads++;
-    this.#failBatch("leader-changed");
+    this.#retryAfter(0);
   }
 
   fail(fault: Fault): void {
@@ -139,13 +136,18 @@ export class ReadBarrier {
     this.#requestIds.add(id);
     const context = new Uint8Array(8);
     new DataView(context.buffer).setBigUint64(0, id);
-    this.#retryTimer = this.#clock.after(RETRY_MS, () => {
+    this.#retryAfter(RETRY_MS);
+    this.#requestReadIndex(context);
+  }
+
+  #retryAfter(delayMs: number): void {
+    this.#retryTimer?.cancel();
+    this.#retryTimer = this.#clock.after(delayMs, () => {
       if (this.#clock.monotonicMs() - this.#startedMs >= this.#timeoutMs) {
         this.#stats.slowReads++;
         this.#failBatch("timeout");
       } else this.#sendRequest();
     });
-    this.#requestReadIndex(context);
   }
 
   #takeInFlightBatch(): readonly Reader[] {

@@ -143,8 +143,8 @@ export class ReadyLoop {
     const { proposals } = client;
     for (let batches = 0; batches < MAX_BATCHES_PER_ITERATION && proposals.hasQueued; batches++) {
       const batch = proposals.nextBatch();
-      const result = batch && (this.canPropose() ? raft.propose(batch.data) : "dropped");
-      if (result) batch.settle(result);
+      const result = batch && (this.canPropose() ? raft.propose(batch.data, { isBoundToTerm: true }) : "dropped");
+      if (result) batch.settle(result, raft.basicStatus().term);
       if (result !== "accepted") break;
     }
     // Proposals wait for a leader, for a connection to the leader, or for space in its log. No event signals these

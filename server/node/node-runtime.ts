@@ -114,6 +114,7 @@ export class NodeRuntime {
       log: this.#log,
       applyQueue: this.#applyQueue,
       onInstalled: () => {
+        this.#requests.proposals.onSnapshotInstalled();
         this.#leases.updateLessorRole();
       },
     });

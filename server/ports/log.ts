@@ -112,7 +112,8 @@ export interface OfferedSnapshot extends SnapshotBody, Snapshot {}
 export interface ProposalBatch {
   /** The entries' data, in order. */
   readonly data: readonly Uint8Array[];
-  readonly settle: (result: ProposalResult) => void;
+  /** If Raft has accepted the batch, each of its entries has the given term or does not exist in any log. */
+  readonly settle: (result: ProposalResult, term: Term) => void;
 }
 
 /** The queue of proposals that are waiting for the log to accept them. */

@@ -22,10 +22,15 @@ export function send(raft: RaftState, fields: MessageFields): void {
   raft.messages.push(message);
 }
 
-/** Forwards a request to the leader and keeps its original sender. Proposals and reads carry no term. */
+/**
+ * Forwards a request to the leader and keeps its original sender. A read carries no term. A proposal carries one only
+ * if it is bound to that term.
+ */
 export function forward(raft: RaftState, message: Message, to: NodeId): void {
   const from = message.from === NO_NODE ? raft.id : message.from;
-  const term = message.type === MessageType.TransferLeader ? raft.term : 0;
+  const hasTerm =
+    message.type === MessageType.TransferLeader || (message.type === MessageType.Prop && message.term !== 0);
+  const term = hasTerm ? raft.term : 0;
   raft.messages.push({ ...message, to, from, term });
 }
 

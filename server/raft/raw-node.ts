@@ -97,10 +97,14 @@ export class RawNode {
     this.#step({ type: MessageType.Hup, to: NO_NODE });
   }
 
-  /** Proposes several entries as one message; a follower forwards them to its leader. */
-  propose(data: readonly Uint8Array[]): ProposalResult {
+  /**
+   * Proposes several entries as one message; a follower forwards them to its leader. With `isBoundToTerm`, the entries
+   * get the current term or never enter any log, because only the leader of that term accepts the message.
+   */
+  propose(data: readonly Uint8Array[], { isBoundToTerm = false } = {}): ProposalResult {
     const entries = data.map((payload): Entry => ({ type: EntryType.Normal, term: 0, index: 0, data: payload }));
-    return this.#step({ type: MessageType.Prop, to: NO_NODE, from: this.#raft.id, entries });
+    const term = isBoundToTerm ? this.#raft.term : 0;
+    return this.#step({ type: MessageType.Prop, to: NO_NODE, from: this.#raft.id, term, entries });
   }
 
   /** Proposes a membership change. If it is not currently allowed, an empty entry is appended instead. */

@@ -5,7 +5,7 @@ import type { RevisionKey } from "../backend/revision.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Fifo } from "../base/fifo.ts";
-import type { Index } from "../base/ids.ts";
+import type { Index, Term } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ApplyBatch } from "../ports/log.ts";
@@ -79,6 +79,7 @@ export class ApplyQueue {
   /** The time slice for the work within one large entry. */
   readonly #entrySlice: TimeSlice;
   readonly #prefetcher: Prefetcher;
+  #appliedTerm: Term = 0;
   #isRunning = false;
   #isPaused = false;
   #idleWaiters: (() => void)[] = [];
@@ -134,6 +135,10 @@ export class ApplyQueue {
           const pending = this.#apply(entry);
           if (pending !== undefined) await pending;
           applied.advanceTo(entry.index);
+          if (entry.term > this.#appliedTerm) {
+            this.#appliedTerm = entry.term;
+            this.#options.proposals.onTermApplied(entry.term);
+          }
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
         if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush) await flusher.flush();

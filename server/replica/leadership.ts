@@ -27,6 +27,7 @@ export class Leadership {
     this.#pauseDetector = pauseDetector;
     const isConfirmedLeader = (): boolean => this.isConfirmedLeader;
     this.context = {
+      isLeaderWork: true,
       get isCancelled() {
         return !isConfirmedLeader();
       },

@@ -10,7 +10,7 @@ import type { AppliedIndex } from "./applied-index.ts";
 import type { Leadership } from "./leadership.ts";
 import { NodeStats } from "./node-stats.ts";
 import { pause } from "../ports/pause.ts";
-import type { RequestContext } from "./proposals.ts";
+import { LEADER_WORK_CONTEXT, type RequestContext } from "./proposals.ts";
 import type { Command } from "./command.ts";
 import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { Replica } from "../data-dir/replica.ts";
@@ -159,7 +159,11 @@ export class LeaseExpiry {
           this.#stats.leases.renewed++;
           // Clear the checkpoint, which would otherwise shorten the lease again after the next leader change.
           if (renewal.hadCheckpoint && hasCheckpoints) {
-            await propose({ leaseCheckpoint: { checkpoints: [{ ID: id, remainingTTL: 0n }] } });
+            await propose(
+              { leaseCheckpoint: { checkpoints: [{ ID: id, remainingTTL: 0n }] } },
+              undefined,
+              LEADER_WORK_CONTEXT,
+            );
           }
           return renewal.ttlSeconds;
         case "unknown":

@@ -2,6 +2,7 @@ import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
+import type { Term } from "../base/ids.ts";
 import { ConsensusStats } from "../consensus/consensus-stats.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
@@ -37,10 +38,14 @@ export interface RequestContext {
    * memory.
    */
   readonly isWriteApplied?: boolean;
+  /** Whether the request is a leader's own work. Its grounds lapse with the term, so it is never proposed again. */
+  readonly isLeaderWork?: boolean;
 }
 
 /** The context of the member's own work, which is never canceled. */
 export const INTERNAL_CONTEXT: RequestContext = { isCancelled: false };
+/** Like `INTERNAL_CONTEXT`, for a decision that this member has made as the leader. */
+export const LEADER_WORK_CONTEXT: RequestContext = { isCancelled: false, isLeaderWork: true };
 
 interface Waiter<Outcome> {
   readonly id: bigint;
@@ -51,7 +56,15 @@ interface Waiter<Outcome> {
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: Error) => void;
   readonly deadlineMs: number;
+  /**
+   * The only term that the proposal's entry can have. `QUEUED` while it has no entry, and `UNKNOWN_TERM` if a snapshot
+   * may hold its effect.
+   */
+  term: Term;
 }
+
+const QUEUED: Term = 0;
+const UNKNOWN_TERM: Term = Number.MAX_SAFE_INTEGER;
 
 export interface ProposalsOptions {
   readonly clock: Clock;
@@ -81,6 +94,8 @@ export interface ProposalsOptions {
  * This queue is the only place where a proposal waits before it is submitted to Raft, and a proposal is removed from
  * the queue at its deadline. A write that was reported as failed must not be submitted later, when it could overwrite
  * newer writes.
+ *
+ * A proposal returns to the queue only with proof that no log will ever commit it (see `onTermApplied`).
  */
 export class Proposals<Outcome> implements ProposalSource {
   readonly #options: ProposalsOptions;
@@ -118,7 +133,7 @@ export class Proposals<Outcome> implements ProposalSource {
     if (bytes.length > this.#options.maxRequestBytes) return Promise.reject(new DomainError("request-too-large"));
     return new Promise<Outcome>((resolve, reject) => {
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.timeoutMs;
-      const waiter = { id, operation, data: bytes, context, resolve, reject, deadlineMs };
+      const waiter = { id, operation, data: bytes, context, resolve, reject, deadlineMs, term: QUEUED };
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
@@ -148,11 +163,37 @@ export class Proposals<Outcome> implements ProposalSource {
     if (count < offered.length) offered.length = count;
     return {
       data: offered.map(({ data }) => data),
-      settle: (result) => {
-        if (result === "accepted") this.#queuedBytes -= bytes;
-        else this.#queue = [...offered, ...this.#queue];
+      settle: (result, term) => {
+        if (result === "accepted") {
+          this.#queuedBytes -= bytes;
+          for (const waiter of offered) waiter.term = term;
+        } else this.#queue = [...offered, ...this.#queue];
       },
     };
+  }
+
+  /**
+   * Queues the proposals of earlier terms again, with their IDs and deadlines. Call it when the first entry of a term
+   * is applied. Terms never decrease along a log, so every committed entry of an earlier term has been applied and has
+   * settled its proposal. Nothing else proves a loss: not a timeout, a new leader or a truncated log.
+   */
+  onTermApplied(term: Term): void {
+    const lost: Waiter<Outcome>[] = [];
+    for (const waiter of this.#waiters.values()) {
+      if (waiter.term === QUEUED || waiter.term >= term || waiter.context.isLeaderWork === true) continue;
+      waiter.term = QUEUED;
+      this.#queuedBytes += waiter.data.length;
+      lost.push(waiter);
+    }
+    if (lost.length === 0) return;
+    this.#stats.repeatedProposals += lost.length;
+    this.#queue = [...lost, ...this.#queue];
+    this.#options.onQueued();
+  }
+
+  /** Records that a snapshot has replaced the state. It may hold the effect of any proposal that has left the queue. */
+  onSnapshotInstalled(): void {
+    for (const waiter of this.#waiters.values()) if (waiter.term !== QUEUED) waiter.term = UNKNOWN_TERM;
   }
 
   /** Whether a request on this member is waiting for the outcome of the entry with this ID. */

@@ -31,6 +31,11 @@ function counters({ leadership, stats: { consensus, apply, log } }: Node): reado
       () => consensus.failedProposals,
     ],
     [
+      "kvorum_proposals_repeated_total",
+      "The total number of proposals that were lost with a leader and proposed again.",
+      () => consensus.repeatedProposals,
+    ],
+    [
       "etcd_server_slow_read_indexes_total",
       "The total number of ReadIndex requests that got no response in time.",
       () => consensus.slowReads,

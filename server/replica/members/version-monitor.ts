@@ -5,6 +5,7 @@ import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { formatStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
 import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
+import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
 import type { Leadership } from "../leadership.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
@@ -25,7 +26,7 @@ export interface VersionMonitorOptions {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly propose: (command: Command) => Promise<unknown>;
+  readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
 }
 
 /**
@@ -148,23 +149,26 @@ export class VersionMonitor {
   }
 
   async #decideClusterVersion(): Promise<void> {
-    const { replica, propose } = this.#options;
+    const { replica } = this.#options;
     const versions = await this.#fetchSortedVersions();
     const [lowest] = versions;
     const { clusterVersion: current, downgrade } = replica.machine.membership;
-    if (current === undefined) await propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
+    if (current === undefined) await this.#propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
     else if (downgrade.isEnabled) await this.#advanceDowngrade(downgrade.targetVersion, current, versions.at(-1));
     else if (lowest !== undefined && compareVersions(lowest, current) > 0) {
-      await propose({ clusterVersionSet: { ver: lowest } });
+      await this.#propose({ clusterVersionSet: { ver: lowest } });
     }
+  }
+
+  #propose(command: Command): Promise<unknown> {
+    return this.#options.propose(command, undefined, LEADER_WORK_CONTEXT);
   }
 
   /** Lowers the cluster version to the downgrade target. Ends the downgrade once every member runs that version. */
   async #advanceDowngrade(target: string, current: string, highest: string | undefined): Promise<void> {
-    const { propose } = this.#options;
     if (highest === undefined) return;
-    if (compareVersions(current, target) !== 0) await propose({ clusterVersionSet: { ver: target } });
-    else if (compareVersions(highest, target) === 0) await propose({ downgradeInfoSet: { enabled: false } });
+    if (compareVersions(current, target) !== 0) await this.#propose({ clusterVersionSet: { ver: target } });
+    else if (compareVersions(highest, target) === 0) await this.#propose({ downgradeInfoSet: { enabled: false } });
   }
 
   /**

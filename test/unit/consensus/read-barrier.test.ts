@@ -108,16 +108,15 @@ describe("ReadBarrier", () => {
     await rejected;
   });
 
-  test("fails the readers whose request went to the old leader, and sends a new request for later readers", async () => {
-    const first = barrier.wait();
+  test("asks a new leader again at once for the readers whose request went to the old one", async () => {
+    const reader = barrier.wait();
     await nextIteration();
-    const second = barrier.wait();
-    const rejected = expect(first).rejects.toThrow("leader-changed");
+    const lostRequest = lastRequest();
     barrier.onLeaderChanged();
-    await rejected;
-    await nextIteration();
+    await clock.advance(0);
+    expect(lastRequest()).not.toEqual(lostRequest);
     barrier.onReadState(lastRequest(), 5);
-    await second;
+    await reader;
   });
 
   test("ignores unexpected responses and unknown contexts", async () => {

@@ -93,6 +93,7 @@ describe("the apply queue", () => {
       replica: { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState },
       proposals: {
         hasWaiter: (id: bigint) => id === 7n,
+        onTermApplied: () => undefined,
         settle: (id: bigint, outcome: Outcome) => settled.push([id, outcome]),
       } as unknown as Proposals<Outcome>,
       reader: {
@@ -208,7 +209,7 @@ describe("the apply queue", () => {
       clock,
       applied,
       replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
-      proposals: { hasWaiter: () => false } as unknown as Proposals<Outcome>,
+      proposals: { hasWaiter: () => false, onTermApplied: () => {} } as unknown as Proposals<Outcome>,
       reader: {} as StoreReader,
       flusher: flusher as unknown as StoreFlusher,
       onConfOutcome: () => {},

@@ -49,9 +49,9 @@ describe("proposals", () => {
     proposals.propose((id) => encodeCommand({ put: { key: bytes("k"), value: bytes(value) } }, id, undefined), context);
 
   /** Offers the next batch to Raft, settles it with `result`, and returns its proposal IDs. */
-  const offerBatch = (result: "accepted" | "dropped" = "accepted"): readonly bigint[] => {
+  const offerBatch = (result: "accepted" | "dropped" = "accepted", term = 2): readonly bigint[] => {
     const batch = proposals.nextBatch();
-    batch?.settle(result);
+    batch?.settle(result, term);
     return proposalIds(batch?.data ?? []);
   };
 
@@ -68,6 +68,40 @@ describe("proposals", () => {
     expect(offerBatch("dropped")).toEqual([1n]);
     void put();
     expect(offerBatch()).toEqual([1n, 2n]);
+  });
+
+  test("a proposal is queued again, with its ID, once an entry of a later term is applied", () => {
+    void put();
+    offerBatch("accepted", 2);
+    void put();
+    offerBatch("accepted", 3);
+    proposals.onTermApplied(2);
+    expect(proposals.hasQueued).toBe(false);
+    proposals.onTermApplied(3);
+    proposals.onTermApplied(3);
+    expect(offerBatch("accepted", 3)).toEqual([1n]);
+  });
+
+  test.each<[string, RequestContext, () => void]>([
+    ["its entry was applied", { isCancelled: false }, () => proposals.settle(1n, OUTCOME)],
+    ["a snapshot may hold its effect", { isCancelled: false }, () => proposals.onSnapshotInstalled()],
+    ["it is a leader's own work", { isCancelled: false, isLeaderWork: true }, () => undefined],
+  ])("a proposal of an earlier term is not repeated if %s", (_, context, event) => {
+    void put("v", context);
+    offerBatch("accepted", 2);
+    event();
+    proposals.onTermApplied(3);
+    expect(offerBatch()).toEqual([]);
+  });
+
+  test("a lost proposal is not repeated once its caller has canceled it", async () => {
+    const context = { isCancelled: false };
+    const rejected = expect(put("v", context)).rejects.toThrow("canceled");
+    offerBatch("accepted", 2);
+    context.isCancelled = true;
+    proposals.onTermApplied(3);
+    expect(offerBatch()).toEqual([]);
+    await rejected;
   });
 
   test("a proposal is resolved once, by the outcome with its ID", async () => {
