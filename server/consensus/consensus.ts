@@ -24,6 +24,7 @@ import { ElectionHold } from "./safeguards/election-hold.ts";
 import { PauseDetector } from "./pause-detector.ts";
 import { CatchUpWindow } from "./catch-up-window.ts";
 import { QuorumCheck } from "./quorum-check.ts";
+import { FastElection } from "./fast-election.ts";
 import { FirstElection } from "./first-election.ts";
 import { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 import { KnownMembers } from "./known-members.ts";
@@ -78,6 +79,7 @@ export class Consensus implements Log {
   readonly #retention: LogRetention;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
+  readonly #fastElection: FastElection;
   readonly #ticker: Timer;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
@@ -94,7 +96,7 @@ export class Consensus implements Log {
       log: this.#log,
       raft: () => this.#raft,
       isConnected: this.#isConnected,
-      onStepped: () => this.#loop.schedule(),
+      onStepped: this.#onStepped,
     });
     this.#retention = retention;
     const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
@@ -145,6 +147,7 @@ export class Consensus implements Log {
       members: this.#members,
     });
     this.#firstElection = this.#makeFirstElection();
+    this.#fastElection = this.#makeFastElection();
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);
@@ -226,6 +229,7 @@ export class Consensus implements Log {
 
   async stop(): Promise<void> {
     this.#ticker.cancel();
+    this.#fastElection.stop();
     this.#pauseDetector.stop();
     this.#quorumCheck.stop();
     await this.#network.close();
@@ -268,6 +272,8 @@ export class Consensus implements Log {
     this.#loop.schedule();
   };
 
+  readonly #onStepped = (): void => this.#loop.schedule();
+
   readonly #isConnected = (id: NodeId): boolean => this.#network.activeSinceMs(id) !== undefined;
 
   get #mayCampaign(): boolean {
@@ -285,6 +291,12 @@ export class Consensus implements Log {
     );
   }
 
+  #makeFastElection(): FastElection {
+    const { hasFastElection, preVote } = this.#options;
+    const mayCampaign = (): boolean => hasFastElection && preVote && this.#mayCampaign;
+    return new FastElection({ ...this.#options, raft: this.#raft, mayCampaign, onStepped: this.#onStepped });
+  }
+
   #makePauseDetector(): PauseDetector {
     const { clock, tickMs } = this.#options;
     return new PauseDetector({
@@ -295,9 +307,7 @@ export class Consensus implements Log {
         this.#raft.resumeAfterPause();
         this.#network.afterPause();
       },
-      onLeaderConfirmed: () => {
-        this.#loop.schedule();
-      },
+      onLeaderConfirmed: this.#onStepped,
     });
   }
 
@@ -349,9 +359,8 @@ export class Consensus implements Log {
       electionTimeoutMs: this.#options.tickMs * this.#options.electionTicks,
       canPropose: (entries) => this.#canPropose(entries),
       onPeerConnected: this.#onPeerConnected,
-      onStepped: () => {
-        this.#loop.schedule();
-      },
+      fastElection: this.#fastElection,
+      onStepped: this.#onStepped,
     });
     const peers = members.length > 0 ? members : initialPeers;
     return this.#options.connect(
@@ -368,9 +377,7 @@ export class Consensus implements Log {
       log: this.#log,
       retention: this.#retention,
       network: this.#network,
-      onStepped: () => {
-        this.#loop.schedule();
-      },
+      onStepped: this.#onStepped,
     });
     return new ReadyLoop({
       selfId,

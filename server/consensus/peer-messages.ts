@@ -9,6 +9,7 @@ import type { RawNode, StepResult } from "../raft/raw-node.ts";
 import type { CatchUpWindow } from "./catch-up-window.ts";
 import type { ElectionHold } from "./safeguards/election-hold.ts";
 import type { PauseDetector } from "./pause-detector.ts";
+import type { FastElection } from "./fast-election.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { KnownMembers } from "./known-members.ts";
 import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
@@ -41,6 +42,7 @@ export interface PeerMessagesOptions {
   readonly electionHold: ElectionHold;
   readonly olderCopyGuard: OlderCopyGuard;
   readonly catchUp: CatchUpWindow;
+  readonly fastElection: FastElection;
   readonly incompatiblePeers: IncompatiblePeers;
   /** Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
@@ -108,6 +110,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onPeerDisconnected: (id) => {
       proposals.onPeerDisconnected(id);
     },
+    onPeerGone: (id) => options.fastElection.onPeerGone(id),
     hasLeader: () => raft.basicStatus().leader !== NO_NODE,
     isKnown: (id) => members.isKnown(id),
     isRemoved: (id) => members.isRemoved(id),

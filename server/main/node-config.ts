@@ -34,6 +34,7 @@ export function nodeConfig(config: Config): NodeConfig {
     compatibility: config.compatibility,
     hasFastKeepAlive: config.featureGates.FastLeaseKeepAlive,
     prefersRevocations: config.featureGates.PriorityRequest,
+    hasFastElection: config.featureGates.FastElection,
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),
     preVote: config.preVote,

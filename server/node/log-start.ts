@@ -13,6 +13,7 @@ export function logStart(config: NodeConfig, recovered: Recovered, requestTimeou
     tickMs,
     electionTicks,
     preVote,
+    hasFastElection: config.hasFastElection,
     peerDialWindowMs,
     members,
     removedIds,

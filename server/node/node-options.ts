@@ -40,6 +40,8 @@ export interface NodeConfig {
    * overloaded.
    */
   readonly prefersRevocations: boolean;
+  /** Whether the feature gate FastElection is enabled. */
+  readonly hasFastElection: boolean;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;

@@ -201,6 +201,8 @@ export interface LogStart {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
+  /** Whether the feature gate FastElection is enabled. */
+  readonly hasFastElection: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
   readonly peerDialWindowMs: number;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */

@@ -76,6 +76,11 @@ export interface PeerHandlers extends PeerRequestHandlers {
   onPeerConnected(id: NodeId): void;
   /** Called when a peer has disconnected, which may mean that it has abandoned its proposals. */
   onPeerDisconnected(id: NodeId): void;
+  /**
+   * Called when a peer's streams have closed, and its port has then refused a connection. Its process has exited, unless
+   * a firewall has refused the connection.
+   */
+  onPeerGone(id: NodeId): void;
   /** Checks whether this member currently has a leader. */
   hasLeader(): boolean;
   isKnown(id: NodeId): boolean;

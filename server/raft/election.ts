@@ -14,6 +14,20 @@ export type Campaign = "pre-election" | "election" | "transfer";
 
 /** Marks the vote requests of a leadership transfer. It is sent on the wire, so it must match etcd's value. */
 const TRANSFER_CONTEXT = new TextEncoder().encode("CampaignTransfer");
+/** Marks the vote requests of a member that has called `forgetGoneLeader`. etcd ignores this context. */
+const LEADER_GONE_CONTEXT = new TextEncoder().encode("CampaignLeaderGone");
+
+/**
+ * Forgets a leader whose process seems to be gone, so that a majority that has seen the same can elect another at once.
+ *
+ * That leader may be alive behind a firewall, and go on renewing leases. Until its own lease would have expired, this
+ * member therefore votes only for members that have forgotten it in the same way, because those allow for that.
+ */
+export function forgetGoneLeader(raft: RaftState): void {
+  if (raft.role !== "follower" || raft.leader === NO_NODE || raft.config.readOnly === "lease-based") return;
+  raft.goneLeader = raft.leader;
+  raft.leader = NO_NODE;
+}
 
 /** Starts a campaign, unless this member is the leader, is not promotable or has an unapplied membership change. */
 export function campaign(raft: RaftState, kind: Campaign): void {
@@ -24,17 +38,22 @@ export function campaign(raft: RaftState, kind: Campaign): void {
 /** Becomes a candidate or pre-candidate and requests the votes of all voters, including its own. */
 export function requestVotes(raft: RaftState, kind: Campaign): void {
   const isPreVote = kind === "pre-election";
+  const context = voteContext(raft, kind);
   if (isPreVote) becomePreCandidate(raft);
   else becomeCandidate(raft);
   // A pre-vote is for the next term.
   const term = isPreVote ? raft.term + 1 : raft.term;
   const type = isPreVote ? MessageType.PreVote : MessageType.Vote;
-  const context = kind === "transfer" ? TRANSFER_CONTEXT : undefined;
   const { index, term: logTerm } = raft.log.lastEntryId;
   for (const to of raft.tracker.voters) {
     if (to === raft.id) send(raft, { type: voteResponseType(type), to, term });
     else send(raft, { type, to, term, index, logTerm, context });
   }
+}
+
+function voteContext(raft: RaftState, kind: Campaign): Uint8Array | undefined {
+  if (kind === "transfer") return TRANSFER_CONTEXT;
+  return raft.goneLeader === NO_NODE ? undefined : LEADER_GONE_CONTEXT;
 }
 
 /** Checks whether this member can become leader: it must be a voter and have no snapshot waiting to be written. */
@@ -44,9 +63,13 @@ export function isPromotable(raft: RaftState): boolean {
 
 /** Checks whether to ignore a vote request because the leader was recently active (Raft thesis 6.4.1, 4.2.3). */
 export function isInLease(raft: RaftState, request: Message): boolean {
-  const isForced = request.context !== undefined && equalBytes(request.context, TRANSFER_CONTEXT);
-  if (isForced || !raft.config.checkQuorum || raft.leader === NO_NODE) return false;
-  return raft.electionElapsed < raft.config.electionTicks;
+  if (hasContext(request, TRANSFER_CONTEXT) || !raft.config.checkQuorum) return false;
+  if (raft.goneLeader !== NO_NODE) return !hasContext(request, LEADER_GONE_CONTEXT);
+  return raft.leader !== NO_NODE && raft.electionElapsed < raft.config.electionTicks;
+}
+
+function hasContext({ context }: Message, expected: Uint8Array): boolean {
+  return context !== undefined && equalBytes(context, expected);
 }
 
 /**
@@ -54,6 +77,7 @@ export function isInLease(raft: RaftState, request: Message): boolean {
  * the random part of the election timeout remains, to avoid split votes. etcd's raft waits for the whole timeout.
  */
 export function endLease(raft: RaftState): void {
+  raft.goneLeader = NO_NODE;
   raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTicks);
 }
 

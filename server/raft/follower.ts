@@ -51,6 +51,7 @@ function forwardToLeader(raft: RaftState, message: Message): void {
 function recordLeaderContact(raft: RaftState, { from }: Message): void {
   raft.electionElapsed = 0;
   raft.leader = from;
+  raft.goneLeader = NO_NODE;
 }
 
 function handleReadIndexResponse(raft: RaftState, { index, entries }: Message): void {

@@ -27,6 +27,8 @@ export interface RaftState {
   term: Term;
   vote: NodeId;
   leader: NodeId;
+  /** The leader whose process seems to be gone, until its lease would have expired. Otherwise NO_NODE. */
+  goneLeader: NodeId;
   /** The highest commit index that this term's leader has sent to this follower in an append. */
   leaderCommit: Index;
   isLearner: boolean;
@@ -70,6 +72,7 @@ export function newRaftState(config: RaftConfig): RaftState {
     term: 0,
     vote: NO_NODE,
     leader: NO_NODE,
+    goneLeader: NO_NODE,
     leaderCommit: 0,
     isLearner: false,
     electionElapsed: 0,

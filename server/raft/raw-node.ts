@@ -7,6 +7,7 @@ import { entryOfConfChange } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { restoreMembers } from "./conf-restore.ts";
 import { areConfStatesEquivalent } from "./configuration.ts";
+import { forgetGoneLeader } from "./election.ts";
 import { isSnapshotKnownToLeader } from "./follower-log.ts";
 import { isLocalMessage, isLocalTarget, isResponseMessage } from "./local-target.ts";
 import { makeMessage } from "./make-message.ts";
@@ -162,6 +163,16 @@ export class RawNode {
   /** Clears a follower's current leader, so that it can grant votes immediately. */
   forgetLeader(): void {
     this.#step({ type: MessageType.ForgetLeader, to: NO_NODE });
+  }
+
+  /** Clears a follower's current leader, because its process seems to be gone. See `election.ts`. */
+  forgetGoneLeader(): void {
+    forgetGoneLeader(this.#raft);
+  }
+
+  /** Whether `forgetGoneLeader` is in effect. It ends with a leader, a new term or an election timeout. */
+  get isLeaderGone(): boolean {
+    return this.#raft.goneLeader !== NO_NODE;
   }
 
   /** Sends a heartbeat to one member ahead of schedule. Does nothing unless this member is the leader. */

@@ -51,6 +51,7 @@ function reset(raft: RaftState, term: Term): void {
   if (raft.term !== term) {
     raft.term = term;
     raft.vote = NO_NODE;
+    raft.goneLeader = NO_NODE;
   }
   raft.leader = NO_NODE;
   raft.leaderCommit = 0;

@@ -65,7 +65,7 @@ function stepRole(raft: RaftState, message: Message): ProposalResult {
 function enterTerm(raft: RaftState, message: Message): boolean {
   const { type, from, term } = message;
   const isVoteRequest = type === MessageType.Vote || type === MessageType.PreVote;
-  if (isVoteRequest && from === raft.leader) endLease(raft);
+  if (isVoteRequest && (from === raft.leader || from === raft.goneLeader)) endLease(raft);
   if (isVoteRequest && isInLease(raft, message)) return false;
   // A pre-vote request and a granted pre-vote carry a future term, so the local term does not change. A rejected
   // pre-vote carries the sender's actual term, which is later.

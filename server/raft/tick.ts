@@ -32,6 +32,7 @@ export function resumeAfterPause(raft: RaftState): void {
 
 function tickElection(raft: RaftState): void {
   raft.electionElapsed++;
+  if (raft.electionElapsed >= raft.config.electionTicks) raft.goneLeader = NO_NODE;
   if (!isPromotable(raft) || !isElectionDue(raft)) return;
   raft.electionElapsed = 0;
   stepLocally(raft, MessageType.Hup);

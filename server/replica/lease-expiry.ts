@@ -98,13 +98,16 @@ export class LeaseExpiry {
   /**
    * Promotes or demotes the lessor to match this member's role. A new leader gives every lease its full TTL plus an
    * election timeout, because clients could not renew during the election.
+   *
+   * If it has peers, it adds a second one. After a transfer or a fast election, its predecessor may be alive but cut off,
+   * and then renews leases for up to two election timeouts.
    */
   updateLessorRole(): void {
     const { leadership, replica, clock, electionTimeoutMs } = this.#options;
-    const { lessor } = replica.machine;
+    const { lessor, membership } = replica.machine;
     if (leadership.isLeader && !lessor.isPrimary) {
       this.#promotedMs = clock.monotonicMs();
-      lessor.promote(this.#promotedMs, electionTimeoutMs);
+      lessor.promote(this.#promotedMs, (membership.members.length > 1 ? 2 : 1) * electionTimeoutMs);
       void this.#scheduleInheritedLeases();
     } else if (!leadership.isLeader && lessor.isPrimary) lessor.demote();
   }

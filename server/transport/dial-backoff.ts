@@ -15,6 +15,8 @@ export interface DialBackoffOptions {
   readonly onReachable: () => void;
   /** Called when an attempt has failed and the peer is unreachable. */
   readonly onFailed: () => void;
+  /** Called for the first refused attempt after the last stream has closed. */
+  readonly onGone: () => void;
 }
 
 /**
@@ -32,6 +34,7 @@ export class DialBackoff {
   /** The number of attempts in progress. */
   #pendingDials = 0;
   #openStreams = 0;
+  #hasHadStreamSinceRefusal = false;
   #lastDialMs = Number.NEGATIVE_INFINITY;
   #waitMs = 0;
   #shouldSkipWait = false;
@@ -76,11 +79,16 @@ export class DialBackoff {
     this.#isReachable = this.#openStreams > 0;
     this.#waitMs = Math.min(Math.max(2 * this.#waitMs, FIRST_WAIT_MS), isRefused ? MAX_REFUSED_WAIT_MS : MAX_WAIT_MS);
     if (!this.#isReachable) this.#options.onFailed();
+    if (!this.#isReachable && isRefused && this.#hasHadStreamSinceRefusal) {
+      this.#hasHadStreamSinceRefusal = false;
+      this.#options.onGone();
+    }
     this.#startDials();
   }
 
   onStreamOpened(): void {
     this.#openStreams++;
+    this.#hasHadStreamSinceRefusal = true;
   }
 
   /** Records a closed stream. After the last one, the peer is not known to be reachable. */

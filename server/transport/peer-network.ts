@@ -295,6 +295,9 @@ export class PeerNetwork implements Network {
       onDisconnected: () => {
         handlers.onPeerDisconnected(address.id);
       },
+      onGone: () => {
+        if (!this.#isClosed) handlers.onPeerGone(address.id);
+      },
       onSnapshotSent: (isDelivered) => {
         handlers.onSnapshotSent(address.id, isDelivered);
       },

@@ -39,6 +39,8 @@ export interface PeerOptions {
   readonly onDataMismatch: (mismatch: DataMismatch) => void;
   /** Called when the stream on which the peer sends proposals has closed. */
   readonly onDisconnected: () => void;
+  /** Called when the peer's streams have closed, and its port has then refused a connection. */
+  readonly onGone: () => void;
   readonly onSnapshotSent: (isDelivered: boolean) => void;
 }
 
@@ -80,6 +82,7 @@ export class Peer {
       onFailed: () => {
         this.#pipeline.drop();
       },
+      onGone: options.onGone,
     });
     this.#writers = { msgapp: this.#makeWriter("msgapp"), message: this.#makeWriter("message") };
     this.#withdrawal = new ProposalWithdrawal({

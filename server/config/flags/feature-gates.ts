@@ -24,6 +24,11 @@ export const FEATURE_GATES = {
     status: "ignored",
     help: "A separate thread for Raft. Kvorum runs Raft on its main thread. etcd does not have this gate.",
   },
+  FastElection: {
+    default: true,
+    stage: "beta",
+    help: "Members hold an election at once when the leader's process has exited. etcd does not have this gate.",
+  },
   FastLeaseKeepAlive: {
     default: true,
     stage: "beta",

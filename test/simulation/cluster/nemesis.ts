@@ -95,8 +95,12 @@ export class Nemesis {
   }
 
   #isolateMember(member: SimulatedMember): void {
-    for (const other of this.#options.members()) {
+    const { members, network, random } = this.#options;
+    const isRefusing = random.below(2) === 0;
+    if (isRefusing) this.#count("refusing firewall");
+    for (const other of members()) {
       if (other === member) continue;
+      if (isRefusing) network.refuse(other.peerUrl, member.peerUrl);
       this.#cutLinkTemporarily(member, other);
       this.#cutLinkTemporarily(other, member);
     }

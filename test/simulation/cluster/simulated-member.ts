@@ -146,6 +146,7 @@ export class SimulatedMember {
 
   /** Kills the process and simulates the loss of unsynced writes. */
   cutPower(): void {
+    this.#world.network.onPowerCut(this.#process);
     this.kill();
     this.#disk = this.#disk.cutPower(this.#world.random);
     this.#stores.cutPower(this.#world.random);
@@ -247,6 +248,7 @@ export class SimulatedMember {
       compatibility: DEFAULT_COMPATIBILITY,
       hasFastKeepAlive: false,
       prefersRevocations: false,
+      hasFastElection: true,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       logBytes: Infinity,

@@ -40,6 +40,8 @@ export class SimulatedNetwork {
    * link is down.
    */
   readonly #links = new Map<string, number>();
+  /** The processes whose machine has lost power. They close no connection. */
+  readonly #vanished = new WeakSet<SimulatedProcess>();
   readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
   sent = 0;
   lost = 0;
@@ -57,6 +59,18 @@ export class SimulatedNetwork {
     else if (!isUp) this.#links.set(link, Infinity);
   }
 
+  /** Makes `from` see its connections to `to` closed, and a new one refused. A firewall can do that to a living process. */
+  refuse(from: string, to: string): void {
+    const [caller, callee] = [from, to].map((url) =>
+      [...this.#listeners.values()].find(({ peerUrls }) => peerUrls[0] === url),
+    );
+    if (caller && callee) this.#reportGone(caller, callee);
+  }
+
+  onPowerCut(process: SimulatedProcess | undefined): void {
+    if (process) this.#vanished.add(process);
+  }
+
   healAll(): void {
     for (const [link, sinceMs] of this.#links) if (sinceMs === Infinity) this.#links.set(link, this.#time.nowMs);
     Object.assign(this.conditions, { dropped: 0, late: 0, latestMs: 0 });
@@ -67,6 +81,11 @@ export class SimulatedNetwork {
     const listener: ConnectedListener = { ...newListener, peers };
     this.#listeners.set(listener.handlers.selfId, listener);
     for (const id of peers) void this.#openStreams(listener, id);
+    listener.process.death.catch(() => {
+      if (this.#vanished.has(listener.process)) return;
+      for (const other of this.#listeners.values())
+        if (!this.#isCut(listener.peerUrls, other.peerUrls)) this.#reportGone(other, listener);
+    });
     return {
       send: (messages) => {
         for (const message of messages) if (peers.has(message.to)) this.#send(listener, message);
@@ -118,6 +137,12 @@ export class SimulatedNetwork {
       hashKv: (urls, revision, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.hashKv(revision)),
       entryOutcome: (urls, index, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.entryOutcome(index)),
     };
+  }
+
+  #reportGone(caller: Listener, callee: Listener): void {
+    this.#time.after(LINK_LATENCY_MS + this.#delayMs(), () => {
+      caller.process.run(() => caller.handlers.onPeerGone(callee.handlers.selfId));
+    });
   }
 
   /** Notifies both members of their connection, if the peer is reachable. */

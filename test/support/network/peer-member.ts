@@ -97,6 +97,10 @@ export class RecordingHandlers implements PeerHandlers {
   onPeerConnected(): void {}
 
   onPeerDisconnected(): void {}
+  readonly gone: NodeId[] = [];
+  onPeerGone(id: NodeId): void {
+    this.gone.push(id);
+  }
   hasLeader(): boolean {
     return false;
   }

@@ -10,6 +10,63 @@ import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const threeVoters = { voters: [1n, 2n, 3n] };
 
+describe("a proposal that is bound to its term", () => {
+  test("is ignored by the leader of a later term, and is never passed on to it", () => {
+    const group = new RawNodeGroup(threeVoters);
+    group.elect(1n);
+    group.isDropped = ({ type }) => type === MessageType.Prop;
+    group.node(3n).propose([bytes("bound")], { isBoundToTerm: true });
+    group.node(3n).propose([bytes("unbound")]);
+    group.node(1n).transferLeader(2n);
+    group.settle();
+    group.isDropped = () => false;
+    for (const proposal of group.sent.filter(({ type }) => type === MessageType.Prop)) group.node(1n).step(proposal);
+    group.settle();
+    expect(group.applied.get(3n)).toEqual(["unbound"]);
+  });
+});
+
+describe("when the leader's process seems to be gone", () => {
+  const groupWithout1 = (forgetting: readonly bigint[]): RawNodeGroup => {
+    const group = new RawNodeGroup(threeVoters);
+    group.elect(1n);
+    group.cutOff.add(1n);
+    for (const id of forgetting) group.node(id).forgetGoneLeader();
+    return group;
+  };
+
+  test("a majority that has seen it elects a leader at once", () => {
+    expect(groupWithout1([2n, 3n]).elect(2n).basicStatus().role).toBe("leader");
+  });
+
+  test("one follower alone changes neither the leader nor the term", () => {
+    const group = groupWithout1([2n]);
+    group.cutOff.clear();
+    const before = group.node(1n).basicStatus();
+    group.elect(2n);
+    group.tick(1n, 1);
+    group.settle();
+    expect(group.node(2n).basicStatus()).toMatchObject({ leader: 1n, term: before.term });
+  });
+
+  test("a member that has not seen it gets a vote only after the leader's lease", () => {
+    const group = groupWithout1([3n]);
+    expect(group.elect(2n).basicStatus().role).toBe("pre-candidate");
+    group.cutOff.add(3n);
+    group.tick(3n, 10);
+    group.settle();
+    group.cutOff.delete(3n);
+    expect(group.elect(2n).basicStatus().role).toBe("leader");
+  });
+
+  test("the restarted leader gets votes at once", () => {
+    const group = groupWithout1([2n, 3n]);
+    group.cutOff.clear();
+    group.restart(1n);
+    expect(group.elect(1n).basicStatus().role).toBe("leader");
+  });
+});
+
 describe("after a process pause", () => {
   test("a resumed follower waits for its leader before it campaigns", () => {
     const group = new RawNodeGroup(threeVoters);

@@ -38,7 +38,7 @@ function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOpt
   const replica = {
     machine: Object.assign(Object.create(machine.machine) as object, {
       lessor: machine.machine.lessor,
-      membership: { member: (id: bigint) => (id === OTHER ? member : undefined) },
+      membership: { members: [member], member: (id: bigint) => (id === OTHER ? member : undefined) },
     }),
   };
   const expiry = new LeaseExpiry({

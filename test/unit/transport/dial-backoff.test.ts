@@ -14,6 +14,7 @@ describe("DialBackoff", () => {
       clock,
       onReachable: () => void events.push("opened"),
       onFailed: () => void events.push("failed"),
+      onGone: () => void events.push("gone"),
     });
   });
 
@@ -26,6 +27,20 @@ describe("DialBackoff", () => {
     expect(events).toEqual(["a", "opened", "b", "c"]);
     enqueue("d");
     expect(events.at(-1)).toBe("d");
+  });
+
+  test("reports a peer as gone once, at the first refusal after its last stream has closed", () => {
+    const goneAfter = (isRefused: boolean): number => {
+      enqueue("dial");
+      clock.advance(1000);
+      backoff.onFailure(isRefused);
+      return events.filter((event) => event === "gone").length;
+    };
+    expect(goneAfter(true)).toBe(0);
+    backoff.onStreamOpened();
+    expect(goneAfter(true)).toBe(0);
+    backoff.onStreamClosed();
+    expect([goneAfter(false), goneAfter(true), goneAfter(true)]).toEqual([0, 1, 1]);
   });
 
   test("runs waiting attempts in arrival order", () => {

@@ -115,10 +115,11 @@ test("broken streams reconnect and reset their framing state", async () => {
   expect(member2.handlers.received[2]).toMatchObject({ index: 2, logTerm: 2, term: 2, entries: [{ index: 3 }] });
 });
 
-test("a member that restarts on the same port is reconnected", async () => {
+test("a member that stops is reported as gone, and is reconnected when it restarts on the same port", async () => {
   const [member1, member2] = await connectedPair();
   await member2.stop();
   await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toHaveLength(0), WAIT_OPTIONS);
+  await vi.waitFor(() => expect(member1.handlers.gone).toEqual([N2]), WAIT_OPTIONS);
   const restarted = await TestMember.start(N2, { peers: [member1.address] }, member2.port);
   await waitUntilConnected(member1, restarted);
   member1.network.send([heartbeat(5)]);

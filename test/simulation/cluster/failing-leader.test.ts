@@ -1,0 +1,61 @@
+import { describe, expect, test } from "vitest";
+import { bytes } from "../../support/storage/test-machine.ts";
+import { FailingCluster, type CallResult } from "./failing-cluster.ts";
+
+const SEEDS = [1, 2, 3, 4, 5];
+
+const faults = (results: readonly CallResult[]) => results.flatMap(({ fault }) => fault ?? []);
+const longestMs = (results: readonly CallResult[]) => Math.max(...results.map(({ ms }) => ms));
+const callFollowers = (cluster: FailingCluster) =>
+  cluster.followers.flatMap((member) => [cluster.put(member), cluster.get(member)]);
+
+describe.each(SEEDS)("with seed %i", (seed) => {
+  test("calls that were on their way to a vanished leader succeed, and each write is applied once", async () => {
+    const cluster = await FailingCluster.started(seed);
+    const { leader, followers } = cluster;
+    const calls = callFollowers(cluster);
+    leader.cutPower();
+    expect(faults(await cluster.finish(calls))).toEqual([]);
+    await cluster.advance(8000);
+    expect(followers.map(({ node }) => node!.stats.consensus.repeatedProposals)).toEqual([1, 1]);
+    expect(followers.map(({ node }) => node!.machine.mvcc.currentRevision)).toEqual([3, 3]);
+  });
+
+  test("the followers of a killed leader serve again within three heartbeats", async () => {
+    const cluster = await FailingCluster.started(seed);
+    cluster.leader.kill();
+    const results = await cluster.finish(callFollowers(cluster));
+    expect(faults(results)).toEqual([]);
+    expect(longestMs(results)).toBeLessThan(300);
+  });
+
+  test("a lease outlives the last renewal by a leader behind a refusing firewall", async () => {
+    const cluster = await FailingCluster.started(seed);
+    const { leader, followers } = cluster;
+    const [oldLeader, follower] = [leader.node!, followers[0]!.node!];
+    await cluster.write({ leaseGrant: { ID: 7n, TTL: 3n } });
+    await cluster.write({ put: { key: bytes("leased"), lease: 7n } });
+    cluster.setLinks(leader, false);
+    for (const { peerUrl } of followers) cluster.network.refuse(peerUrl, leader.peerUrl);
+    let renewedMs = 0;
+    while (oldLeader.leadership.isLeader) {
+      await cluster.runToCompletion(oldLeader.leases.renew(7n, { isCancelled: false }));
+      renewedMs = cluster.time.nowMs;
+      await cluster.advance(20);
+    }
+    await cluster.advanceUntil(() => follower.machine.lessor.lookup(7n) === undefined);
+    // The members' clocks differ in speed by up to 6%.
+    expect(cluster.time.nowMs - renewedMs).toBeGreaterThan(2800);
+  });
+});
+
+test.each([{ hasFastElection: false }, { preVote: false }])(
+  "with %o, the followers of a killed leader wait for the election timeout",
+  async (config) => {
+    const cluster = await FailingCluster.started(1, config);
+    cluster.leader.kill();
+    const results = await cluster.finish(callFollowers(cluster));
+    expect(faults(results)).toEqual([]);
+    expect(longestMs(results)).toBeGreaterThan(800);
+  },
+);
