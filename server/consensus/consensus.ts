@@ -219,11 +219,16 @@ export class Consensus implements Log {
     if (id !== this.#options.selfId) this.#network.removePeer(id);
   }
 
+  syncCommitted(): Promise<void> | undefined {
+    return this.#loop.syncCommitted();
+  }
+
   compact(stored: StoredPosition): Promise<void> {
     return this.#compactor.compact(stored);
   }
 
   async read(after: Index, maxBytes: number): Promise<readonly Entry[]> {
+    await this.syncCommitted();
     return entriesAfter(this.#log, after, maxBytes);
   }
 

@@ -13,6 +13,8 @@ const MAX_INFLIGHT_MESSAGES = 512;
  * deadlines.
  */
 const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
+/** The maximum total size of the entries that are applied while the WAL has yet to sync them. */
+const MAX_UNSYNCED_APPLIED_BYTES = 8 * 1024 * 1024;
 
 /** Creates the Raft node with the settings that a member uses. */
 export function makeRaft(
@@ -30,6 +32,7 @@ export function makeRaft(
     asyncStorageWrites: true,
     maxSizePerMessage: MAX_SIZE_PER_MESSAGE,
     maxCommittedSizePerReady: 0,
+    maxUnstableApplySize: options.appliesBeforeSync ? MAX_UNSYNCED_APPLIED_BYTES : 0,
     maxUncommittedEntriesSize: MAX_UNCOMMITTED_BYTES,
     maxInflightMessages: MAX_INFLIGHT_MESSAGES,
     maxInflightBytes: 0,

@@ -61,6 +61,8 @@ export class ReadyLoop {
   #isStopped = false;
   /** The most recent append. Appends complete in order, even across the installation of a snapshot. */
   #lastAppend: Promise<void> = Promise.resolve();
+  /** The last index that was delivered before it was synced, and an append that covers it. */
+  #unsyncedCommit: { readonly index: Index; readonly synced: Promise<void> } | undefined;
   #installing: Promise<void> | undefined;
   #hardState: HardState;
   #retryTimer: Timer | undefined;
@@ -99,6 +101,12 @@ export class ReadyLoop {
     } catch (error) {
       this.#options.onFailure(error);
     }
+  }
+
+  /** See `Log.syncCommitted`. */
+  syncCommitted(): Promise<void> | undefined {
+    const unsynced = this.#unsyncedCommit;
+    return unsynced && unsynced.index > this.#options.raft.stableIndex ? unsynced.synced : undefined;
   }
 
   /** Stops the loop. Resolves once everything that was passed to the WAL is written. */
@@ -211,7 +219,7 @@ export class ReadyLoop {
    * later append, if both were covered by the same fsync.
    */
   #completeAppends(): void {
-    for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
+    for (let first = this.#appends.peek(); first?.isWritten; first = this.#appends.peek()) {
       this.#appends.take();
       this.#onAppended(first.message);
     }
@@ -249,15 +257,18 @@ export class ReadyLoop {
     if (message.snapshot) log.applySnapshot(message.snapshot);
     log.append(message.entries);
     log.setHardState(this.#hardState);
-    this.#deliverResponses(message);
+    if (!this.#isStopped) this.#deliverResponses(message);
   }
 
   #apply(message: Message): void {
-    this.#options.client.onCommitted({
+    const { raft, log, client } = this.#options;
+    const lastIndex = message.entries.at(-1)?.index ?? 0;
+    if (lastIndex > raft.stableIndex) this.#unsyncedCommit = { index: lastIndex, synced: this.#lastAppend };
+    client.onCommitted({
       entries: message.entries,
       done: () => {
         if (this.#isStopped) return;
-        this.#options.log.pack(message.entries.at(-1)?.index ?? 0);
+        log.pack(Math.min(lastIndex, raft.stableIndex));
         this.#options.onApplied();
         this.#deliverResponses(message);
       },

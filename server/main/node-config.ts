@@ -35,6 +35,7 @@ export function nodeConfig(config: Config): NodeConfig {
     hasFastKeepAlive: config.featureGates.FastLeaseKeepAlive,
     prefersRevocations: config.featureGates.PriorityRequest,
     hasFastElection: config.featureGates.FastElection,
+    appliesBeforeSync: config.featureGates.ApplyBeforeSync,
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),
     preVote: config.preVote,

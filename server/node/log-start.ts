@@ -15,6 +15,7 @@ export function logStart(config: NodeConfig, recovered: Recovered, requestTimeou
     preVote,
     hasFastElection: config.hasFastElection,
     peerDialWindowMs,
+    appliesBeforeSync: config.appliesBeforeSync,
     members,
     removedIds,
     isFirstStart,

@@ -42,6 +42,8 @@ export interface NodeConfig {
   readonly prefersRevocations: boolean;
   /** Whether the feature gate FastElection is enabled. */
   readonly hasFastElection: boolean;
+  /** Whether the feature gate ApplyBeforeSync is enabled. */
+  readonly appliesBeforeSync: boolean;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;

@@ -59,7 +59,7 @@ export function makeStateComponents(
   const scanPins = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { stats = new NodeStats() } = dependencies;
-  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits);
+  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, () => log().syncCommitted());
   const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);

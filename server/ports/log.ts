@@ -86,6 +86,11 @@ export interface Log {
   addMember(member: PeerAddress): void;
   updateMember(member: PeerAddress): void;
   removeMember(id: NodeId): void;
+  /**
+   * Resolves once the WAL has synced the entries that `LogClient.onCommitted` has delivered so far. Until then, their
+   * effects must not reach the disk. Returns undefined if they are synced already.
+   */
+  syncCommitted(): Promise<void> | undefined;
   /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
   compact(stored: StoredPosition): Promise<void>;
   /**
@@ -129,7 +134,7 @@ export interface ProposalSource {
 /** The interface through which the log uses the state machine. */
 export interface LogClient {
   readonly proposals: ProposalSource;
-  /** Delivers committed entries to apply, in log order. */
+  /** Delivers committed entries to apply, in log order. The WAL may not hold them yet (see `Log.syncCommitted`). */
   onCommitted(batch: ApplyBatch): void;
   /** Delivers the result of `readIndex`. `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void;
@@ -203,6 +208,8 @@ export interface LogStart {
   readonly preVote: boolean;
   /** Whether the feature gate FastElection is enabled. */
   readonly hasFastElection: boolean;
+  /** Whether the feature gate ApplyBeforeSync is enabled. */
+  readonly appliesBeforeSync: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
   readonly peerDialWindowMs: number;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */

@@ -1,6 +1,6 @@
 import { assert, must } from "../base/assert.ts";
 import type { Index, Term } from "../base/ids.ts";
-import type { Entry, Snapshot } from "../proto/raft-message.ts";
+import { EntryType, type Entry, type Snapshot } from "../proto/raft-message.ts";
 import { ApplyWindow } from "./apply-window.ts";
 import { entriesSize, limitEntries } from "./limit-entries.ts";
 import type { Storage } from "./storage.ts";
@@ -19,11 +19,15 @@ export function isUpToDate(end: EntryId, other: EntryId): boolean {
   return end.term > other.term || (end.term === other.term && end.index >= other.index);
 }
 
+/** An entry counts as at least this large toward `maxUnstableApplySize`, which thus also limits the number of entries. */
+const MIN_UNSTABLE_APPLY_SIZE = 1024;
+
 /** The replicated log: the entries in storage followed by the unstable ones, with the commit and applied indexes. */
 export class Log {
   readonly #storage: Storage;
   readonly #unstable: Unstable;
   readonly #window: ApplyWindow;
+  readonly #maxUnstableApplySize: number;
   #committed: Index;
   /**
    * The slice that was last read for sending. Up-to-date followers all get the same slice, so it is read and measured
@@ -33,10 +37,11 @@ export class Log {
 
   /**
    * `maxApplyingSize` limits the encoded size of the entries that were delivered to the application but not yet
-   * applied.
+   * applied. See `RaftConfig` for `maxUnstableApplySize`.
    */
-  constructor(storage: Storage, maxApplyingSize: number) {
+  constructor(storage: Storage, maxApplyingSize: number, maxUnstableApplySize = 0) {
     this.#storage = storage;
+    this.#maxUnstableApplySize = maxUnstableApplySize;
     this.#unstable = new Unstable(storage.lastIndex() + 1);
     this.#committed = storage.firstIndex() - 1;
     this.#window = new ApplyWindow(this.#committed, maxApplyingSize);
@@ -57,6 +62,11 @@ export class Log {
 
   get lastIndex(): Index {
     return this.#unstable.lastIndex ?? this.#storage.lastIndex();
+  }
+
+  /** The index up to which storage is known to hold this log's entries. Beyond it, storage may hold replaced ones. */
+  get stableIndex(): Index {
+    return this.#unstable.offset - 1;
   }
 
   get lastEntryId(): EntryId {
@@ -175,7 +185,7 @@ export class Log {
   }
 
   hasNextCommittedEntries(allowUnstable: boolean): boolean {
-    if (this.#window.isPaused || this.hasUnstableSnapshot) return false;
+    if (this.#window.isPaused || this.hasUnstableSnapshot || this.#window.applying >= this.#committed) return false;
     return this.#window.applying < this.#maxAppliable(allowUnstable);
   }
 
@@ -252,7 +262,18 @@ export class Log {
     return [...stored, ...unstable];
   }
 
+  /**
+   * A committed entry is durable on a quorum, so it need not wait for the local write. A membership change does wait,
+   * because a member that forgot it after a crash could count votes in an outdated configuration.
+   */
   #maxAppliable(allowUnstable: boolean): Index {
-    return allowUnstable ? this.#committed : Math.min(this.#committed, this.#unstable.offset - 1);
+    if (allowUnstable || this.#committed <= this.stableIndex) return this.#committed;
+    let [last, size] = [this.stableIndex, 0];
+    for (; last < this.#committed; last++) {
+      const { type, data } = this.#unstable.entry(last + 1);
+      size += Math.max(data?.length ?? 0, MIN_UNSTABLE_APPLY_SIZE);
+      if (type !== EntryType.Normal || size > this.#maxUnstableApplySize) break;
+    }
+    return last;
   }
 }

@@ -26,6 +26,11 @@ export interface RaftConfig {
    * The maximum encoded size of committed entries that are delivered but not yet applied. 0 means `maxSizePerMessage`.
    */
   readonly maxCommittedSizePerReady: number;
+  /**
+   * With asynchronous writes, the maximum size of the committed entries that are delivered before storage holds them.
+   * The application must then keep their effects off its disk until the write is done. By default there are none.
+   */
+  readonly maxUnstableApplySize?: number | undefined;
   /** The maximum payload size of a leader's uncommitted entries. Further proposals are dropped. 0 means no limit. */
   readonly maxUncommittedEntriesSize: number;
   /** The maximum number of append messages in flight to one follower. */

@@ -65,7 +65,7 @@ export function newRaftState(config: RaftConfig): RaftState {
   return {
     id: config.id,
     config,
-    log: new Log(config.storage, config.maxCommittedSizePerReady),
+    log: new Log(config.storage, config.maxCommittedSizePerReady, config.maxUnstableApplySize),
     tracker: new ProgressTracker(config),
     membersBeforeSnapshot: undefined,
     role: "follower",

@@ -258,6 +258,11 @@ export class RawNode {
     return this.#raft.log.applied;
   }
 
+  /** The index up to which storage holds the log. It can be below the applied index. */
+  get stableIndex(): Index {
+    return this.#raft.log.stableIndex;
+  }
+
   /** Whether this member is the leader of a joint configuration whose incoming voters exclude it. */
   get isLeaderLeaving(): boolean {
     const { id, role, tracker } = this.#raft;

@@ -113,6 +113,10 @@ export class Unstable {
     for (const entry of entries) this.#entries.push(entry);
   }
 
+  entry(index: Index): Entry {
+    return must(this.#entries[index - this.#offset], "the entry is unstable");
+  }
+
   /** Returns the entries in [lo, hi), which must all be unstable. */
   slice(lo: Index, hi: Index): readonly Entry[] {
     assert(lo >= this.#offset && lo <= hi && hi <= this.#offset + this.#entries.length, "the entries are unstable");

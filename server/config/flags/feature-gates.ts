@@ -13,6 +13,11 @@ interface GateDefinition {
 
 /** All feature gates: Kvorum's own, and etcd's in the order in which its help lists them. */
 export const FEATURE_GATES = {
+  ApplyBeforeSync: {
+    default: true,
+    stage: "beta",
+    help: "A member applies entries that a quorum has stored before its own disk has. etcd does not have this gate.",
+  },
   CompactHashCheck: {
     default: false,
     stage: "alpha",

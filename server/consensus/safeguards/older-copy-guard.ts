@@ -19,7 +19,7 @@ const MAX_REPORTERS = 32;
 const FINGERPRINT_BYTES = 256;
 
 export interface OlderCopyGuardOptions {
-  readonly raft: Pick<RawNode, "status" | "basicStatus" | "resetMemberProgress">;
+  readonly raft: Pick<RawNode, "status" | "basicStatus" | "stableIndex" | "resetMemberProgress">;
   /** The part of the log that the WAL has synced. */
   readonly log: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
   readonly logger: Logger;
@@ -157,9 +157,10 @@ export class OlderCopyGuard implements LogComparison {
     logger.info("this member votes normally again");
   }
 
+  /** The last applied index that the WAL has synced. Later entries may be lost in a power failure. */
   get #appliedIndex(): Index {
     const { raft, log } = this.#options;
-    return Math.min(raft.basicStatus().applied, log.lastIndex());
+    return Math.min(raft.basicStatus().applied, raft.stableIndex, log.lastIndex());
   }
 
   get #isActive(): boolean {
@@ -188,7 +189,7 @@ export class OlderCopyGuard implements LogComparison {
   #hasCaughtUp(): boolean {
     const { raft, log } = this.#options;
     const { leader, term, applied } = raft.basicStatus();
-    return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(applied) === term;
+    return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(this.#appliedIndex) === term;
   }
 
   #isNewestLog(end: EntryId): boolean {

@@ -15,6 +15,9 @@ import type { Replica } from "../../data-dir/replica.ts";
  *
  * Every batch is synced. In a power failure, LevelDB may lose an earlier unsynced batch and keep a later one, which
  * would leave a gap below the stored index.
+ *
+ * A batch waits until the WAL has synced its entries, so that the store is never ahead of the log. Every other use of
+ * applied state on disk, such as a saved index or a snapshot marker, follows a flush.
  */
 export class StoreFlusher {
   readonly #replica: Replica;
@@ -22,6 +25,7 @@ export class StoreFlusher {
   readonly #onFailure: (error: unknown) => void;
   readonly #stats: NodeStats;
   readonly #limits: FlushLimits;
+  readonly #syncLog: () => Promise<void> | undefined;
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
   #isStopped = false;
@@ -34,12 +38,14 @@ export class StoreFlusher {
     onFailure: (error: unknown) => void,
     stats = new NodeStats(),
     limits = DEFAULT_FLUSH_LIMITS,
+    syncLog = (): Promise<void> | undefined => undefined,
   ) {
     this.#replica = replica;
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#stats = stats;
     this.#limits = limits;
+    this.#syncLog = syncLog;
   }
 
   /** Schedules a flush. Call it after applying entries. */
@@ -150,10 +156,12 @@ export class StoreFlusher {
     const { rows, bytes } = machine.sizes;
     const { disk } = this.#stats;
     const stop = this.#stats.start(disk.commitSeconds);
+    const logSynced = this.#syncLog();
     const sealing = machine.seal(position);
     let step = sealing.next();
     for (; step.done !== true; step = sealing.next()) await nextIteration(this.#clock);
     const operations = step.value;
+    if (logSynced) await logSynced;
     await this.#stats.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
     machine.buffer.onFlushed();
     stop();

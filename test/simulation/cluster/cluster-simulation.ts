@@ -212,6 +212,8 @@ export class ClusterSimulation {
    */
   async #waitForRecovery(driver: MembershipDriver): Promise<void> {
     const deadlineMs = this.#time.nowMs + RECOVERY_MS;
+    // Leases expire only under a leader, whose quorum may need a member that has no machine yet.
+    driver.provisionMachines();
     await this.#advance(EXPIRY_SLACK_MS, driver);
     for (;;) {
       driver.provisionMachines();

@@ -13,6 +13,9 @@ export interface CallResult {
   readonly ms: number;
 }
 
+export const faults = (results: readonly CallResult[]) => results.flatMap(({ fault }) => fault ?? []);
+export const longestMs = (results: readonly CallResult[]) => Math.max(...results.map(({ ms }) => ms));
+
 /** Three members with a settled leader, on which a test injects one fault and times the calls. */
 export class FailingCluster extends SmallCluster {
   static async started(seed: number, config: Partial<NodeConfig> = {}): Promise<FailingCluster> {

@@ -1,11 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { bytes } from "../../support/storage/test-machine.ts";
-import { FailingCluster, type CallResult } from "./failing-cluster.ts";
+import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5];
 
-const faults = (results: readonly CallResult[]) => results.flatMap(({ fault }) => fault ?? []);
-const longestMs = (results: readonly CallResult[]) => Math.max(...results.map(({ ms }) => ms));
 const callFollowers = (cluster: FailingCluster) =>
   cluster.followers.flatMap((member) => [cluster.put(member), cluster.get(member)]);
 

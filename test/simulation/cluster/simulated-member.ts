@@ -249,6 +249,7 @@ export class SimulatedMember {
       hasFastKeepAlive: false,
       prefersRevocations: false,
       hasFastElection: true,
+      appliesBeforeSync: true,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       logBytes: Infinity,

@@ -204,3 +204,15 @@ describe("the log", () => {
     );
   });
 });
+
+test.each([
+  ["none by default", 0, [0, 0, 0], 0],
+  ["all that fit", 10_000, [0, 0, 0], 3],
+  ["no more than the limit", 5000, [0, 0, 0], 2],
+  ["none from a membership change on", 10_000, [0, 1, 0], 1],
+])("of the committed entries that storage lacks, the log delivers %s", (_, limit, types, expected) => {
+  const log = new Log(new MemoryStorage(), Infinity, limit);
+  log.append(types.map((type, i) => ({ type, term: 1, index: i + 1, data: new Uint8Array(2000) })));
+  log.commitTo(3);
+  expect(log.nextCommittedEntries(false)).toHaveLength(expected);
+});

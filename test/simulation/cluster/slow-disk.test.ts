@@ -1,0 +1,42 @@
+import { expect, test } from "vitest";
+import { FailingCluster, faults, longestMs, type CallResult } from "./failing-cluster.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
+
+async function putAndGet(cluster: FailingCluster, member: SimulatedMember, times: number): Promise<CallResult[]> {
+  const results: CallResult[] = [];
+  for (let i = 0; i < times; i++) results.push(...(await cluster.finish([cluster.put(member), cluster.get(member)])));
+  return results;
+}
+
+test.each(["leader", "follower"])("a %s with a slow disk responds at the speed of the others", async (role) => {
+  const cluster = await FailingCluster.started(1);
+  const member = role === "leader" ? cluster.leader : cluster.followers[0]!;
+  member.process!.impairDisk({ lengthMs: 60_000, maxDelayMs: 150 });
+  const results = await putAndGet(cluster, member, 100);
+  expect(faults(results)).toEqual([]);
+  expect(longestMs(results)).toBeLessThan(100);
+});
+
+test("without the feature gate, a member waits for its own disk", async () => {
+  const cluster = await FailingCluster.started(1, { appliesBeforeSync: false });
+  const member = cluster.followers[0]!;
+  member.process!.impairDisk({ lengthMs: 500 });
+  expect(longestMs(await putAndGet(cluster, member, 1))).toBeGreaterThan(490);
+});
+
+test("a member that loses power with applied entries that its WAL lacks starts again and catches up", async () => {
+  const cluster = await FailingCluster.started(1);
+  const member = cluster.followers[0]!;
+  member.process!.impairDisk({ lengthMs: 60_000, sparesStore: true });
+  await putAndGet(cluster, member, 10);
+  expect(member.node!.machine.mvcc.currentRevision).toBe(11);
+  // A flush of the store is due in this time.
+  await cluster.advance(2000);
+  member.cutPower();
+  cluster.setLinks(member, false);
+  member.start();
+  await cluster.advanceUntil(() => member.node !== undefined);
+  expect(member.node!.machine.mvcc.currentRevision).toBe(1);
+  cluster.setLinks(member, true);
+  await cluster.advanceUntil(() => member.node!.machine.mvcc.currentRevision === 11);
+});
