@@ -8,6 +8,7 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "../proto/gen/rpc_pb.js";
+import type { CallContext } from "../rpc/service.ts";
 
 /**
  * The consistency level of an RPC, which determines what the handler waits for before it responds. It does not cover
@@ -104,8 +105,12 @@ export const consistencyLevels = {
  * Waits until local state is current enough for a linearizable read, if the level requires that. For every other level,
  * returns undefined instead of a promise.
  */
-export function awaitConsistency(node: Pick<Node, "linearizable">, level: ConsistencyLevel): Promise<void> | undefined {
-  return level === "linearizable" ? node.linearizable() : undefined;
+export function awaitConsistency(
+  node: Pick<Node, "linearizable">,
+  level: ConsistencyLevel,
+  call?: CallContext,
+): Promise<void> | undefined {
+  return level === "linearizable" ? node.linearizable(call) : undefined;
 }
 
 function isSerializable({ success, failure }: TxnRequest): boolean {

@@ -1,7 +1,18 @@
 import { DomainError } from "../base/domain-error.ts";
 import { NO_NODE } from "../base/ids.ts";
+import type { Node } from "../node/node.ts";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc/service.ts";
-import { LeaderBoundCall, type LeaderSource } from "./leader-bound-call.ts";
+import { InterruptibleStream } from "./interruptible-stream.ts";
+import { followsRedirects } from "./redirect/follows-redirects.ts";
+
+/**
+ * The number of election timeouts without a leader after which a stream that requires a leader fails (etcd's v3rpc
+ * interceptor).
+ */
+const MAX_LEADERLESS_ELECTION_TIMEOUTS = 3;
+
+/** The parts of a node that are needed to determine how long it has been without a leader. */
+export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
 
 /**
  * Rejects calls that require a leader (clientv3's WithRequireLeader) while there is none, and cancels their streams if
@@ -24,7 +35,7 @@ export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[
     return {
       ...method,
       handle: async (call: StreamCall<unknown, unknown>) => {
-        checkLeader(node, call);
+        if (!mayAwaitElection(node, call)) checkLeader(node, call);
         if (needsLeader(call)) await runWhileLeaderExists(node, call, handle);
         else await handle(call);
       },
@@ -37,12 +48,30 @@ async function runWhileLeaderExists(
   call: StreamCall<unknown, unknown>,
   handle: StreamHandler<unknown, unknown>,
 ): Promise<void> {
-  const leaderBoundCall = new LeaderBoundCall(node, call);
+  const stream = new InterruptibleStream(call);
+  const timer = node.clock.every(node.config.tickMs * node.config.electionTicks, () => {
+    if (isLeaderOverdue(node)) stream.interrupt(new DomainError("no-leader"));
+  });
   try {
-    await Promise.race([leaderBoundCall.leaderLost, handle(leaderBoundCall)]);
+    await stream.run(handle);
   } finally {
-    leaderBoundCall.release();
+    timer.cancel();
   }
+}
+
+/**
+ * Checks whether a new stream is treated like one that was open when the leader was lost. Another member may have sent
+ * it here during an election, and its client would close it for good at no-leader.
+ */
+function mayAwaitElection(node: LeaderSource, call: CallContext): boolean {
+  const isElecting = node.leadership.leaderlessSinceMs !== undefined && !isLeaderOverdue(node);
+  return isElecting && node.config.redirectsClients && followsRedirects(call);
+}
+
+function isLeaderOverdue({ leadership, clock, config }: LeaderSource): boolean {
+  const sinceMs = leadership.leaderlessSinceMs;
+  const limitMs = MAX_LEADERLESS_ELECTION_TIMEOUTS * config.tickMs * config.electionTicks;
+  return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= limitMs;
 }
 
 /** Checks whether the client requires a leader for this call. */

@@ -75,6 +75,9 @@ export function clientServices(
   const access = new Access({ node, tokens, trustsCertificates });
   const ids = new IdGenerator(node.selfId, node.clock.unixMs());
   const serving = new ServingState();
+  const reportImpairment = (): void => serving.setImpaired(node.impairment.cause !== undefined);
+  node.impairment.onChange(reportImpairment);
+  reportImpairment();
   const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps }, policy);
   const lease = leaseService(node, access, () => ids.next());
   const limiter = policy && new RequestLimiter(node, access, policy);

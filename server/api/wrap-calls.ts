@@ -5,6 +5,7 @@ import { auditCalls } from "./audit/audit-calls.ts";
 import type { AuditLog } from "./audit/audit-log.ts";
 import { limitRates } from "./policy/limit-rates.ts";
 import type { RequestLimiter } from "./policy/request-limiter.ts";
+import { redirectCalls } from "./redirect/redirect-calls.ts";
 import { requireLeader } from "./require-leader.ts";
 import { traceCalls } from "./telemetry/trace-calls.ts";
 
@@ -31,6 +32,8 @@ export function wrapCalls(
     auditLog && ((inner) => auditCalls(inner, auditLog)),
     // A call that must try another member neither waits for a rate limit nor uses up its tenant's rate.
     (inner) => requireLeader(node, inner),
+    // A call that requires a leader gets etcd's error first. A call that is sent away uses up no rate either.
+    node.config.redirectsClients ? (inner) => redirectCalls(node, inner) : undefined,
     // Only a call that reaches its service is charged.
     limiter && ((inner) => limitRates(node, limiter, inner, maxTxnOps)),
   ];

@@ -1,3 +1,4 @@
+import type { Redirection } from "../base/redirection.ts";
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import type { CallAudit } from "../rpc/call-audit.ts";
 import type { CallOrigin, CallContext } from "../rpc/service.ts";
@@ -24,6 +25,10 @@ export abstract class WrappedCall implements CallContext {
 
   get audit(): CallAudit | undefined {
     return this.#call.audit;
+  }
+
+  get redirection(): Redirection | undefined {
+    return this.#call.redirection;
   }
 
   onCancelled(run: () => void): void {

@@ -57,6 +57,10 @@ export type Fault =
   | "invalid-auth-management"
   | "auth-old-revision"
   | "no-leader"
+  /** The member is impaired, and the request has had no effect. */
+  | "impaired"
+  /** The same, in the only form for which etcd's Go client repeats a write. */
+  | "not-submitted"
   | "not-leader"
   | "leader-changed"
   | "not-capable"

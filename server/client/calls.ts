@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
+import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
 import { iterateResponses, toRpcError } from "./iterate-responses.ts";
@@ -130,6 +131,7 @@ function callOnce<I extends DescMessage, O extends DescMessage>(
   return new Promise((resolve, reject) => {
     const { signal } = options;
     const metadata = toGrpcMetadata(options);
+    metadata.set(REDIRECT_MARK, "true");
     const call = channel.makeUnaryRequest(path, encode, decode, request, metadata, { deadline }, (error, response) => {
       signal?.removeEventListener("abort", cancel);
       if (error) reject(toRpcError(error));

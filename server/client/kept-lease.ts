@@ -6,6 +6,7 @@ import type {
   LeaseKeepAliveResponse,
   LeaseRevokeRequestSchema,
 } from "../proto/gen/rpc_pb.js";
+import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { Backoff } from "./backoff.ts";
 import type { CallOptions, DuplexStream } from "./calls.ts";
@@ -130,7 +131,7 @@ export class KeptLease {
 
   /** Sends renewals on one stream, one at a time, until the stream closes or a response is late. */
   async #renewOnOneStream(onRenewed: () => void): Promise<void> {
-    const stream = this.#client.lease.leaseKeepAlive();
+    const stream = this.#client.lease.leaseKeepAlive({ metadata: { [REDIRECT_MARK]: "true" } });
     const cancel = (): void => stream.cancel();
     this.lost.addEventListener("abort", cancel);
     try {

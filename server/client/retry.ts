@@ -1,3 +1,4 @@
+import { faultStatus } from "../rpc/fault-status.ts";
 import { Code, type RpcError } from "../rpc/status.ts";
 
 /** Read-only methods, which are always safe to retry. Txn counts as a write, whatever it contains. */
@@ -32,5 +33,5 @@ export function mayRetry(path: string, error: RpcError, hasTriedAllEndpoints: bo
   if (error.message.endsWith(REFUSED_BY_LEARNER)) return !hasTriedAllEndpoints;
   if (error.code === Code.DEADLINE_EXCEEDED) return READ_METHODS.has(path);
   if (error.code !== Code.UNAVAILABLE) return false;
-  return READ_METHODS.has(path) || NEVER_SENT.test(error.message);
+  return READ_METHODS.has(path) || NEVER_SENT.test(error.message) || error.message.startsWith(faultStatus.impaired[1]);
 }

@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../proto/gen/rpc_pb.js";
+import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import type { CallOptions, DuplexStream } from "./calls.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { isRateRefusal, isTokenRejection, isWatchLimitRefusal } from "./transient-failure.ts";
@@ -42,10 +43,10 @@ export interface WatchClient {
 }
 
 /**
- * Call metadata that makes a member cancel the watch when it has no leader. Otherwise the watch would receive no events
+ * Call metadata that makes a member cancel the watch when it has no leader or is impaired. Otherwise the watch would receive no events
  * for as long as that member is partitioned.
  */
-const REQUIRE_LEADER = { hasleader: "true" };
+const WATCH_METADATA = { hasleader: "true", [REDIRECT_MARK]: "true" };
 
 /**
  * Yields every change exactly once and in order. If the connection breaks, the watch resumes after the last delivered
@@ -80,7 +81,7 @@ async function* watchOnce(
   position: Position,
 ): AsyncGenerator<WatchBatch | undefined, void> {
   const { signal } = options;
-  const stream = client.watch.watch({ metadata: REQUIRE_LEADER });
+  const stream = client.watch.watch({ metadata: WATCH_METADATA });
   const cancel = (): void => stream.cancel();
   signal?.addEventListener("abort", cancel);
   try {

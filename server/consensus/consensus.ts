@@ -42,7 +42,7 @@ import { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import { RemovalReports } from "./safeguards/removal-reports.ts";
 import { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
-import { DiskStallDetector } from "./disk-stall-detector.ts";
+import { ImpairmentDetector } from "./impairment-detector.ts";
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
@@ -74,7 +74,7 @@ export class Consensus implements Log {
   readonly #olderCopyGuard: OlderCopyGuard;
   readonly #network: Network;
   readonly #leavingLeader: LeavingLeader;
-  readonly #diskStallDetector: DiskStallDetector;
+  readonly #impairment: ImpairmentDetector;
   readonly #compactor: LogCompactor;
   readonly #retention: LogRetention;
   readonly #loop: ReadyLoop;
@@ -83,7 +83,6 @@ export class Consensus implements Log {
   readonly #ticker: Timer;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
-  #hasHadLeader = false;
 
   constructor(options: ConsensusOptions) {
     this.#options = options;
@@ -118,13 +117,7 @@ export class Consensus implements Log {
     });
     this.#pauseDetector = this.#makePauseDetector();
     this.#leavingLeader = new LeavingLeader(this.#raft);
-    this.#diskStallDetector = new DiskStallDetector({
-      electionTicks: options.electionTicks,
-      onStall: () => {
-        if (this.#leavingLeader.resign())
-          logger.warn("WAL write stalled for an election timeout; transferring leadership");
-      },
-    });
+    this.#impairment = this.#makeImpairmentDetector();
     this.#compactor = new LogCompactor({
       ...options,
       log: this.#log,
@@ -138,7 +131,7 @@ export class Consensus implements Log {
       clock,
       logger,
       pastRemoval: options.pastRemoval,
-      hasHadLeader: () => this.#hasHadLeader,
+      hasHadLeader: () => this.#impairment.contact.hasHadLeader,
     });
     this.#olderCopyGuard = new OlderCopyGuard({
       ...options,
@@ -223,6 +216,10 @@ export class Consensus implements Log {
     return this.#loop.syncCommitted();
   }
 
+  watchStore<T>(operation: Promise<T>): Promise<T> {
+    return this.#impairment.store.watch(operation);
+  }
+
   compact(stored: StoredPosition): Promise<void> {
     return this.#compactor.compact(stored);
   }
@@ -256,7 +253,7 @@ export class Consensus implements Log {
     this.#pauseDetector.check();
     this.#electionHold.tick();
     this.#olderCopyGuard.tick();
-    this.#diskStallDetector.tick();
+    this.#impairment.tick();
     this.#retention.tick();
     // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
     // leadership.
@@ -302,6 +299,21 @@ export class Consensus implements Log {
     return new FastElection({ ...this.#options, raft: this.#raft, mayCampaign, onStepped: this.#onStepped });
   }
 
+  #makeImpairmentDetector(): ImpairmentDetector {
+    const { client, logger, tickMs } = this.#options;
+    return new ImpairmentDetector({
+      ...this.#options,
+      raft: this.#raft,
+      probeLeader: () => void this.#quorumCheck.confirmLeader().catch(() => undefined),
+      // etcd would only log the reports.
+      sendLossReports: (reports) => this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to))),
+      resign: (cause) => {
+        if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
+      },
+      onChange: (cause, ticks) => client.onImpairment(cause, ticks * tickMs),
+    });
+  }
+
   #makePauseDetector(): PauseDetector {
     const { clock, tickMs } = this.#options;
     return new PauseDetector({
@@ -324,7 +336,7 @@ export class Consensus implements Log {
       raft: this.#raft,
       isConnected: this.#isConnected,
       electionTimeoutMs: tickMs * electionTicks,
-      hasHadLeader: () => this.#hasHadLeader,
+      hasHadLeader: () => this.#impairment.contact.hasHadLeader,
       refuted: refutedReporters,
       onRemoved: (reporters) => {
         this.#electionHold.holdUntilExit();
@@ -365,6 +377,7 @@ export class Consensus implements Log {
       canPropose: (entries) => this.#canPropose(entries),
       onPeerConnected: this.#onPeerConnected,
       fastElection: this.#fastElection,
+      impairment: this.#impairment,
       onStepped: this.#onStepped,
     });
     const peers = members.length > 0 ? members : initialPeers;
@@ -396,7 +409,8 @@ export class Consensus implements Log {
       heartbeats: new HeartbeatMonitor(tickMs, () => {
         stats.lateHeartbeats++;
       }),
-      diskStallDetector: this.#diskStallDetector,
+      diskStallDetector: this.#impairment.wal,
+      holdsProposals: () => this.#impairment.holdsProposals,
       isLeaderConfirmed: () => this.#pauseDetector.isLeaderConfirmed,
       onReadState: (context, index) => {
         if (!this.#quorumCheck.onReadState(context, index)) client.onReadState(context, index);
@@ -419,7 +433,7 @@ export class Consensus implements Log {
     if (leader !== this.#leader && leader !== NO_NODE) this.#quorumCheck.onLeaderChanged();
     this.#leader = leader;
     this.#isLeader = isLeader;
-    this.#hasHadLeader ||= leader !== NO_NODE;
+    this.#impairment.contact.onLeader(leader, this.#raft.basicStatus().term);
     if (leader !== NO_NODE) this.#removalReports.onLeader();
     this.#options.client.onLeader(leader, isLeader);
   }

@@ -11,6 +11,7 @@ import type { ElectionHold } from "./safeguards/election-hold.ts";
 import type { PauseDetector } from "./pause-detector.ts";
 import type { FastElection } from "./fast-election.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
+import type { ImpairmentDetector } from "./impairment-detector.ts";
 import type { KnownMembers } from "./known-members.ts";
 import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import type { RemovalReports } from "./safeguards/removal-reports.ts";
@@ -43,6 +44,7 @@ export interface PeerMessagesOptions {
   readonly olderCopyGuard: OlderCopyGuard;
   readonly catchUp: CatchUpWindow;
   readonly fastElection: FastElection;
+  readonly impairment: ImpairmentDetector;
   readonly incompatiblePeers: IncompatiblePeers;
   /** Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
@@ -79,6 +81,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onMessage(message) {
       // A removed member may still send messages, which must not disrupt the remaining members.
       if (members.isRemoved(message.from)) return;
+      options.impairment.contact.onMessage(message);
       if (options.electionHold.shouldDrop(message.type) || olderCopyGuard.shouldDrop(message)) return;
       if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
       else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
@@ -146,7 +149,8 @@ function isTransferringLeadership(raft: RawNode): boolean {
  * that makes this member a voter, because the two use different streams.
  */
 function handleTimeoutNow(options: PeerMessagesOptions, message: Message, pollsLeft: number): void {
-  const { raft, selfId, clock } = options;
+  const { raft, selfId, clock, impairment } = options;
+  if (impairment.declinesLeadership) return;
   if (pollsLeft > 0 && !raft.status().configuration.incoming.has(selfId)) {
     clock.after(VOTER_POLL_MS, () => {
       handleTimeoutNow(options, message, pollsLeft - 1);

@@ -1,5 +1,6 @@
 import { DomainError, type Fault } from "../base/domain-error.ts";
 import type { Index } from "../base/ids.ts";
+import type { Redirection } from "../base/redirection.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { ConsensusStats } from "./consensus-stats.ts";
 
@@ -17,6 +18,7 @@ const MAX_RELEASED_PER_ITERATION = 32;
 interface Reader {
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
+  redirection: Redirection | undefined;
 }
 
 /** The applied index of the state machine. */
@@ -44,6 +46,8 @@ export class ReadBarrier {
   #inFlight: Reader[] | undefined;
   /** The number of readers that have their read index, and are waiting for the state machine or to be released. */
   #confirmedReaders = 0;
+  /** The batches that have their read index, and are waiting for the state machine. */
+  readonly #applying = new Set<readonly Reader[]>();
   /** The request IDs of the batch in flight. A response to an earlier attempt is still valid. */
   #requestIds = new Set<bigint>();
   #retryTimer: Timer | undefined;
@@ -67,11 +71,11 @@ export class ReadBarrier {
   }
 
   /** Resolves when a read of the state machine is linearizable as of this call. */
-  wait(): Promise<void> {
+  wait(redirection?: Redirection): Promise<void> {
     const readers = this.#waiting.length + (this.#inFlight?.length ?? 0) + this.#confirmedReaders;
     if (readers >= MAX_READERS) return Promise.reject(new DomainError("too-many-requests"));
     return new Promise<void>((resolve, reject) => {
-      this.#waiting.push({ resolve, reject });
+      this.#waiting.push({ resolve, reject, redirection });
       this.#schedule();
     });
   }
@@ -85,9 +89,14 @@ export class ReadBarrier {
     this.#confirmedReaders += batch.length;
     if (this.#applied.value >= index) this.#release(batch, 0);
     else {
+      this.#applying.add(batch);
       this.#applied.waitFor(index).then(
-        () => this.#release(batch, 0),
+        () => {
+          this.#applying.delete(batch);
+          this.#release(batch, 0);
+        },
         (error: unknown) => {
+          this.#applying.delete(batch);
           this.#confirmedReaders -= batch.length;
           for (const reader of batch) reader.reject(error as Error);
         },
@@ -108,6 +117,16 @@ export class ReadBarrier {
     if (!this.#inFlight) return;
     this.#stats.failedReads++;
     this.#retryAfter(0);
+  }
+
+  /** Fails the reads whose clients will try another member. */
+  redirect(): void {
+    for (const batch of [this.#waiting, this.#inFlight ?? [], ...this.#applying]) {
+      for (const reader of batch) {
+        if (reader.redirection) reader.reject(reader.redirection.refuse());
+        reader.redirection = undefined;
+      }
+    }
   }
 
   fail(fault: Fault): void {

@@ -28,6 +28,8 @@ export interface ReadyLoopOptions {
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly diskStallDetector?: DiskStallDetector | undefined;
+  /** Checks whether this member's own proposals must wait, because they would probably be lost. */
+  readonly holdsProposals?: (() => boolean) | undefined;
   /**
    * Checks whether a quorum has confirmed the leader since this process last paused or this member became leader (see
    * `PauseDetector`).
@@ -147,11 +149,12 @@ export class ReadyLoop {
   }
 
   #propose(): void {
-    const { raft, client, clock } = this.#options;
+    const { raft, client, clock, holdsProposals } = this.#options;
     const { proposals } = client;
     for (let batches = 0; batches < MAX_BATCHES_PER_ITERATION && proposals.hasQueued; batches++) {
       const batch = proposals.nextBatch();
-      const result = batch && (this.canPropose() ? raft.propose(batch.data, { isBoundToTerm: true }) : "dropped");
+      const maySubmit = this.canPropose() && holdsProposals?.() !== true;
+      const result = batch && (maySubmit ? raft.propose(batch.data, { isBoundToTerm: true }) : "dropped");
       if (result) batch.settle(result, raft.basicStatus().term);
       if (result !== "accepted") break;
     }

@@ -11,4 +11,6 @@ export interface Caller {
   readonly remote: string;
   /** Returns the common name in the client's certificate, or undefined if it presented none. */
   peerCommonName(): string | undefined;
+  /** Sends a GOAWAY, and lets the running calls finish. */
+  drain(): void;
 }

@@ -52,6 +52,10 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     return this.#commonName;
   }
 
+  drain(): void {
+    this.session.drain();
+  }
+
   onRequest(stream: HandledStream, headers: RequestHeaders, isEnd: boolean): void {
     const { onPlainRequest } = this.options;
     if (!onPlainRequest || (isGrpcRequest(headers) && !this.#calls.isEmpty)) this.#startCall(stream, headers);

@@ -56,7 +56,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
-      await clientPort.stop(STOP_GRACE_MS);
+      await clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
       verifier.stop();
       await node.stop();
       peerServer.stop();

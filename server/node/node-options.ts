@@ -20,6 +20,14 @@ import type { BacklogSpace } from "../consensus/log-backlog.ts";
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;
 
+/** The base timeout of a request. */
+const REQUEST_TIMEOUT_MS = 5000;
+
+/** Returns the time after which a request fails (etcd's ReqTimeout). */
+export function requestTimeoutMs({ tickMs, electionTicks }: Pick<NodeConfig, "tickMs" | "electionTicks">): number {
+  return REQUEST_TIMEOUT_MS + 2 * tickMs * electionTicks;
+}
+
 /** A member's configuration. The names follow etcd's flags. */
 export interface NodeConfig {
   readonly name: string;
@@ -44,6 +52,8 @@ export interface NodeConfig {
   readonly hasFastElection: boolean;
   /** Whether the feature gate ApplyBeforeSync is enabled. */
   readonly appliesBeforeSync: boolean;
+  /** Whether the feature gate ClientRedirect is enabled. */
+  readonly redirectsClients: boolean;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;

@@ -15,6 +15,7 @@ import { CorruptionCheck } from "../replica/integrity/corruption-check.ts";
 import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
 import { ApplyEffects } from "../replica/apply-effects.ts";
 import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
+import { Impairment } from "../replica/impairment.ts";
 import { Leadership } from "../replica/leadership.ts";
 import { LeaseExpiry } from "../replica/lease-expiry.ts";
 import { MemberChanges } from "../replica/members/member-changes.ts";
@@ -48,6 +49,7 @@ export class NodeRuntime {
   readonly #state: StateComponents;
   readonly #pauseDetector: PauseDetector;
   readonly #leadership: Leadership;
+  readonly #impairment: Impairment;
   readonly #requests: RequestComponents;
   readonly #failureCheck: ApplyFailureCheck;
   readonly #applyQueue: ApplyQueue;
@@ -74,6 +76,7 @@ export class NodeRuntime {
     this.#pauseDetector = this.#makePauseDetector();
     const leadership = new Leadership(this.#pauseDetector);
     this.#leadership = leadership;
+    this.#impairment = new Impairment(dependencies.clock, dependencies.logger);
     this.#requests = this.#makeRequestComponents();
     this.#failureCheck = this.#makeFailureCheck();
     this.#applyQueue = this.#makeApplyQueue();
@@ -88,13 +91,12 @@ export class NodeRuntime {
     this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log });
     this.#leases = new LeaseExpiry({
       ...shared,
-      workQueue: this.#state.workQueue,
-      stats: this.#state.stats,
+      ...this.#state,
+      impairment: this.#impairment,
       electionTimeoutMs,
       requestTimeoutMs,
       hasFastKeepAlive: config.hasFastKeepAlive,
       hasCheckpoints: config.hasLeaseCheckpoints,
-      applied: this.#state.applied,
       commitIndex: () => this.#log.status.commit,
       catchUp,
     });
@@ -157,6 +159,7 @@ export class NodeRuntime {
       leadership,
       members,
       config: this.#config,
+      impairment: this.#impairment,
       readBarrier: this.#requests.readBarrier,
       leases: this.#leases,
       logins: this.#requests.logins,
@@ -178,7 +181,15 @@ export class NodeRuntime {
     this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), context, operationName(command));
   readonly #tick = (): void => {
     this.#pauseDetector.check();
+    this.#redirectIfImpaired();
   };
+
+  /** Sends away the clients of the requests that are waiting, and have had no effect. */
+  #redirectIfImpaired(): void {
+    if (this.#impairment.cause === undefined) return;
+    this.#requests.proposals.redirect();
+    this.#requests.readBarrier.redirect();
+  }
 
   #makePauseDetector(): PauseDetector {
     return new PauseDetector({
@@ -235,6 +246,7 @@ export class NodeRuntime {
         localSnapshotter.onApplied();
         indexSaver.onApplied();
       },
+      watchStore: (operation) => this.#log.watchStore(operation),
       onEntryFailed: (index, cause) => this.#failureCheck.confirmSkip(index, cause),
       onFailure: this.#dependencies.onFatal,
     });
@@ -262,6 +274,10 @@ export class NodeRuntime {
       },
       onLeader: (leader, isLeader) => {
         this.#onLeader(leader, isLeader);
+      },
+      onImpairment: (cause, lastedMs) => {
+        this.#impairment.update(cause, lastedMs);
+        this.#redirectIfImpaired();
       },
       offerSnapshot: (isWanted) => this.#snapshotTransfer.offerSnapshot(isWanted),
       receiveSnapshot: (metadata, body, onProgress) =>

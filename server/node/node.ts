@@ -15,6 +15,7 @@ import type { AppliedIndex } from "../replica/applied-index.ts";
 import type { Compactor } from "../replica/store/compactor.ts";
 import type { Defragmenter } from "../replica/store/defragmenter.ts";
 import type { Hashing } from "../replica/integrity/hashing.ts";
+import type { Impairment } from "../replica/impairment.ts";
 import type { Leadership } from "../replica/leadership.ts";
 import type { LeaseExpiry } from "../replica/lease-expiry.ts";
 import type { Logins } from "../replica/logins.ts";
@@ -49,6 +50,7 @@ export interface NodeComponents {
   readonly logger: Logger;
   readonly applied: AppliedIndex;
   readonly leadership: Leadership;
+  readonly impairment: Impairment;
   readonly readBarrier: ReadBarrier;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
@@ -114,6 +116,10 @@ export class Node {
     return this.#components.leadership;
   }
 
+  get impairment(): Impairment {
+    return this.#components.impairment;
+  }
+
   get leases(): LeaseExpiry {
     return this.#components.leases;
   }
@@ -155,8 +161,8 @@ export class Node {
   }
 
   /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
-  linearizable(): Promise<void> {
-    return this.#components.readBarrier.wait();
+  linearizable(context?: Pick<RequestContext, "redirection">): Promise<void> {
+    return this.#components.readBarrier.wait(context?.redirection);
   }
 
   /**

@@ -2,15 +2,12 @@ import { IdGenerator } from "../base/id-generator.ts";
 import type { Leadership } from "../replica/leadership.ts";
 import { Logins } from "../replica/logins.ts";
 import type { Log } from "../ports/log.ts";
-import type { NodeConfig, NodeDependencies } from "./node-options.ts";
+import { requestTimeoutMs, type NodeConfig, type NodeDependencies } from "./node-options.ts";
 import type { Outcome } from "../apply/outcome.ts";
 import { Proposals } from "../replica/proposals.ts";
 import { ReadBarrier } from "../consensus/read-barrier.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import type { StateComponents } from "./state-components.ts";
-
-/** The base timeout of a request. Two election timeouts are added to it (etcd's ReqTimeout). */
-const REQUEST_TIMEOUT_MS = 5000;
 
 /**
  * The components that hold waiting requests. A request may wait for its proposal to be applied, for a linearizable
@@ -41,7 +38,7 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
   const { clock } = dependencies;
   const { applied, stats } = state;
   const electionTimeoutMs = config.tickMs * config.electionTicks;
-  const timeoutMs = REQUEST_TIMEOUT_MS + 2 * electionTimeoutMs;
+  const timeoutMs = requestTimeoutMs(config);
   const ids = new IdGenerator(recovered.selfId, clock.unixMs());
   const nextId = (): bigint => ids.next();
   return {

@@ -1,4 +1,5 @@
 import type { ClusterId, Index, NodeId, Term } from "../base/ids.ts";
+import type { ImpairmentCause } from "../base/impairment-cause.ts";
 import type {
   ConfChange,
   ConfChangeV2,
@@ -91,6 +92,8 @@ export interface Log {
    * effects must not reach the disk. Returns undefined if they are synced already.
    */
   syncCommitted(): Promise<void> | undefined;
+  /** Tracks I/O of the store for which applying waits, so that a stalled store counts as an impairment. */
+  watchStore<T>(operation: Promise<T>): Promise<T>;
   /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
   compact(stored: StoredPosition): Promise<void>;
   /**
@@ -140,6 +143,8 @@ export interface LogClient {
   onReadState(context: Uint8Array, index: Index): void;
   /** Called when the leader changes or is lost, or when this member's role changes. */
   onLeader(leader: NodeId, isLeader: boolean): void;
+  /** Called when this member becomes impaired or recovers. `lastedMs` is the time since the fault began. */
+  onImpairment(cause: ImpairmentCause | undefined, lastedMs: number): void;
   /**
    * Takes a snapshot of the current state. Returns undefined if the snapshot is not needed anymore or could not be read
    * completely.
@@ -210,6 +215,8 @@ export interface LogStart {
   readonly hasFastElection: boolean;
   /** Whether the feature gate ApplyBeforeSync is enabled. */
   readonly appliesBeforeSync: boolean;
+  /** Whether the feature gate ClientRedirect is enabled. */
+  readonly redirectsClients: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
   readonly peerDialWindowMs: number;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */

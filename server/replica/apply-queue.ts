@@ -62,6 +62,8 @@ export interface ApplyQueueOptions {
    * Called when an entry fails to apply. Resolves if the entry is to be skipped, and rejects if this member must exit.
    */
   readonly onEntryFailed: (index: Index, cause: unknown) => Promise<void>;
+  /** Tracks the store's I/O for which applying waits. */
+  readonly watchStore?: (<T>(operation: Promise<T>) => Promise<T>) | undefined;
   readonly onFailure: (error: unknown) => void;
   readonly stats?: NodeStats | undefined;
 }
@@ -141,7 +143,8 @@ export class ApplyQueue {
           }
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
-        if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush) await flusher.flush();
+        if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush)
+          await this.#watchStore(flusher.flush());
         if (++entriesSinceClockCheck < ENTRIES_PER_CLOCK_CHECK) continue;
         entriesSinceClockCheck = 0;
         if (this.#batchSlice.isOver) await this.#batchSlice.next();
@@ -219,11 +222,14 @@ export class ApplyQueue {
 
   async #fetch({ entry }: PendingEntry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
     const { entries } = must(this.#batches.peek(), "the entry belongs to the first batch");
-    const [records] = await Promise.all([
-      this.#options.reader.fetch(revisions),
-      this.#prefetcher.prefetchAfter(entry.index, entries),
-    ]);
+    const [records] = await this.#watchStore(
+      Promise.all([this.#options.reader.fetch(revisions), this.#prefetcher.prefetchAfter(entry.index, entries)]),
+    );
     return records;
+  }
+
+  #watchStore<T>(operation: Promise<T>): Promise<T> {
+    return this.#options.watchStore?.(operation) ?? operation;
   }
 
   /** Handles an entry that failed to apply because of a bug. Later entries wait until the members agree to skip it. */

@@ -7,6 +7,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
 import type { AppliedIndex } from "./applied-index.ts";
+import type { Impairment } from "./impairment.ts";
 import type { Leadership } from "./leadership.ts";
 import { NodeStats } from "./node-stats.ts";
 import { pause } from "../ports/pause.ts";
@@ -45,6 +46,7 @@ const NON_RETRYABLE_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "to
 export interface LeaseExpiryOptions {
   readonly replica: Replica;
   readonly leadership: Leadership;
+  readonly impairment: Impairment;
   readonly applied: AppliedIndex;
   /** Returns this member's commit index. */
   readonly commitIndex: () => Index;
@@ -73,6 +75,8 @@ export class LeaseExpiry {
   #promotedMs = 0;
   readonly #stats: NodeStats;
   #onExpiry: ExpiryListener | undefined;
+  /** The applied index at the last tick, if committed entries were waiting to be applied then. */
+  #backlogStart: Index | undefined;
 
   constructor(options: LeaseExpiryOptions) {
     this.#options = options;
@@ -80,7 +84,13 @@ export class LeaseExpiry {
     options.leadership.onChange(() => {
       this.updateLessorRole();
     });
+    options.impairment.onChange(() => {
+      const { cause, sinceMs, isStopping } = options.impairment;
+      if (cause === undefined && !isStopping) this.postpone(sinceMs);
+    });
     this.#timer = options.clock.every(EXPIRY_TICK_MS, () => {
+      if (options.impairment.cause !== undefined) return;
+      if (this.#areRenewalsBlocked()) return this.postpone(options.clock.monotonicMs() - EXPIRY_TICK_MS);
       this.#revokeExpired();
       if (options.hasCheckpoints) this.#checkpoint();
     });
@@ -261,6 +271,7 @@ export class LeaseExpiry {
         if (error instanceof DomainError && error.fault === "timeout-wait-applied") waitMs = EXPIRED_RETRY_MS;
       }
       if (context.isCancelled) throw new DomainError("canceled");
+      if (context.redirection && this.#options.impairment.cause !== undefined) throw context.redirection.refuse();
       if (clock.monotonicMs() >= deadlineMs) throw new DomainError("timeout");
       await pause(clock, waitMs);
     }
@@ -278,6 +289,14 @@ export class LeaseExpiry {
       });
       response.finally(stopListening).then(resolve, reject);
     });
+  }
+
+  /** Checks whether renewals wait for committed entries, of which none was applied since the last tick. */
+  #areRenewalsBlocked(): boolean {
+    const { applied, commitIndex, hasFastKeepAlive } = this.#options;
+    const isStuck = applied.value === this.#backlogStart;
+    this.#backlogStart = applied.value < commitIndex() ? applied.value : undefined;
+    return isStuck && hasFastKeepAlive !== true;
   }
 
   #revokeExpired(): void {

@@ -3,6 +3,7 @@ import { must } from "../base/assert.ts";
 import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
 import type { Term } from "../base/ids.ts";
+import type { Redirection } from "../base/redirection.ts";
 import { ConsensusStats } from "../consensus/consensus-stats.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
@@ -40,6 +41,8 @@ export interface RequestContext {
   readonly isWriteApplied?: boolean;
   /** Whether the request is a leader's own work. Its grounds lapse with the term, so it is never proposed again. */
   readonly isLeaderWork?: boolean;
+  /** Defined if the request proposes at most once, and its client tries another member when it is told to. */
+  readonly redirection?: Redirection | undefined;
 }
 
 /** The context of the member's own work, which is never canceled. */
@@ -207,6 +210,21 @@ export class Proposals<Outcome> implements ProposalSource {
     this.#waiters.delete(id);
     this.#recordDuration(waiter, true);
     waiter.resolve(outcome);
+  }
+
+  /**
+   * Rejects the queued proposals whose clients will try another member. A proposal that has left the queue may be
+   * committed, so it stays until it is applied, is proven lost or times out.
+   */
+  redirect(): void {
+    this.#queue = this.#queue.filter((waiter) => {
+      const { redirection } = waiter.context;
+      if (!redirection) return true;
+      this.#queuedBytes -= waiter.data.length;
+      this.#waiters.delete(waiter.id);
+      waiter.reject(redirection.refuse());
+      return false;
+    });
   }
 
   /** Rejects all pending and future proposals with the fault. */

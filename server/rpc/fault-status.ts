@@ -67,6 +67,9 @@ export const faultStatus = {
   "invalid-auth-management": [Code.INVALID_ARGUMENT, "etcdserver: invalid auth management"],
   "auth-old-revision": [Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old"],
   "no-leader": [Code.UNAVAILABLE, "etcdserver: no leader"],
+  impaired: [Code.UNAVAILABLE, "kvorum: this member is impaired, so try another one:"],
+  // The text of an old gRPC error for a call that was never sent (isSafeRetryMutableRPC in clientv3).
+  "not-submitted": [Code.UNAVAILABLE, "there is no connection available"],
   "not-leader": [Code.FAILED_PRECONDITION, "etcdserver: not leader"],
   "leader-changed": [Code.UNAVAILABLE, "etcdserver: leader changed"],
   "not-capable": [Code.FAILED_PRECONDITION, "etcdserver: not capable"],

@@ -3,6 +3,7 @@ import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
+import type { Redirection } from "../base/redirection.ts";
 import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyObjects, scanMessage } from "../proto/message-scan.ts";
@@ -15,6 +16,8 @@ export interface CallOrigin {
   readonly remote: string;
   /** Returns the common name in the client's verified certificate, or undefined if the client presented none. */
   peerCommonName(): string | undefined;
+  /** Makes the client use a new connection for its next calls. Running calls continue. Only gRPC supports this. */
+  drain?(): void;
 }
 
 /** The information about a call that is available to a handler, independent of the transport. */
@@ -38,6 +41,8 @@ export interface CallContext {
   readonly origin?: CallOrigin | undefined;
   /** Defined if the call may need a line in the audit log. A wrapper of the context must pass it on. */
   readonly audit?: CallAudit | undefined;
+  /** Defined if an impaired member may send the call to another. A wrapper of the context must pass it on. */
+  readonly redirection?: Redirection | undefined;
 }
 
 /** A call that responds with any number of messages. */

@@ -89,6 +89,7 @@ async function readAuthStatus(node: Node, access: Access, call: CallContext): Pr
   await awaitConsistency(
     node,
     consistencyLevels["/etcdserverpb.Auth/AuthStatus"](undefined, node.machine.compatibility),
+    call,
   );
   await access.caller(call);
   const { isEnabled: enabled, revision } = node.machine.auth;

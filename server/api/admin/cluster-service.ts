@@ -46,7 +46,7 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
     async memberList(request, call) {
       refuseOnLearner(node);
       await access.requireCaller(call);
-      await awaitConsistency(node, consistencyLevels["/etcdserverpb.Cluster/MemberList"](request));
+      await awaitConsistency(node, consistencyLevels["/etcdserverpb.Cluster/MemberList"](request), call);
       return create(MemberListResponseSchema, responseFields());
     },
     async memberPromote(request, call) {

@@ -1,5 +1,7 @@
 import { create } from "@bufbuild/protobuf";
+import { DomainError } from "../../base/domain-error.ts";
 import { NO_NODE } from "../../base/ids.ts";
+import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { readRange } from "../../mvcc/range-wire-response.ts";
 import { AlarmType, RangeRequestSchema } from "../../proto/gen/rpc_pb.js";
@@ -15,6 +17,8 @@ export interface CheckResult {
 
 const HEALTHY: CheckResult = { isHealthy: true, reason: "" };
 const HEALTH_KEY = new TextEncoder().encode("health");
+/** Ends a check's read when the member becomes impaired. */
+const HEALTH_REDIRECTION = { refuse: (): DomainError => new DomainError("impaired") };
 
 /** The names of the checks, as etcd's /livez and /readyz list them. */
 export const CHECK_NAMES = {
@@ -47,11 +51,11 @@ async function check(node: Node, name: CheckName): Promise<CheckResult> {
  * Checks whether the member has no leader. If the leader was lost less than an election timeout ago, waits for the rest
  * of that timeout and checks again. This wait is shorter than that of a client request.
  */
-async function isLeaderless({ leadership, clock, config }: Node): Promise<boolean> {
+async function isLeaderless({ leadership, impairment, clock, config }: Node): Promise<boolean> {
   if (leadership.leader !== NO_NODE) return false;
   const sinceMs = leadership.leaderlessSinceMs ?? 0;
   const remainingMs = sinceMs + config.tickMs * config.electionTicks - clock.monotonicMs();
-  if (remainingMs > 0) await pause(clock, remainingMs);
+  if (remainingMs > 0 && impairment.cause === undefined) await pause(clock, remainingMs);
   return leadership.leader === NO_NODE;
 }
 
@@ -80,12 +84,18 @@ async function evaluateHealth(node: Node, options: HealthOptions): Promise<Check
 
 async function checkRead(node: Node, isSerializable: boolean): Promise<CheckResult> {
   try {
-    if (!isSerializable) await node.linearizable();
+    if (!isSerializable) {
+      if (node.impairment.cause === undefined) await node.linearizable({ redirection: HEALTH_REDIRECTION });
+      else throw HEALTH_REDIRECTION.refuse();
+    }
     const { mvcc } = node.machine;
     await node.read(readRange(mvcc, mvcc, create(RangeRequestSchema, { key: HEALTH_KEY, limit: 1n })));
     return HEALTHY;
   } catch (error) {
-    return unhealthy(messageOf(error));
+    const { cause } = node.impairment;
+    return unhealthy(
+      isSerializable || cause === undefined ? messageOf(error) : `this member is impaired: ${IMPAIRMENT_CAUSES[cause]}`,
+    );
   }
 }
 

@@ -32,7 +32,7 @@ export async function login(
   call: CallContext,
 ): Promise<AuthenticateResponse> {
   const { node, access } = options;
-  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Auth/Authenticate"]);
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Auth/Authenticate"], call);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const revision = await verifyPassword(options, name, password, call);
     checkCanIssueTokens(access);

@@ -1,6 +1,8 @@
 /** The serving status that the gRPC health service reports to clients, with listeners for its changes. */
 export class ServingState {
   #isServing = true;
+  #isSuspended = false;
+  #isImpaired = false;
   readonly #listeners = new Set<() => void>();
 
   get isServing(): boolean {
@@ -15,15 +17,23 @@ export class ServingState {
 
   /** Reports NOT_SERVING while a task runs, so that clients use other members. */
   async suspendDuring(task: () => Promise<void>): Promise<void> {
-    this.#set(false);
+    this.#isSuspended = true;
+    this.#update();
     try {
       await task();
     } finally {
-      this.#set(true);
+      this.#isSuspended = false;
+      this.#update();
     }
   }
 
-  #set(isServing: boolean): void {
+  setImpaired(isImpaired: boolean): void {
+    this.#isImpaired = isImpaired;
+    this.#update();
+  }
+
+  #update(): void {
+    const isServing = !this.#isSuspended && !this.#isImpaired;
     if (isServing === this.#isServing) return;
     this.#isServing = isServing;
     for (const listener of this.#listeners) listener();

@@ -30,7 +30,12 @@ const INTERRUPTIONS: ReadonlySet<string> = new Set<Fault>([
   "timeout-leader-transfer",
 ]);
 /** The faults with which a member refuses a proposal before it reaches the log. */
-const PROPOSAL_REFUSALS: ReadonlySet<string> = new Set<Fault>(["too-many-requests", "request-too-large"]);
+const PROPOSAL_REFUSALS: ReadonlySet<string> = new Set<Fault>([
+  "too-many-requests",
+  "request-too-large",
+  "impaired",
+  "not-submitted",
+]);
 
 const NO_CHANGES: AppliedWrite["changes"] = [];
 const NO_DETAILS = { revision: undefined, changed: undefined, branch: undefined, target: undefined } as const;

@@ -50,7 +50,7 @@ export function kvService(
       refuseOnLearner(node, request.serializable);
       checkRange(request);
       return withLatencyMetric(node, "Range", () => {
-        const consistencyWait = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request));
+        const consistencyWait = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request), call);
         return consistencyWait
           ? consistencyWait.then(() => authorizedRange(request, call))
           : authorizedRange(request, call);
@@ -153,7 +153,7 @@ function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: Ca
 }
 
 async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
-  await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request));
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request), call);
   if (!access.isEnabled) return executeReadTxn(node, request, call);
   const check = (caller: Caller): void => checkTxnPermitted(node.machine, caller, request);
   return access.authorizedRead(call, check, () => executeReadTxn(node, request, call));

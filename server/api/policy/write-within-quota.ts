@@ -62,7 +62,7 @@ async function writeExactly<T extends ResponseMessage>(write: Write, hasCaughtUp
   const excess = findExcess(growths);
   if (!denial && !excess) return writeReserved<T>(write, growths);
   if (hasCaughtUp) throw denial ?? refuseExcess(must(excess));
-  await node.linearizable();
+  await node.linearizable(write.call);
   return writeExactly<T>(write, true);
 }
 

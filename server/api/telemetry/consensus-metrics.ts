@@ -1,4 +1,5 @@
 import { hexId } from "../../base/ids.ts";
+import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
 import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
@@ -109,6 +110,15 @@ function gauges(node: Node): readonly MetricRow[] {
       "etcd_server_snapshot_apply_in_progress_total",
       "1 if the server is applying the incoming snapshot. 0 if none.",
       () => consensus.snapshotsInstalling,
+    ],
+    [
+      "kvorum_impaired",
+      "Whether this member sends its clients to other members, by cause. 1 if it does, 0 otherwise.",
+      () =>
+        Object.keys(IMPAIRMENT_CAUSES).map((cause) => ({
+          labels: { cause },
+          value: Number(cause === node.impairment.cause),
+        })),
     ],
     ["etcd_debugging_server_alarms", "Alarms for every member in cluster.", () => alarms(node)],
   ];

@@ -18,6 +18,11 @@ export const FEATURE_GATES = {
     stage: "beta",
     help: "A member applies entries that a quorum has stored before its own disk has. etcd does not have this gate.",
   },
+  ClientRedirect: {
+    default: true,
+    stage: "beta",
+    help: "A member that is cut off, stalled or stopping sends its clients to the others. etcd does not have this gate.",
+  },
   CompactHashCheck: {
     default: false,
     stage: "alpha",

@@ -184,10 +184,15 @@ export class ClientPort {
     await grpc?.stop(graceMs);
   }
 
-  /** Gives running calls a grace period to finish, then closes every connection. */
-  async stop(graceMs: number): Promise<void> {
+  /**
+   * Gives running calls a grace period to finish, then closes every connection. Calls `onDraining` once the clients have
+   * been told to start no more calls here.
+   */
+  async stop(graceMs: number, onDraining?: () => void): Promise<void> {
     for (const listener of this.#listeners) listener.stopAccepting();
-    await this.stopGrpc(graceMs);
+    const stopped = this.stopGrpc(graceMs);
+    onDraining?.();
+    await stopped;
     for (const listener of this.#listeners) listener.destroyConnections();
   }
 

@@ -195,7 +195,7 @@ export class MemberRun {
       await Promise.all([node.transferLeadershipAway(), this.#options.presence.waitForExit()]);
       // The member may have won an election in the meantime.
       await node.transferLeadershipAway();
-      await this.#options.clientPort.stop(STOP_GRACE_MS);
+      await this.#options.clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
       this.verifier.stop();
       await node.stop();
     }

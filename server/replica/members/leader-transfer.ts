@@ -69,9 +69,9 @@ export class LeaderTransfer {
   }
 
   /**
-   * Transfers leadership to the voter that has been connected longest, for example before a shutdown. Returns whether
-   * another member has become the leader. Returns false without a transfer if this member is not the leader, or if no
-   * suitable voter is connected.
+   * Transfers leadership to the connected voter with the longest log, for example before a shutdown. Among equals, it
+   * chooses the one that has been connected longest. Returns whether another member has become the leader. Returns false
+   * without a transfer if this member is not the leader, or if no suitable voter is connected.
    */
   async transferAway(timeoutMs: number): Promise<boolean> {
     const { selfId, members, leadership, log } = this.#options;
@@ -79,12 +79,14 @@ export class LeaderTransfer {
     const progress = await log.clusterProgress();
     const candidates = members()
       .filter((member) => !member.isLearner && !member.isLeaving && member.id !== selfId)
-      .map((member) => ({ id: member.id, sinceMs: progress.members.get(member.id)?.activeSinceMs }))
-      .filter((candidate): candidate is { id: NodeId; sinceMs: number } => candidate.sinceMs !== undefined)
-      .toSorted((a, b) => a.sinceMs - b.sinceMs);
-    const [longestConnected] = candidates;
-    if (!longestConnected) return false;
-    return (await this.#transfer(longestConnected.id, timeoutMs)) !== selfId;
+      .flatMap(({ id }) => {
+        const { match = 0, activeSinceMs } = progress.members.get(id) ?? {};
+        return activeSinceMs === undefined ? [] : [{ id, match, activeSinceMs }];
+      })
+      .toSorted((a, b) => b.match - a.match || a.activeSinceMs - b.activeSinceMs);
+    const [best] = candidates;
+    if (!best) return false;
+    return (await this.#transfer(best.id, timeoutMs)) !== selfId;
   }
 
   /**

@@ -33,12 +33,14 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
       starts: sum((run) => run.starts),
       snapshots: sum((run) => run.snapshots),
       joint: sum((run) => run.joint),
+      redirects: sum((run) => run.details["answered not-submitted"] ?? 0),
     };
     process.stdout.write(`cluster simulation: ${String(seeds)} seeds, ${JSON.stringify(totals)}\n`);
     expect(totals.operations).toBeGreaterThan(100 * seeds);
     expect(totals.faults).toBeGreaterThan(5 * seeds);
     expect(totals.starts).toBeGreaterThan(5 * seeds);
     expect(totals.snapshots).toBeGreaterThan(seeds);
+    expect(totals.redirects).toBeGreaterThan(seeds);
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 

@@ -13,12 +13,20 @@ const MAX_IN_FLIGHT_MS = 2500;
  * A failed write may still take effect. However, it must be ordered before any acknowledged write that was issued well
  * after the failure. The opposite order means that the failed write was proposed long after its caller received the
  * error.
+ *
+ * A write that was refused as never submitted must not take effect at all, because its client repeats it.
  */
 export class FailedWriteChecker {
   /** The time at which each failed write returned to its caller, by the value written. */
   readonly #failureTimeByValue = new Map<string, number>();
   /** The time at which each acknowledged write was issued, by its revision. */
   readonly #callTimeByRevision = new Map<Revision, number>();
+
+  readonly #refusedValues = new Set<string>();
+
+  recordRefusal(value: string): void {
+    this.#refusedValues.add(value);
+  }
 
   recordFailure(value: string, nowMs: number): void {
     this.#failureTimeByValue.set(value, nowMs);
@@ -32,6 +40,8 @@ export class FailedWriteChecker {
     let latestCallMs = 0;
     for (let revision = 1; revision <= history.lastRevision; revision++) {
       for (const { key, value = "" } of history.changes(revision) ?? []) {
+        if (this.#refusedValues.has(value))
+          throw new Violation(`${key}=${value.slice(0, 12)} was applied, although its client was told to repeat it`);
         const failedMs = this.#failureTimeByValue.get(value) ?? Infinity;
         if (failedMs + MAX_IN_FLIGHT_MS >= latestCallMs) continue;
         throw new Violation(

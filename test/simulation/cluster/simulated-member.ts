@@ -250,6 +250,7 @@ export class SimulatedMember {
       prefersRevocations: false,
       hasFastElection: true,
       appliesBeforeSync: true,
+      redirectsClients: true,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       logBytes: Infinity,

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../../server/base/domain-error.ts";
+import { DomainError, type Fault } from "../../../server/base/domain-error.ts";
 import { readRange } from "../../../server/mvcc/range-wire-response.ts";
 import type { Revision } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
@@ -20,6 +20,10 @@ const KEYS = 6;
 const MAX_VALUE_PADDING = 400;
 const CLIENT_TIMEOUT_MS = 4000;
 const MAX_CALL_INTERVAL_MS = 120;
+/** How often a client that follows redirects tries a call, as etcd's Go client does. */
+const MAX_ATTEMPTS = 100;
+const RETRY_DELAY_MS = 25;
+const REDIRECTION = { refuse: () => new DomainError("not-submitted") };
 const RETAINED_REVISIONS = 15;
 /**
  * The renewal interval. Like real lease owners, the simulated ones renew on a timer, even while the other clients are
@@ -66,7 +70,8 @@ export class Workload {
   }
 
   start(clients: number): void {
-    for (let client = 0; client < clients; client++) this.#scheduleNextCall(`client ${String(client)}`);
+    for (let client = 0; client < clients; client++)
+      this.#scheduleNextCall(`client ${String(client)}`, client % 2 === 0);
     this.#keepAlive();
   }
 
@@ -81,21 +86,35 @@ export class Workload {
     return (this.counts["put"] ?? 0) > before;
   }
 
-  #scheduleNextCall(clientName: string): void {
+  #scheduleNextCall(clientName: string, followsRedirects: boolean): void {
     const { time, random } = this.#options;
     time.after(random.below(MAX_CALL_INTERVAL_MS), () => {
       if (this.#isStopped) return;
-      const member = this.#randomMember();
-      if (!member) return this.#scheduleNextCall(clientName);
-      this.#call(clientName, member, (call) => this.#runRandomOperation(call)).then(
+      this.#callWithRetries(clientName, followsRedirects).then(
         () => {
-          this.#scheduleNextCall(clientName);
+          this.#scheduleNextCall(clientName, followsRedirects);
         },
         (error: unknown) => {
           this.unexpectedError ??= error;
         },
       );
     });
+  }
+
+  /**
+   * Tries a random operation on one member after another, for as long as they refuse it as never submitted. Each attempt
+   * writes its own value, so that the checkers can tell which attempt was applied.
+   */
+  async #callWithRetries(clientName: string, followsRedirects: boolean): Promise<void> {
+    const { time, random } = this.#options;
+    const roll = random.below(100);
+    for (let attempt = 0; attempt < MAX_ATTEMPTS && !this.#isStopped; attempt++) {
+      const member = this.#randomMember();
+      if (!member) return;
+      const fault = await this.#call(clientName, member, (call) => this.#runOperation(call, roll), followsRedirects);
+      if (fault !== "not-submitted") return;
+      await time.sleep(RETRY_DELAY_MS);
+    }
   }
 
   #keepAlive(): void {
@@ -120,10 +139,16 @@ export class Workload {
   /** The first violation or unexpected error that a call has thrown. */
   unexpectedError: unknown;
 
-  async #call(clientName: string, member: SimulatedMember, operation: (call: Call) => Promise<void>): Promise<void> {
+  /** Makes one call, and resolves with the fault that the member has responded with, if any. */
+  async #call(
+    clientName: string,
+    member: SimulatedMember,
+    operation: (call: Call) => Promise<void>,
+    followsRedirects = false,
+  ): Promise<Fault | undefined> {
     const { time, history } = this.#options;
     const { node, process } = member;
-    if (!node || !process) return;
+    if (!node || !process) return undefined;
     let isFinished = false;
     const call: Call = {
       caller: `${clientName} at ${member.name}, ${time.nowMs.toFixed(0)} ms`,
@@ -135,6 +160,7 @@ export class Workload {
         get isCancelled() {
           return isFinished;
         },
+        redirection: followsRedirects ? REDIRECTION : undefined,
       },
       pending: new Set(),
     };
@@ -145,9 +171,13 @@ export class Workload {
     try {
       const running = process.waitUntilRunning().then(() => (isFinished ? undefined : operation(call)));
       await Promise.race([running, timeout.promise, process.death.catch(() => undefined)]);
+      return undefined;
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
       this.faults[error.fault] = (this.faults[error.fault] ?? 0) + 1;
+      if (error.fault === "not-submitted")
+        for (const value of call.pending) this.#options.failedWrites.recordRefusal(value);
+      return error.fault;
     } finally {
       isFinished = true;
       timer.cancel();
@@ -155,8 +185,7 @@ export class Workload {
     }
   }
 
-  #runRandomOperation(call: Call): Promise<void> {
-    const roll = this.#options.random.below(100);
+  #runOperation(call: Call, roll: number): Promise<void> {
     if (roll < 40) return this.#put(call);
     if (roll < 60) return this.#range(call);
     if (roll < 68) return this.#delete(call);
@@ -204,7 +233,7 @@ export class Workload {
 
   async #range(call: Call): Promise<void> {
     const checkMemberList = this.#options.lists.beginRead(call.caller);
-    await call.node.linearizable();
+    await call.node.linearizable(call.context);
     if (call.canReceiveResponse()) checkMemberList(call.node.members.list());
     const request = create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l") });
     const { mvcc } = call.node.machine;

@@ -39,6 +39,7 @@ function rejectingNode(): Node {
     config: { quotaBytes: 0 },
     raftStatus: { leader: 1n, term: 2, commitIndex: 3, appliedIndex: 3 },
     leadership: { leader: 1n },
+    impairment: { onChange: () => undefined },
     checkQuota: () => undefined,
     linearizable: () => Promise.reject(new StoppedAtLevel("linearizable")),
     propose: () => Promise.reject(new StoppedAtLevel("log")),

@@ -6,6 +6,7 @@ import { clientServices } from "../../../server/api/services.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { ActivePolicy } from "../../../server/policy/active-policy.ts";
 import { parsePolicy } from "../../../server/policy/parse-policy.ts";
+import { Impairment } from "../../../server/replica/impairment.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -43,7 +44,8 @@ function setUp(limits?: readonly object[]) {
     logger: silentLogger,
     raftStatus: { term: 2 },
     leadership: { leader: 1n },
-    config: { responseBudgetBytes: 2 ** 20 },
+    impairment: new Impairment(clock, silentLogger),
+    config: { responseBudgetBytes: 2 ** 20, redirectsClients: true, tickMs: 100, electionTicks: 10 },
     logins: { userOf: (token) => (counts.resolutions++, tokens.get(token)) },
     read: (work) => member.run(work),
     resolve: (response) => member.resolve(response),
@@ -91,6 +93,36 @@ test.each([
     expect(activity().requests).toBe(0);
   },
 );
+
+const GO_CLIENT = { "client-api-version": "3.7" };
+
+test("a call that an impaired member sends away is audited, and is not charged", async () => {
+  const { node, clock, call, events, activity } = setUp(LIMITS);
+  node.impairment.update("no-leader", 0);
+  const refused = call("Put", PUT, GO_CLIENT);
+  clock.advance(70);
+  expect(await refused).toBe("not-submitted");
+  expect(events).toEqual(["audit not-submitted", "span"]);
+  expect(activity().requests).toBe(0);
+});
+
+test.each([
+  ["Put", PUT, GO_CLIENT, true],
+  ["Put", PUT, {}, false],
+  ["DeleteRange", PUT, GO_CLIENT, true],
+  ["LeaseGrant", { TTL: 5n }, GO_CLIENT, true],
+  ["Unlock", PUT, GO_CLIENT, false],
+])("the proposal of %s %o with metadata %o can be refused: %s", async (name, fields, metadata, expected) => {
+  const { node, call } = setUp(LIMITS);
+  const { propose } = node;
+  const refusable = [];
+  node.propose = (command, caller, context) => (
+    refusable.push(context.redirection !== undefined),
+    propose(command, caller)
+  );
+  expect(await call(name, fields, metadata)).toBe("OK");
+  expect(refusable).toEqual([expected]);
+});
 
 const DELETION = { key: bytes("/a/"), rangeEnd: bytes("/a0") };
 

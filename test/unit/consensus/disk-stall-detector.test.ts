@@ -1,29 +1,20 @@
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { DiskStallDetector } from "../../../server/consensus/disk-stall-detector.ts";
 
-test("reports a pending write after each election timeout, but does not report many short writes", async () => {
-  const onStall = vi.fn();
-  const disk = new DiskStallDetector({ electionTicks: 10, onStall });
-  const tick = (times: number): void => {
-    for (let i = 0; i < times; i++) disk.tick();
+test("counts the ticks in which I/O is pending and none completes", async () => {
+  const disk = new DiskStallDetector();
+  const stalledAfter = (ticks: number): number => {
+    for (let i = 0; i < ticks; i++) disk.tick();
+    return disk.stalledTicks;
   };
-  tick(30);
-  for (let i = 0; i < 10; i++) {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const watched = disk.watch(promise);
-    tick(9);
-    resolve();
-    await watched;
-  }
-  expect(onStall).not.toHaveBeenCalled();
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const watched = disk.watch(promise);
-  tick(10);
-  expect(onStall).toHaveBeenCalledTimes(1);
-  tick(10);
-  expect(onStall).toHaveBeenCalledTimes(2);
-  resolve();
-  await watched;
-  tick(30);
-  expect(onStall).toHaveBeenCalledTimes(2);
+  expect(stalledAfter(30)).toBe(0);
+  const writes = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const watched = writes.map(({ promise }) => disk.watch(promise));
+  expect(stalledAfter(9)).toBe(9);
+  writes[0]!.resolve();
+  await watched[0];
+  expect(stalledAfter(4)).toBe(4);
+  writes[1]!.resolve();
+  await watched[1];
+  expect(stalledAfter(30)).toBe(0);
 });

@@ -113,7 +113,7 @@ describe("ReadBarrier", () => {
     await nextIteration();
     const lostRequest = lastRequest();
     barrier.onLeaderChanged();
-    await clock.advance(0);
+    clock.advance(0);
     expect(lastRequest()).not.toEqual(lostRequest);
     barrier.onReadState(lastRequest(), 5);
     await reader;

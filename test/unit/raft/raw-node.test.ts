@@ -26,15 +26,16 @@ describe("a proposal that is bound to its term", () => {
   });
 });
 
-describe("when the leader's process seems to be gone", () => {
-  const groupWithout1 = (forgetting: readonly bigint[]): RawNodeGroup => {
-    const group = new RawNodeGroup(threeVoters);
-    group.elect(1n);
-    group.cutOff.add(1n);
-    for (const id of forgetting) group.node(id).forgetGoneLeader();
-    return group;
-  };
+/** Elects member 1, cuts it off, and makes the given members forget it. */
+const groupWithout1 = (forgetting: readonly bigint[]): RawNodeGroup => {
+  const group = new RawNodeGroup(threeVoters);
+  group.elect(1n);
+  group.cutOff.add(1n);
+  for (const id of forgetting) group.node(id).forgetGoneLeader();
+  return group;
+};
 
+describe("when the leader's process seems to be gone", () => {
   test("a majority that has seen it elects a leader at once", () => {
     expect(groupWithout1([2n, 3n]).elect(2n).basicStatus().role).toBe("leader");
   });

@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import type { Caller } from "../../../server/auth/caller.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
+import { Impairment } from "../../../server/replica/impairment.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
 import { Leadership } from "../../../server/replica/leadership.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
@@ -44,6 +46,7 @@ function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOpt
   const expiry = new LeaseExpiry({
     replica: replica as never,
     leadership,
+    impairment: new Impairment(clock, silentLogger),
     clock,
     workQueue: new WorkQueue(clock, SLICED_WORK),
     calls: calls as PeerCalls,

@@ -124,13 +124,15 @@ test("a transfer that takes too long fails with a timeout, and its late completi
   leadership.update(2n, false, 0);
 });
 
-test("before a shutdown, leadership goes to the voter that has been connected longest", async () => {
+test("before a shutdown, leadership goes to the most advanced voter, and among those to the one connected longest", async () => {
   const specs = [
     {},
-    { sinceMs: 500 },
-    { sinceMs: 100 },
-    { sinceMs: 1, isLearner: true },
-    { sinceMs: 2, isLeaving: true as const },
+    { sinceMs: 500, match: 9 },
+    { sinceMs: 100, match: 9 },
+    { sinceMs: 50, match: 8 },
+    { match: 10 },
+    { sinceMs: 1, match: 10, isLearner: true },
+    { sinceMs: 2, match: 10, isLeaving: true as const },
   ];
   const { transfer, transfers, leadership } = setUp(specs);
   const shutdownTransfer = transfer.transferAway(1000);

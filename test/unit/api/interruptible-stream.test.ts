@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import { requireLeader } from "../../../server/api/require-leader.ts";
-import type { LeaderSource } from "../../../server/api/leader-bound-call.ts";
+import { requireLeader, type LeaderSource } from "../../../server/api/require-leader.ts";
 import { Leadership } from "../../../server/replica/leadership.ts";
 import type { BoundMethod, StreamCall } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";

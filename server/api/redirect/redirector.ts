@@ -1,0 +1,51 @@
+import { must } from "../../base/assert.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
+import { requestTimeoutMs } from "../../node/node-options.ts";
+import type { Node } from "../../node/node.ts";
+import type { CallContext, CallOrigin } from "../../rpc/service.ts";
+
+/** How often etcd's Go client tries a call. */
+const GO_CLIENT_ATTEMPTS = 100;
+/** The longest time, in election timeouts, for which a refused client keeps its connection. */
+const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
+
+/** The parts of a node that are needed to send its clients away. */
+export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine">;
+
+/** Refuses the calls of an impaired member, and moves their connections. */
+export class Redirector {
+  readonly node: RedirectSource;
+  readonly electionTimeoutMs: number;
+  /** How long a new call waits for its refusal. A client's attempts then outlast a request's timeout, and do not spin. */
+  readonly holdMs: number;
+  /** The time after which each refused connection is drained. */
+  readonly #drainTimes = new WeakMap<CallOrigin, number>();
+
+  constructor(node: RedirectSource) {
+    this.node = node;
+    this.electionTimeoutMs = node.config.tickMs * node.config.electionTicks;
+    this.holdMs = requestTimeoutMs(node.config) / GO_CLIENT_ATTEMPTS;
+  }
+
+  /** Returns the error for a call that has had no effect. Call it only while the member is impaired. */
+  refuse({ origin }: CallContext, fault: "impaired" | "not-submitted"): DomainError {
+    const cause = must(this.node.impairment.cause, "only an impaired member sends clients away");
+    if (origin) this.#drainIfDue(origin);
+    return new DomainError(fault, fault === "impaired" ? { detail: IMPAIRMENT_CAUSES[cause] } : {});
+  }
+
+  /**
+   * A client behind a load balancer reaches another member only on a new connection. If the quorum is lost, it keeps
+   * coming back. The later in an impairment a connection is first refused, the longer it therefore stays.
+   */
+  #drainIfDue(origin: CallOrigin): void {
+    const { clock, impairment } = this.node;
+    const nowMs = clock.monotonicMs();
+    const lateMs = nowMs - impairment.sinceMs - 2 * this.electionTimeoutMs;
+    const delayMs = Math.min(lateMs / 2, MAX_DRAIN_DELAY_ELECTION_TIMEOUTS * this.electionTimeoutMs);
+    const dueMs = this.#drainTimes.get(origin) ?? nowMs + delayMs;
+    this.#drainTimes.set(origin, dueMs);
+    if (nowMs >= dueMs) origin.drain?.();
+  }
+}

@@ -1,0 +1,111 @@
+import type { NodeId } from "../base/ids.ts";
+import type { ImpairmentCause } from "../base/impairment-cause.ts";
+import type { Message } from "../proto/raft-message.ts";
+import { jointVoters } from "../raft/quorum-joint.ts";
+import type { RawNode } from "../raft/raw-node.ts";
+import type { Status } from "../raft/status.ts";
+import { DiskStallDetector } from "./disk-stall-detector.ts";
+import { LeaderContact } from "./leader-contact.ts";
+
+/** A shorter silence is normal, because a heartbeat and a tick may each be late. */
+const MIN_SUSPICION_TICKS = 3;
+/** The time that the other followers get to report the loss of the leader. */
+const REPORT_TICKS = 2;
+/** The election timeouts that a member may take to find its first leader. */
+const STARTUP_ELECTION_TIMEOUTS = 3;
+/** LevelDB can delay writes for seconds under overload, so the store gets more time than the WAL. */
+const STORE_STALL_ELECTION_TIMEOUTS = 5;
+/** The pause between two attempts to resign. A failed transfer blocks writes for one election timeout. */
+const RESIGN_ELECTION_TIMEOUTS = 3;
+
+export interface ImpairmentDetectorOptions {
+  readonly selfId: NodeId;
+  readonly raft: Pick<RawNode, "status" | "stableIndex">;
+  readonly electionTicks: number;
+  /** Whether the feature gate ClientRedirect is enabled. If not, the detector only makes a leader with a stalled WAL resign. */
+  readonly redirectsClients: boolean;
+  /** Asks the leader for a response, because its heartbeat interval may be longer than this member's. */
+  readonly probeLeader: () => void;
+  readonly sendLossReports: (reports: readonly Message[]) => void;
+  /** Transfers leadership to another voter. */
+  readonly resign: (cause: ImpairmentCause) => void;
+  /** Called when the cause changes. `ticks` is the time for which its condition has held. */
+  readonly onChange: (cause: ImpairmentCause | undefined, ticks: number) => void;
+}
+
+/**
+ * Decides whether this member is impaired: whether it cannot serve its clients, while another member may be able to.
+ *
+ * An election that a quorum is waiting for is no impairment, and neither is a stall of so many disks that nothing
+ * commits. No other member could serve then. For the same reason, a sole voter is never impaired.
+ */
+export class ImpairmentDetector {
+  readonly contact: LeaderContact;
+  /** Watches the writes to the WAL. */
+  readonly wal = new DiskStallDetector();
+  /** Watches the store's I/O for which applying waits. The time that a large entry needs to compute does not count. */
+  readonly store = new DiskStallDetector();
+  readonly #options: ImpairmentDetectorOptions;
+  readonly #suspicionTicks: number;
+  #cause: ImpairmentCause | undefined;
+  #ticksUntilResignation = 0;
+
+  constructor(options: ImpairmentDetectorOptions) {
+    this.#options = options;
+    this.contact = new LeaderContact(options.selfId);
+    this.#suspicionTicks = Math.max(MIN_SUSPICION_TICKS, Math.ceil(options.electionTicks / 4));
+  }
+
+  /** Whether this member's proposals stay in their queue, from which their clients can still be sent elsewhere. */
+  get holdsProposals(): boolean {
+    return this.#options.redirectsClients && this.contact.silentTicks >= this.#suspicionTicks;
+  }
+
+  /** Whether this member must not take over leadership, because it would only pass it on. */
+  get declinesLeadership(): boolean {
+    return Math.max(this.wal.stalledTicks, this.store.stalledTicks) >= this.#options.electionTicks;
+  }
+
+  tick(): void {
+    const { raft, redirectsClients, probeLeader, sendLossReports, onChange } = this.#options;
+    const status = raft.status();
+    this.wal.tick();
+    if (redirectsClients) this.store.tick();
+    this.contact.tick(status.configuration);
+    const stall = this.#findStall(status);
+    this.#resignIfDue(status, stall);
+    if (!redirectsClients) return;
+    if (this.contact.silentTicks === this.#suspicionTicks && status.role === "follower") probeLeader();
+    if (this.holdsProposals) sendLossReports(this.contact.lossReports(status.configuration));
+    const voters = jointVoters(status.configuration);
+    const cause = voters.size === 1 && voters.has(status.id) ? undefined : (this.#findSilence(status) ?? stall);
+    if (cause === this.#cause) return;
+    this.#cause = cause;
+    onChange(cause, Math.max(this.contact.silentTicks, this.wal.stalledTicks, this.store.stalledTicks));
+  }
+
+  #findSilence({ role, configuration }: Status): ImpairmentCause | undefined {
+    const { electionTicks } = this.#options;
+    const limitTicks = this.contact.hasHadLeader
+      ? Math.max(this.#suspicionTicks + REPORT_TICKS, electionTicks / 2)
+      : STARTUP_ELECTION_TIMEOUTS * electionTicks;
+    if (this.contact.silentTicks < limitTicks) return undefined;
+    if (role === "leader") return "no-quorum";
+    return this.contact.isLossShared(configuration, this.#suspicionTicks) ? undefined : "no-leader";
+  }
+
+  #findStall({ commit }: Status): ImpairmentCause | undefined {
+    const { raft, electionTicks } = this.#options;
+    // A commit beyond this member's WAL shows that the disks of a quorum work.
+    if (this.wal.stalledTicks >= electionTicks && commit > raft.stableIndex) return "wal-stalled";
+    return this.store.stalledTicks >= STORE_STALL_ELECTION_TIMEOUTS * electionTicks ? "store-stalled" : undefined;
+  }
+
+  #resignIfDue({ role }: Status, stall: ImpairmentCause | undefined): void {
+    const { electionTicks, resign } = this.#options;
+    if (this.#ticksUntilResignation > 0) this.#ticksUntilResignation--;
+    if (role !== "leader" || stall === undefined || this.#ticksUntilResignation > 0) return;
+    this.#ticksUntilResignation = RESIGN_ELECTION_TIMEOUTS * electionTicks;
+    resign(stall);
+  }
+}

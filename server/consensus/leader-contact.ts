@@ -1,0 +1,97 @@
+import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
+import { MessageType, type Message } from "../proto/raft-message.ts";
+import type { Configuration } from "../raft/configuration.ts";
+import { makeMessage } from "../raft/make-message.ts";
+import { jointCommittedIndex, jointVoters } from "../raft/quorum-joint.ts";
+
+/** A limit on the tracked peers, because a message can name any sender. */
+const MAX_PEERS = 256;
+/** The messages that only a leader sends. */
+const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set([
+  MessageType.App,
+  MessageType.Heartbeat,
+  MessageType.ReadIndexResp,
+]);
+/** The messages that show a follower that their sender has no leader either. */
+const LOSS_REPORTS: ReadonlySet<MessageType> = new Set([
+  MessageType.HeartbeatResp,
+  MessageType.PreVote,
+  MessageType.Vote,
+]);
+
+/**
+ * Measures how long a follower has not heard from its leader, or a leader from a quorum. It counts ticks, so that a
+ * process pause does not count as silence.
+ *
+ * A follower cannot tell by itself whether the leader has failed or its own link has. Followers therefore report the
+ * loss of their leader to each other.
+ */
+export class LeaderContact {
+  readonly #selfId: NodeId;
+  #tick = 0;
+  #contactTick = 0;
+  /** The tick of each peer's last response on a leader, and of its last report on a follower. */
+  readonly #peerTicks = new Map<NodeId, number>();
+  #isLeader = false;
+  #lastLeader: NodeId = NO_NODE;
+  #lastLeaderTerm: Term = 0;
+
+  constructor(selfId: NodeId) {
+    this.#selfId = selfId;
+  }
+
+  get silentTicks(): number {
+    return this.#tick - this.#contactTick;
+  }
+
+  get hasHadLeader(): boolean {
+    return this.#lastLeader !== NO_NODE;
+  }
+
+  onLeader(leader: NodeId, term: Term): void {
+    const wasLeader = this.#isLeader;
+    this.#isLeader = leader === this.#selfId;
+    if (wasLeader || leader !== NO_NODE) this.#peerTicks.clear();
+    if (leader === NO_NODE) return;
+    this.#contactTick = this.#tick;
+    this.#lastLeader = leader;
+    this.#lastLeaderTerm = term;
+  }
+
+  onMessage({ type, from, term }: Message): void {
+    if (this.#isLeader) {
+      const isResponse = type === MessageType.HeartbeatResp || type === MessageType.AppResp;
+      if (isResponse && term === this.#lastLeaderTerm) this.#peerTicks.set(from, this.#tick);
+    } else if (from === this.#lastLeader && LEADER_MESSAGES.has(type)) this.#contactTick = this.#tick;
+    else if (LOSS_REPORTS.has(type)) this.#peerTicks.set(from, this.#tick);
+  }
+
+  tick(configuration: Configuration): void {
+    this.#tick++;
+    if (this.#peerTicks.size > MAX_PEERS) this.#peerTicks.clear();
+    if (this.#isLeader) this.#contactTick = Math.max(this.#contactTick, this.#quorumTick(configuration));
+  }
+
+  /** Checks whether a quorum, which may include this member, has reported the loss of its leader in the last `ticks`. */
+  isLossShared(configuration: Configuration, ticks: number): boolean {
+    return !this.#isLeader && this.#tick - this.#quorumTick(configuration) <= ticks;
+  }
+
+  /**
+   * Returns the reports of this member's loss. A report is a heartbeat response in the lost leader's term, to a member
+   * other than that leader. Raft ignores such a message.
+   */
+  lossReports(configuration: Configuration): readonly Message[] {
+    if (this.#isLeader || !this.hasHadLeader) return [];
+    const fields = { type: MessageType.HeartbeatResp, from: this.#selfId, term: this.#lastLeaderTerm };
+    return [...jointVoters(configuration), ...configuration.learners]
+      .filter((id) => id !== this.#selfId && id !== this.#lastLeader)
+      .map((to) => makeMessage({ ...fields, to }));
+  }
+
+  /** Returns the latest tick that a quorum has reached in `#peerTicks`. */
+  #quorumTick(configuration: Configuration): number {
+    const tickOf = (id: NodeId): number => (id === this.#selfId ? this.#tick : (this.#peerTicks.get(id) ?? 0));
+    return Math.min(this.#tick, jointCommittedIndex(configuration, tickOf));
+  }
+}

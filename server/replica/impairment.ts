@@ -1,0 +1,58 @@
+import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../base/impairment-cause.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
+
+/** Holds whether this member's clients should use another member, and notifies listeners of changes. */
+export class Impairment {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #listeners = new Set<() => void>();
+  #cause: ImpairmentCause | undefined;
+  #sinceMs = 0;
+  #isStopping = false;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  /** Undefined unless the member is impaired (see `consensus/impairment-detector.ts`). */
+  get cause(): ImpairmentCause | undefined {
+    return this.#cause;
+  }
+
+  /** The monotonic time at which the fault behind the current or the last impairment began. */
+  get sinceMs(): number {
+    return this.#sinceMs;
+  }
+
+  /** Whether the member is shutting down, and accepts no more connections. */
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /** Registers a listener for every change. Returns a function that unregisters it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  update(cause: ImpairmentCause | undefined, lastedMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#cause === undefined) this.#sinceMs = nowMs - lastedMs;
+    this.#cause = cause;
+    if (cause === undefined)
+      this.#logger.info("this member serves clients again", { took: `${(nowMs - this.#sinceMs).toFixed(0)}ms` });
+    else this.#logger.warn(`this member is impaired: ${IMPAIRMENT_CAUSES[cause]}; sending clients away`, { cause });
+    this.#notify();
+  }
+
+  beginStop(): void {
+    this.#isStopping = true;
+    this.#notify();
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}

@@ -1,0 +1,153 @@
+import { describe, expect, test } from "vitest";
+import { redirectCalls } from "../../../server/api/redirect/redirect-calls.ts";
+import { requireLeader } from "../../../server/api/require-leader.ts";
+import { Impairment } from "../../../server/replica/impairment.ts";
+import { Leadership } from "../../../server/replica/leadership.ts";
+import { statusOf } from "../../../server/rpc/fault-status.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+
+const GO = { "client-api-version": "3.7" };
+const OURS = { "kvorum-redirect": "true" };
+const NOT_SUBMITTED = "there is no connection available";
+const IMPAIRED = "kvorum: this member is impaired, so try another one: it hears from no leader";
+const WATCH = "etcdserverpb.Watch/Watch";
+const KEEP_ALIVE = "etcdserverpb.Lease/LeaseKeepAlive";
+
+const connect = () => ({
+  isDrained: false,
+  drain() {
+    this.isDrained = true;
+  },
+});
+
+function setUp() {
+  const clock = new ManualClock();
+  const [impairment, leadership] = [new Impairment(clock, silentLogger), new Leadership()];
+  leadership.update(1n, false, clock.nowMs);
+  const config = { tickMs: 100, electionTicks: 10, redirectsClients: true };
+  const node = { clock, impairment, leadership, config, machine: {} };
+  /** Starts a call. Its `outcome` is "open", "OK" or the error's message. */
+  const start = (name: string, kind: string, metadata: object, request: object = {}, origin = connect()) => {
+    const [service, method] = name.split("/");
+    const handle = kind === "unary" ? () => "OK" : () => new Promise(() => undefined);
+    const bound = { kind, service, name: method, path: `/${name}`, handle };
+    const [wrapped] = requireLeader(node, redirectCalls(node, [bound]));
+    const context = { metadata: (key) => metadata[key], origin, requests: [] };
+    const call = { outcome: "open", origin };
+    (async () => (kind === "unary" ? wrapped.handle(request, context) : wrapped.handle(context)))().then(
+      () => (call.outcome = "OK"),
+      (error) => (call.outcome = statusOf(error)!.message),
+    );
+    return call;
+  };
+  const advance = async (ms: number) => {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+  };
+  return { clock, impairment, leadership, start, advance };
+}
+
+describe("an impaired member", () => {
+  test.each([
+    ["etcdserverpb.KV/Put", {}, GO, NOT_SUBMITTED],
+    [
+      "etcdserverpb.KV/Txn",
+      { compare: [], success: [], failure: [{ request: { case: "requestRange", value: {} } }] },
+      GO,
+      NOT_SUBMITTED,
+    ],
+    ["etcdserverpb.Auth/Authenticate", {}, GO, NOT_SUBMITTED],
+    ["etcdserverpb.KV/Range", {}, GO, IMPAIRED],
+    ["etcdserverpb.KV/Put", {}, OURS, IMPAIRED],
+    ["etcdserverpb.KV/Put", {}, {}, "OK"],
+    ["etcdserverpb.KV/Range", { serializable: true }, GO, "OK"],
+    ["etcdserverpb.Cluster/MemberList", {}, GO, "OK"],
+    ["etcdserverpb.Cluster/MemberAdd", {}, GO, "OK"],
+    ["etcdserverpb.Maintenance/Status", {}, GO, "OK"],
+    ["v3lockpb.Lock/Lock", {}, GO, "OK"],
+  ])("responds to %s %j with metadata %j: %s", async (name, request, metadata, expected) => {
+    const { impairment, start, advance } = setUp();
+    impairment.update("no-leader", 500);
+    const call = start(name, "unary", metadata, request);
+    await advance(69);
+    expect(call.outcome).toBe(expected === "OK" ? "OK" : "open");
+    await advance(1);
+    expect([call.outcome, call.origin.isDrained]).toEqual([expected, expected !== "OK"]);
+  });
+
+  test("serves a held call if it recovers in time", async () => {
+    const { impairment, start, advance } = setUp();
+    impairment.update("no-leader", 500);
+    const call = start("etcdserverpb.KV/Put", "unary", GO);
+    impairment.update(undefined, 0);
+    await advance(70);
+    expect(call.outcome).toBe("OK");
+  });
+
+  test("keeps a connection that arrives late in a long impairment", async () => {
+    const { impairment, start, advance } = setUp();
+    impairment.update("no-leader", 20_000);
+    const call = start("etcdserverpb.KV/Put", "unary", GO);
+    await advance(70);
+    expect([call.outcome, call.origin.isDrained]).toEqual([NOT_SUBMITTED, false]);
+  });
+
+  test.each([
+    ["no-leader", WATCH, GO, true],
+    ["no-leader", WATCH, OURS, true],
+    ["no-leader", WATCH, {}, false],
+    ["wal-stalled", WATCH, GO, true],
+    ["no-quorum", KEEP_ALIVE, GO, true],
+    ["wal-stalled", KEEP_ALIVE, GO, false],
+    ["no-leader", "etcdserverpb.Maintenance/Snapshot", GO, false],
+  ])("with the cause %s ends %s with metadata %j: %s", async (cause, name, metadata, isEnded) => {
+    const { impairment, start, advance } = setUp();
+    const call = start(name, "bidi_streaming", metadata);
+    impairment.update(cause, 500);
+    await advance(0);
+    expect(call.outcome).toMatch(isEnded ? "is impaired" : "open");
+    expect(call.origin.isDrained).toBe(isEnded);
+  });
+
+  test("serves a new watch briefly, so that it can read history", async () => {
+    const { impairment, start, advance } = setUp();
+    impairment.update("no-leader", 500);
+    const call = start(WATCH, "bidi_streaming", GO);
+    await advance(499);
+    expect(call.outcome).toBe("open");
+    await advance(1);
+    expect(call.outcome).toBe(IMPAIRED);
+  });
+});
+
+test("a stopping member ends the endless streams of every client, and lets a snapshot finish", async () => {
+  const { impairment, start, advance } = setUp();
+  const calls = [WATCH, KEEP_ALIVE, "etcdserverpb.Maintenance/Snapshot"].map((name) =>
+    start(name, "bidi_streaming", {}),
+  );
+  impairment.beginStop();
+  await advance(0);
+  expect(calls.map(({ outcome }) => outcome)).toEqual([
+    "etcdserver: server stopped",
+    "etcdserver: server stopped",
+    "open",
+  ]);
+});
+
+test("during an election, only a stream that may have been sent here is accepted although it requires a leader", async () => {
+  const { clock, leadership, start, advance } = setUp();
+  leadership.update(0n, false, clock.nowMs);
+  const hasleader = "true";
+  const stream = start(WATCH, "bidi_streaming", { ...GO, hasleader });
+  const refused = [
+    start(WATCH, "bidi_streaming", { hasleader }),
+    start("etcdserverpb.KV/Put", "unary", { ...GO, hasleader }),
+  ];
+  await advance(2999);
+  expect(stream.outcome).toBe("open");
+  await advance(1);
+  refused.push(stream, start(WATCH, "bidi_streaming", { ...GO, hasleader }));
+  await advance(0);
+  expect(new Set(refused.map(({ outcome }) => outcome))).toEqual(new Set(["etcdserver: no leader"]));
+});
