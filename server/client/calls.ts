@@ -164,7 +164,7 @@ export function callServerStream<I extends DescMessage, O extends DescMessage>(
   );
   return {
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => iterateResponses(call, () => endpoints.failOver(channel)),
+    [Symbol.asyncIterator]: iterateResponses(call, () => endpoints.failOver(channel)),
   };
 }
 
@@ -188,7 +188,7 @@ export function callDuplexStream<I extends DescMessage, O extends DescMessage>(
     send: (request) => new Promise((resolve) => call.write(request, () => resolve())),
     end: () => call.end(),
     cancel: () => call.cancel(),
-    [Symbol.asyncIterator]: () => iterateResponses(call, () => endpoints.failOver(channel)),
+    [Symbol.asyncIterator]: iterateResponses(call, () => endpoints.failOver(channel)),
   };
 }
 

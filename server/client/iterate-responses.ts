@@ -1,15 +1,31 @@
 import type { ClientDuplexStream, ClientReadableStream, ServiceError } from "@grpc/grpc-js";
 import { Code, RpcError } from "../rpc/status.ts";
 
+type StreamingCall<Response> = ClientReadableStream<Response> | ClientDuplexStream<unknown, Response>;
+
 /**
- * Yields the responses of a gRPC stream, and throws an RpcError if the stream fails. Leaving the loop cancels the call.
+ * Returns the iterator function for a gRPC stream that has just been opened. The iterator yields the responses, and
+ * throws an RpcError if the stream fails. Leaving the loop cancels the call.
  */
-export async function* iterateResponses<Response>(
-  call: ClientReadableStream<Response> | ClientDuplexStream<unknown, Response>,
+export function iterateResponses<Response>(
+  call: StreamingCall<Response>,
   onUnavailable: () => void = () => undefined,
+): () => AsyncGenerator<Response> {
+  // An error event without a listener would crash the process. One can come before the loop begins, or after it ends.
+  let failure: Error | undefined;
+  call.on("error", (error: Error) => (failure ??= error));
+  return () => readResponses(call, () => failure, onUnavailable);
+}
+
+async function* readResponses<Response>(
+  call: StreamingCall<Response>,
+  earlierFailure: () => Error | undefined,
+  onUnavailable: () => void,
 ): AsyncGenerator<Response> {
   try {
     for await (const response of call) yield response as Response;
+    const failure = earlierFailure();
+    if (failure) throw failure;
   } catch (error) {
     if (!isServiceError(error)) throw error;
     const failure = toRpcError(error);
@@ -17,8 +33,6 @@ export async function* iterateResponses<Response>(
     if (failure.code === Code.UNAVAILABLE) onUnavailable();
     throw failure;
   } finally {
-    // Leaving the loop destroys the stream, which then emits an error for its own cancellation. Ignore that error.
-    call.on("error", () => undefined);
     call.cancel();
   }
 }

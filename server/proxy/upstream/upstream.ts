@@ -124,7 +124,7 @@ export class Upstream {
     origin.onCancelled(() => {
       call.cancel();
     });
-    return { cancel: () => call.cancel(), [Symbol.asyncIterator]: () => iterateResponses<MessageShape<O>>(call) };
+    return { cancel: () => call.cancel(), [Symbol.asyncIterator]: iterateResponses<MessageShape<O>>(call) };
   }
 
   /** Opens a bidirectional stream on one endpoint. It is not retried: the caller handles failures. */
@@ -139,7 +139,7 @@ export class Upstream {
         call.write(request);
       },
       cancel: () => call.cancel(),
-      [Symbol.asyncIterator]: () => iterateResponses<MessageShape<O>>(call),
+      [Symbol.asyncIterator]: iterateResponses<MessageShape<O>>(call),
     };
   }
 

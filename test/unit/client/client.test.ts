@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../../../server/client/client.ts";
+import { faultStatus } from "../../../server/rpc/fault-status.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { pause } from "../../../server/timers/pause.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
@@ -147,6 +148,23 @@ test("a call also fails with UNAVAILABLE if a pause between attempts overruns th
     return Promise.resolve();
   });
   await expect(client.kv.range({}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+});
+
+test("a stream that fails before it is read throws its error to the reader, and not to the process", async () => {
+  const client = createClient({ endpoints: [await refusingEndpoint()] });
+  const [unread, readLate] = [client.lease.leaseKeepAlive(), client.watch.watch()];
+  unread.cancel();
+  await expect(Array.fromAsync(client.watch.watch())).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+  await expect(Array.fromAsync(readLate)).rejects.toMatchObject({ code: Code.UNAVAILABLE });
+});
+
+test("a write that an impaired member has refused is repeated on the next endpoint", async () => {
+  const refuse = (): never => {
+    throw new RpcError(Code.UNAVAILABLE, `${faultStatus.impaired[1]} it hears from no leader`);
+  };
+  const members = [await fakeEtcd({ kv: { put: refuse } }), await fakeEtcd({ kv: { put: () => ({}) } })];
+  await createClient({ endpoints: members.map(({ endpoint }) => endpoint) }).kv.put({}, { timeoutMs: LONG_TIMEOUT_MS });
+  expect(members.map(({ calls }) => calls)).toEqual([["Put"], ["Put"]]);
 });
 
 test("switches endpoints after a stream fails with UNAVAILABLE, but not after the caller closes one", async () => {
