@@ -1,5 +1,5 @@
 /** The Castagnoli polynomial, bit-reversed. */
-const POLYNOMIAL = 0x82f63b78;
+export const POLYNOMIAL = 0x82f63b78;
 
 /**
  * Eight lookup tables of 256 entries for the "slicing-by-8" algorithm. Table k holds the CRC of a byte that is followed

@@ -181,7 +181,9 @@ export async function readFormat(disk: Disk, folder: DataFolder): Promise<DataFo
   if (version <= DataFormat.inline) return DataFormat.inline;
   if (version === DataFormat.valueFiles) return version;
   if (Number.isNaN(version))
-    throw new DataFolderError(`data directory ${folder.root}: ${path} does not contain a format version`);
+    throw new DataFolderError(
+      `data directory ${folder.root}: ${path} does not contain a format version: remove it, and the next start re-creates it`,
+    );
   throw new NewerFormatError(
     `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
       `release supports formats up to ${String(DataFormat.valueFiles)}: start the newer release again`,

@@ -2,7 +2,7 @@ import { must } from "../base/assert.ts";
 import { hexId } from "../base/ids.ts";
 import type { RecoveredState } from "../apply/state-loader.ts";
 import { StateMachine } from "../apply/state-machine.ts";
-import { DAMAGE_ADVICE } from "../ports/disk-error.ts";
+import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../ports/disk-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { SnapshotMetadata } from "../proto/raft-message.ts";
@@ -89,7 +89,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     // These errors mean that the contents of the WAL or the store cannot be read.
     if (!(error instanceof WalError || error instanceof WireError)) throw error;
     const damage = error instanceof WalError ? error.damage : { file: folder.member, reason: error.message };
-    throw damagedFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, damage);
+    const advice = error instanceof WalError ? WAL_DAMAGE_ADVICE : DAMAGE_ADVICE;
+    throw damagedFolderError(`data directory ${folder.root}: ${error.message}: ${advice}`, damage);
   }
 }
 

@@ -4,6 +4,7 @@ import type { LeaseId, Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { bytesFieldSize, numberFieldSize, varintSize, WireReader, WireWriter } from "../proto/wire.ts";
+import { WireError } from "../proto/wire-error.ts";
 
 /** The fields of a record other than its key and value. */
 export interface RecordVersion {
@@ -84,6 +85,25 @@ export function decodeRecord(record: Uint8Array): KeyValue {
   const reader = new WireReader(record);
   while (!reader.done) readField(reader, kv);
   return kv;
+}
+
+/**
+ * Decodes the fields before the value, from bytes that may be damaged or cut off. Returns undefined if they do not begin
+ * like the record of a put.
+ */
+export function decodeRecordHeader(bytes: Uint8Array): Omit<KeyValue, "value" | "lease"> | undefined {
+  const kv = decodeRecord(EMPTY);
+  const reader = new WireReader(bytes);
+  try {
+    for (const tag of [TAG.key, TAG.create, TAG.mod, TAG.version]) {
+      if (reader.peek() !== tag) return undefined;
+      readField(reader, kv);
+    }
+    return kv;
+  } catch (error) {
+    if (error instanceof WireError) return undefined;
+    throw error;
+  }
 }
 
 /** Returns a view of the record's value. */

@@ -23,8 +23,8 @@ export interface Damage {
 export class DamageError extends DiskError {
   readonly damage: Damage;
 
-  constructor(operation: string, damage: Damage, advice = DAMAGE_ADVICE) {
-    super(operation, damage.file, new Error(`${damage.reason}${recordName(damage)}: ${advice}`));
+  constructor(operation: string, damage: Damage) {
+    super(operation, damage.file, new Error(`${damage.reason}${recordName(damage)}: ${DAMAGE_ADVICE}`));
     this.damage = damage;
   }
 }
@@ -36,10 +36,8 @@ export function damageOf(error: unknown): Damage | undefined {
 }
 
 /** Formats a key for a report. Backslashes, quotes and bytes outside printable ASCII appear as `\xNN`. */
-export function printableKey(key: ByteString): string {
-  return (
-    key.slice(0, MAX_KEY_BYTES).replaceAll(/[^ -~]|["\\]/g, escapeByte) + (key.length > MAX_KEY_BYTES ? "..." : "")
-  );
+export function printableKey(key: ByteString, maxBytes = MAX_KEY_BYTES): string {
+  return key.slice(0, maxBytes).replaceAll(/[^ -~]|["\\]/g, escapeByte) + (key.length > maxBytes ? "..." : "");
 }
 
 function recordName({ key, revision }: Damage): string {

@@ -43,15 +43,21 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
-/** Recovery advice for a cluster that has no other member. */
+/** Recovery advice for a cluster that has no other member, and whose WAL is lost or damaged. */
 export const SINGLE_MEMBER_ADVICE =
   "For a single-member cluster, restore from a snapshot or from the member's store (\"etcdutl snapshot " +
-  'restore DATA-DIR --data-dir NEW")';
+  'restore DATA-DIR --data-dir NEW"), which lacks the last writes unless the member was stopped cleanly';
 
-/** Recovery advice for a damaged WAL or store. */
+const REPLACE_ADVICE =
+  "restore an intact copy of the data directory, or remove the member and add it again with empty directories";
+
+/** Recovery advice for a damaged WAL. */
+export const WAL_DAMAGE_ADVICE = `${REPLACE_ADVICE}. ${SINGLE_MEMBER_ADVICE}`;
+
+/** Recovery advice for a damaged store. */
 export const DAMAGE_ADVICE =
-  "restore an intact copy of the data directory, or remove the member and add it again with empty directories. " +
-  SINGLE_MEMBER_ADVICE;
+  `${REPLACE_ADVICE}. For a single-member cluster, restore from a snapshot, or salvage what can be read ` +
+  '("etcdutl snapshot restore DATA-DIR --salvage --data-dir NEW")';
 
 /**
  * Creates the ENOSPC error for an operation that fails early in order to leave the remaining disk space to the WAL and

@@ -21,6 +21,7 @@ import { requireSingleArgument, parseCount, subcommand } from "../command-line.t
 import { lockWaitMs } from "./lock-wait.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { toolLog, toolLogger } from "../io/tool-log.ts";
+import { salvageDataDir } from "./salvage-data-dir.ts";
 
 interface RestoreFlags {
   readonly dataDir: string;
@@ -31,6 +32,8 @@ interface RestoreFlags {
   readonly initialAdvertisePeerUrls: string;
   readonly valueFiles: string;
   readonly skipHashCheck?: boolean;
+  readonly salvage?: boolean;
+  readonly keepIdentity?: boolean;
   readonly bumpRevision: string;
   readonly markCompacted?: boolean;
   readonly initialMemoryMapSize: string;
@@ -59,6 +62,8 @@ export function addRestoreCommand(snapshot: Command): void {
     )
     .option("--initial-advertise-peer-urls <urls>", "this member's peer URLs", "http://localhost:2380")
     .option("--skip-hash-check", "accept a file whose trailing hash is missing or wrong")
+    .option("--salvage", "restore what can be read of a damaged data directory, and list what is dropped")
+    .option("--keep-identity", "with --salvage, keep the IDs, name and peer URLs of a cluster's only member")
     .option(
       "--bump-revision <count>",
       "add this number to the revision, so that clients never see the revision decrease",
@@ -84,6 +89,9 @@ If a member has lost its write-ahead log and cannot be replaced, pass its data d
 data in its store. If the log is intact, start the member with --force-new-cluster instead, because the log may contain
 newer writes.
 
+If a member's store is damaged and no other copy exists, pass its data directory with --salvage. The command leaves that
+directory unchanged, and prints each key and revision that it drops. It implies --bump-revision 1000000000 --mark-compacted.
+
 If clients were watching the old cluster, add --bump-revision 1000000000 --mark-compacted. The revision then exceeds any
 that the old cluster reached, and the old watches fail with "compacted", so that their clients read the data again.`,
     )
@@ -91,6 +99,9 @@ that the old cluster reached, and the old watches fail with "compacted", so that
       await restore(requireSingleArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
     });
 }
+
+/** A salvage always bumps the revision, because clients that cache a dropped key must read the data again. */
+const SALVAGE_BUMP = 1_000_000_000;
 
 const STORE_ONLY_WARNING =
   "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are only in " +
@@ -108,6 +119,9 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
     const message = `--value-files must be one of ${VALUE_FILES_MODES.join(", ")}, not ${JSON.stringify(flags.valueFiles)}`;
     throw new CommandError(message, ExitCode.badArguments);
   }
+  const keepsIdentity = flags.keepIdentity ?? false;
+  if (keepsIdentity && flags.salvage !== true)
+    throw new CommandError("--keep-identity needs --salvage", ExitCode.badArguments);
   const cluster = await initialCluster(flags);
   const dataDir = flags.dataDir || `${flags.name}.etcd`;
   const folder = dataFolder(dataDir, flags.walDir || undefined);
@@ -117,7 +131,11 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restoring snapshot", logFields);
   const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
   const target = { ...storage, cluster, bumpRevision, valueFiles };
-  if (await isFolder(file)) {
+  if (flags.salvage === true) {
+    if (!(await isFolder(file)))
+      throw new CommandError(`--salvage needs a data directory, and ${file} is not one`, ExitCode.badArguments);
+    await salvageDataDir(file, { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP }, keepsIdentity);
+  } else if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
     await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));
     toolLog("warn", STORE_ONLY_WARNING, { path: file });
@@ -127,7 +145,7 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
     if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
     await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false });
   }
-  logMembers(cluster);
+  if (!keepsIdentity) logMembers(cluster);
   toolLog("info", "restored snapshot", logFields);
 }
 

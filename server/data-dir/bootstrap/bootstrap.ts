@@ -87,15 +87,19 @@ export async function bootstrapNew(
 export function newClusterIdentity(cluster: InitialCluster): BootstrapState {
   const members = initialMembersWithIds(cluster);
   const self = must(members.find((member) => member.name === cluster.selfName));
-  const ids = members.map((member) => member.id);
+  return initialState({ selfId: self.id, clusterId: computeClusterId(members.map(({ id }) => id)) }, members);
+}
+
+/** Returns the first log entries of a cluster whose IDs are given. */
+export function initialState({ selfId, clusterId }: MemberIdentity, members: readonly RemoteMember[]): BootstrapState {
   const entries = members.map((member, position): Entry => {
     const context = new TextEncoder().encode(memberJson({ ...member, replaces: undefined }));
     const data = encodeConfChange({ id: 0n, type: ConfChangeType.AddNode, nodeId: member.id, context });
     return { type: EntryType.ConfChange, term: 1, index: position + 1, data };
   });
   return {
-    selfId: self.id,
-    clusterId: computeClusterId(ids),
+    selfId,
+    clusterId,
     entries,
     hardState: { term: 1, vote: 0n, commit: entries.length },
     peers: members,

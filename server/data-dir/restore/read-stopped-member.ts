@@ -24,7 +24,7 @@ import { readStoreIdentity } from "../safeguards/identity-marker.ts";
 const CHUNK_BYTES = 256 * 1024;
 
 /** Placeholder settings. None of them affects which keys an entry writes. */
-const MACHINE_OPTIONS = {
+export const MACHINE_OPTIONS = {
   memberId: 0n,
   quotaBytes: 0,
   maxLearners: 1,

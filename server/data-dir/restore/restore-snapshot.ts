@@ -53,6 +53,8 @@ export interface RestoreTarget {
   readonly folder: DataFolder;
   readonly hasSeparateWalFolder: boolean;
   readonly cluster: InitialCluster;
+  /** The IDs and the members, if they are not to be derived from `cluster`. */
+  readonly identity?: BootstrapState | undefined;
   /**
    * The amount to add to the revision, or 0 for none. If it is set, all revisions up to the new one count as compacted.
    */
@@ -93,9 +95,18 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   }
 }
 
-/** Restores from a stopped member's store. It needs no hash check, because LevelDB has its own checksums. */
-export async function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
-  await restore(options, { path, read: (consume) => consume(readStore(store)) });
+/** Restores from a stopped member's store. It needs no hash check, because opening and reading it verifies its checksums. */
+export function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
+  return restoreRows(options, readStore(store), path);
+}
+
+/** Restores rows that have been verified. They must come in the order of a store. `path` names their source. */
+export async function restoreRows(
+  options: RestoreTarget,
+  rows: AsyncIterable<readonly SnapshotRow[]>,
+  path: string,
+): Promise<void> {
+  await restore(options, { path, read: (consume) => consume(rows) });
 }
 
 async function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
@@ -190,7 +201,7 @@ async function buildDataDirectory(options: RestoreTarget, source: RestoreSource)
     await prepareDataFolder(disk, temporaryFolder);
     const staging = { ...options, folder: temporaryFolder };
     await chooseFormat(staging);
-    const identity = newClusterIdentity(options.cluster);
+    const identity = options.identity ?? newClusterIdentity(options.cluster);
     const origin = new OriginHasher(options.bumpRevision);
     const store = storeFolder(temporaryFolder, 0);
     await source.read((rows) =>

@@ -1,5 +1,5 @@
 import { hexId, type Index, type Term } from "../../base/ids.ts";
-import { SINGLE_MEMBER_ADVICE } from "../../ports/disk-error.ts";
+import { DAMAGE_ADVICE, SINGLE_MEMBER_ADVICE, WAL_DAMAGE_ADVICE } from "../../ports/disk-error.ts";
 import { separateWalFolder, type LogIdentity, type StoreIdentity } from "./identity-marker.ts";
 import { isSameMember } from "../permits/permitted-member.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";
@@ -138,7 +138,7 @@ export function checkLogPositions(
   if (!marker || (index === 0 && markers.some((candidate) => candidate.index > 0))) {
     return refuse(
       `the store ${store.folder} ends at entry ${String(index)}, before the start of its WAL, so it is an ` +
-        "older copy; restore the store that belongs with this WAL",
+        `older copy; restore the store that belongs with this WAL. If it is the only store, it is damaged: ${DAMAGE_ADVICE}`,
     );
   }
   const termInLog = marker.index === index ? marker.term : contents.termAt(index);
@@ -148,7 +148,8 @@ export function checkLogPositions(
   return refuse(
     index > lastIndex
       ? `the WAL ends at entry ${String(lastIndex)}, but the store ${store.folder} ends at entry ` +
-          `${String(index)}, so the WAL is an older copy; restore the WAL that belongs with this store`
+          `${String(index)}, so the WAL is an older copy; restore the WAL that belongs with this store. ` +
+          `If it is the only WAL, it is damaged: ${WAL_DAMAGE_ADVICE}`
       : `entry ${String(index)} has term ${String(termInLog)} in the WAL and term ${String(term)} in the store ` +
           `${store.folder}, so their histories have diverged; restore a WAL and a store that belong together`,
   );

@@ -1,5 +1,5 @@
 import { bucketKey, META, PRIVATE_BUCKET } from "../../backend/buckets.ts";
-import type { Store, StoreOperation, StoreRange } from "../../backend/store.ts";
+import type { RowStore, Store, StoreOperation, StoreRange } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { decodeRevision } from "../../backend/revision.ts";
@@ -49,7 +49,7 @@ export function pageRange({ place, pages }: SavedIndexHeader): StoreRange {
 }
 
 /** Reads the header. Returns undefined if no index was saved, or if it has another format. */
-export async function readSavedIndexHeader(store: Store): Promise<SavedIndexHeader | undefined> {
+export async function readSavedIndexHeader(store: RowStore): Promise<SavedIndexHeader | undefined> {
   const [row] = await store.getMany([bucketKey(PRIVATE_BUCKET, HEADER_KEY)]);
   return parseHeader(row);
 }

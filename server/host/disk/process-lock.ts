@@ -1,7 +1,8 @@
 import * as fs from "node:fs/promises";
+import { join } from "node:path";
 import type { DiskLock } from "../../ports/disk.ts";
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
-import { openDatabase, callLeveldown } from "../leveldb/leveldown-database.ts";
+import { openDatabase, callLeveldown, isDamageError } from "../leveldb/leveldown-database.ts";
 
 /**
  * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB database in a folder of its own.
@@ -16,7 +17,12 @@ import { openDatabase, callLeveldown } from "../leveldb/leveldown-database.ts";
 export async function holdProcessLock(folder: string): Promise<DiskLock> {
   try {
     await fs.mkdir(folder, { recursive: true, mode: 0o700 });
-    const database = await openDatabase(folder, MINIMAL_OPTIONS);
+    const database = await openDatabase(folder, MINIMAL_OPTIONS).catch(async (error: unknown) => {
+      if (!isDamageError(error)) throw error;
+      // The database holds nothing, and no other process has its lock. Without this file, LevelDB creates a new one.
+      await fs.rm(join(folder, "CURRENT"), { force: true });
+      return openDatabase(folder, MINIMAL_OPTIONS);
+    });
     return { release: () => callLeveldown<void>("unlock", folder, (done) => database.close(done)) };
   } catch (error) {
     if (isLockHeldError(error)) {

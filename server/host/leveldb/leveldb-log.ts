@@ -24,6 +24,11 @@ export class LogInspector {
   #mismatchOffset: number | undefined;
   #hasGap = false;
 
+  /** Whether everything so far belongs to complete fragments with the right checksums. */
+  get isIntact(): boolean {
+    return this.#damageOffset === undefined;
+  }
+
   /** The offset of the damage if later batches follow it. Undefined as long as the log is safe to read. */
   get gapOffset(): number | undefined {
     return this.#hasGap ? this.#damageOffset : undefined;

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { KeyBounds } from "../../backend/damaged-rows.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
@@ -8,12 +9,6 @@ import { LogInspector } from "./leveldb-log.ts";
 
 /** The tags of the fields in a manifest's records (db/version_edit.cc). */
 const Tag = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
-
-/** The store keys from `first` to `last`, both included. */
-export interface KeyBounds {
-  readonly first: Uint8Array;
-  readonly last: Uint8Array;
-}
 
 /** A table that belongs to the database. */
 export interface TableFile extends KeyBounds {

@@ -1,3 +1,4 @@
+import type { DamagedRows, KeyBounds } from "../../backend/damaged-rows.ts";
 import { VERIFY_STEP_BYTES } from "../../backend/verification.ts";
 import { compareBytes, concatBytes, equalBytes } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -7,7 +8,7 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { KEY_SUFFIX_BYTES, LeveldbCursor } from "./leveldb-cursor.ts";
 import { unmask } from "./leveldb-log.ts";
-import type { KeyBounds, TableFile } from "./leveldb-manifest.ts";
+import type { TableFile } from "./leveldb-manifest.ts";
 
 /** The footer holds the handles of the meta index and of the index, and ends with `MAGIC`. */
 const FOOTER_BYTES = 48;
@@ -16,17 +17,12 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const TRAILER_BYTES = 5;
 const CHECKSUM_BYTES = 4;
 
-/** Damage in a table, and the bounds of the rows that it may affect. */
-export interface TableDamage extends KeyBounds {
-  readonly damage: Damage;
-}
-
 /** A run of blocks from a table. */
 export interface TableChunk {
   readonly bytes: number;
   /** The intact blocks of rows. `blockEntries` decodes them. */
   readonly blocks: readonly Uint8Array[];
-  readonly damaged: readonly TableDamage[];
+  readonly damaged: readonly DamagedRows[];
 }
 
 export interface TableReadOptions {
@@ -125,7 +121,7 @@ class TableReader {
       run.reduce((sum, { length }) => sum + length + TRAILER_BYTES, 0),
     );
     const blocks: Uint8Array[] = [];
-    const damaged: TableDamage[] = [];
+    const damaged: DamagedRows[] = [];
     for (const { offset, length, first, last } of run) {
       const block = this.#verify(bytes.subarray(offset - start), { offset, length });
       if (block) blocks.push(block);

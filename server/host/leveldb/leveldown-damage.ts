@@ -1,14 +1,11 @@
 import * as fs from "node:fs/promises";
 import { messageOf } from "../../base/message-of.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import { readDamagedRows, writeDamagedRows } from "./damaged-rows.ts";
+import { readDamagedRows, writeDamagedRows } from "./damaged-rows-file.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
 import { readTable } from "./leveldb-table.ts";
-
-/** Matches LevelDB's error messages for missing or corrupt files. */
-const DAMAGE_PATTERN = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
+import { isDamageError } from "./leveldown-database.ts";
 
 /**
  * Checks a store's files before LevelDB opens them, and rejects the damage that LevelDB would not report. LevelDB would
@@ -62,9 +59,8 @@ export async function* verifyLog(file: string): AsyncGenerator<{ readonly bytes:
 
 /** Converts an error from LevelDB to a DamageError if it indicates damaged files. */
 export function withRecoveryAdvice(error: unknown, folder: string): unknown {
-  if (!(error instanceof DiskError) || error instanceof DamageError) return error;
-  const reason = messageOf(error.cause);
-  return DAMAGE_PATTERN.test(reason) ? new DamageError(error.operation, { file: folder, reason }) : error;
+  if (!isDamageError(error) || error instanceof DamageError) return error;
+  return new DamageError(error.operation, { file: folder, reason: messageOf(error.cause) });
 }
 
 async function checkTable(table: TableFile): Promise<void> {

@@ -1,4 +1,5 @@
 import leveldownModule, { type LevelDown } from "leveldown";
+import { messageOf } from "../../base/message-of.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 
 /**
@@ -49,6 +50,12 @@ export function callLeveldown<T = unknown>(
       else resolve(result as T);
     });
   });
+}
+
+/** Checks whether LevelDB has reported a missing or corrupt file. Only its message tells. */
+export function isDamageError(error: unknown): error is DiskError {
+  const pattern = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
+  return error instanceof DiskError && pattern.test(messageOf(error.cause));
 }
 
 /** Maps system error messages to errno codes. LevelDB reports only the message, but callers check the code. */

@@ -1,17 +1,11 @@
+import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
 import { damageOfRow, type VerifyPosition, type VerifyStep } from "../../backend/verification.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { overlaps, writeDamagedRows } from "./damaged-rows.ts";
-import {
-  fileNumbers,
-  manifestPath,
-  numberedPath,
-  readManifest,
-  type KeyBounds,
-  type TableFile,
-} from "./leveldb-manifest.ts";
-import { readTable, type TableDamage } from "./leveldb-table.ts";
+import { writeDamagedRows } from "./damaged-rows-file.ts";
+import { fileNumbers, manifestPath, numberedPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
+import { readTable } from "./leveldb-table.ts";
 import { verifyLog } from "./leveldown-damage.ts";
 
 /**
@@ -22,7 +16,7 @@ export class LeveldownVerifier {
   readonly #folder: string;
   readonly #describeTables: () => Promise<string>;
   /** One entry for each damaged table. Its bounds cover all damaged blocks of that table. */
-  readonly #damaged = new Map<string, TableDamage>();
+  readonly #damaged = new Map<string, DamagedRows>();
 
   /** `describeTables` returns the database's property `leveldb.sstables`. */
   constructor(folder: string, describeTables: () => Promise<string>) {
@@ -96,7 +90,7 @@ export class LeveldownVerifier {
     }
   }
 
-  async #remember(found: TableDamage): Promise<void> {
+  async #remember(found: DamagedRows): Promise<void> {
     const known = this.#damaged.get(found.damage.file) ?? found;
     const keys = [known.first, known.last, found.first, found.last].toSorted((a, b) => Buffer.compare(a, b));
     const [first = found.first, , , last = found.last] = keys;

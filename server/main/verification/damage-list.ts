@@ -6,7 +6,8 @@ const MAX_FILES = 16;
 
 const ADVICE =
   "if other members are healthy, remove this member and add it again with empty directories. Otherwise run " +
-  '"etcdctl snapshot save" now, because the member may not start again';
+  '"etcdctl snapshot save" now. If that fails, stop the member and run "etcdutl snapshot restore DATA-DIR --salvage ' +
+  '--data-dir NEW"';
 
 /**
  * The damaged files of a member, with the first finding in each. A file is logged once per pass. It leaves the list

@@ -12,7 +12,7 @@ const SMALL = `small value ${"y".repeat(48)}`;
 
 /** Starts a member with a record in a value file at revision 2, and one in a table of LevelDB at revision 3. */
 async function memberWithData({ onTestFinished }: TestContext): Promise<ClusterMember> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const member = cluster.member(0);

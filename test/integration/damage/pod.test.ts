@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 import type { IdentityResponse } from "../../../server/main/pod/phase.ts";
+import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { kvorumCommand, Pod } from "../../support/operator/pod.ts";
 import { flipBit } from "../../support/storage/damaged-files.ts";
@@ -12,7 +13,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 async function podWithData({ onTestFinished }: TestContext): Promise<Pod> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-damaged-pod-"));
   const operator = new ManualOperator("uid", () => [pod]);
-  const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand("source")];
+  const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand("kvorum")];
   const pod = await Pod.create(
     { clusterUid: "uid", publicKey: operator.signer.publicKey, folder, command },
     "x-0",
@@ -26,6 +27,7 @@ async function podWithData({ onTestFinished }: TestContext): Promise<Pod> {
   await operator.offer(await pod.start(), operator.newPermit(pod));
   await pod.reaches("Running");
   await pod.server.client.put("large", `large value ${"x".repeat(4000)}`);
+  await pod.server.client.put("other", "intact");
   await pod.server.stop();
   return pod;
 }
@@ -41,29 +43,52 @@ async function verify(pod: Pod, request: string): Promise<IdentityResponse> {
 const refusal = (pod: Pod): Promise<IdentityResponse> =>
   waitUntil("the member refuses to start", () => pod.identity().then((id) => id.refusesToStart && id));
 
-test.concurrent("a pod verifies its data on request, and reports damage whether it runs or not", async (context) => {
-  const pod = await (await podWithData(context)).start();
-  await pod.reaches("Running");
-  const clean = await verify(pod, "first");
-  expect(clean).toMatchObject({ damage: [], verification: { request: "first", state: "Clean" } });
-  expect(clean.verification?.verifiedBytes).toBeGreaterThan(4000);
+test.concurrent(
+  "a pod verifies its data on request, reports damage whether it runs or not, and can be salvaged",
+  async (context) => {
+    const pod = await (await podWithData(context)).start();
+    await pod.reaches("Running");
+    const clean = await verify(pod, "first");
+    expect(clean).toMatchObject({ damage: [], verification: { request: "first", state: "Clean" } });
+    expect(clean.verification?.verifiedBytes).toBeGreaterThan(4000);
 
-  const file = flipBit(pod.server.dataDir, ".val", "large value");
-  expect((await verify(pod, "first")).verification).toEqual(clean.verification);
-  expect(await verify(pod, "second")).toMatchObject({
-    phase: "Running",
-    damage: [{ file, key: "large", revision: 2 }],
-    verification: { request: "second", state: "Damaged" },
-  });
+    const file = flipBit(pod.server.dataDir, ".val", "large value");
+    expect((await verify(pod, "first")).verification).toEqual(clean.verification);
+    expect(await verify(pod, "second")).toMatchObject({
+      phase: "Running",
+      damage: [{ file, key: "large", revision: 2 }],
+      verification: { request: "second", state: "Damaged" },
+    });
 
-  await pod.server.kill();
-  const refused = await refusal(await pod.start());
-  expect(refused).toMatchObject({ phase: "Starting", volume: "Owned", damage: [{ file, revision: 2 }] });
-  expect((await pod.probe("/livez", "health")).status).toBe(200);
-  expect((await pod.probe("/metrics")).text).toContain("\nkvorum_damaged_files 1\n");
-  await pod.server.stop();
-  expect(pod.server.exit).toBe(0);
-});
+    await pod.server.kill();
+    const refused = await refusal(await pod.start());
+    expect(refused).toMatchObject({ phase: "Starting", volume: "Owned", damage: [{ file, revision: 2 }] });
+    expect((await pod.probe("/livez", "health")).status).toBe(200);
+    expect((await pod.probe("/metrics")).text).toContain("\nkvorum_damaged_files 1\n");
+
+    const { dataDir } = pod.server;
+    const salvaged = join(dataDir, "salvaged");
+    const result = kvorumTool(
+      "etcdutl",
+      "snapshot",
+      "restore",
+      dataDir,
+      "--salvage",
+      "--keep-identity",
+      `--data-dir=${salvaged}`,
+    );
+    expect(result.stdout, result.stderr).toBe('dropped "large" at revision 2: its current value cannot be read\n');
+    renameSync(join(dataDir, "member"), join(dataDir, "damaged"));
+    renameSync(join(salvaged, "member"), join(dataDir, "member"));
+    await pod.server.stop();
+    expect(pod.server.exit).toBe(0);
+    const { memberId, etcdClusterId } = clean;
+    expect(await (await pod.start()).reaches("Running")).toMatchObject({ memberId, etcdClusterId, damage: [] });
+    const body = JSON.stringify({ key: btoa("other") });
+    const response = await fetch(`${pod.server.clientUrl}/v3/kv/range`, { method: "POST", body });
+    expect(await response.json()).toMatchObject({ kvs: [{ value: btoa("intact") }] });
+  },
+);
 
 test.concurrent("a pod reports the damage that ended its last process, and retries after a repair", async (context) => {
   const pod = await (await podWithData(context)).start();

@@ -9,6 +9,8 @@ import { compareBytes } from "../../../../server/base/bytes.ts";
 import { callLeveldown } from "../../../../server/host/leveldb/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { damageOf } from "../../../../server/ports/damage-error.ts";
+import { flipBit } from "../../../support/storage/damaged-files.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };
@@ -183,6 +185,43 @@ describe("a damaged database", () => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
     await expect(openLeveldownStore(folder)).rejects.toThrow(/corrupt at offset \d+: restore an intact copy/);
+  });
+
+  test("a flipped bit anywhere in a table either keeps the store from opening or changes no row", async () => {
+    const folder = join(tempFolder(), "db");
+    const first = await openLeveldownStore(folder);
+    await first.write([put("a", "1"), put("b", "2")], { sync: true });
+    await first.close();
+    await (await openLeveldownStore(folder)).close();
+    const table = join(folder, must(readdirSync(folder).find((name) => name.endsWith(".ldb"))));
+    const intact = readFileSync(table);
+    let refusals = 0;
+    for (let offset = 0; offset < intact.length; offset++) {
+      writeFileSync(table, intact.with(offset, intact[offset] ^ (1 << (offset % 8))));
+      const store = await openLeveldownStore(folder).catch((error: unknown) => {
+        expect(damageOf(error)?.file).toBe(table);
+        refusals++;
+      });
+      if (store) expect(await store.getMany([text("a"), text("b")])).toEqual([text("1"), text("2")]);
+      await store?.close();
+      if (store) offset += 8;
+    }
+    // Only the padding of the footer is not covered.
+    expect(refusals).toBeGreaterThan(intact.length - 48);
+  });
+
+  test("damaged rows that a running store has found are refused even after LevelDB has copied them", async () => {
+    const { folder } = await storeWithLog();
+    const store = await openLeveldownStore(folder);
+    flipBit(folder, ".ldb", "vvvv");
+    const steps = await Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
+    expect(steps.flatMap(({ damage }) => damage)[0]?.reason).toBe("a block does not match its checksum at offset 0");
+    await expect(store.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
+    expect(await store.getMany([text("k40")])).toEqual([text("v".repeat(4000))]);
+    await store.write([put("k20", "overlaps")], { sync: true });
+    await store.compact(ALL_KEYS);
+    await store.close();
+    await expect(openLeveldownStore(folder)).rejects.toThrow("LevelDB has copied its rows");
   });
 
   test.each(["MANIFEST", "CURRENT"])("opening fails with recovery advice if the %s file is damaged", async (name) => {

@@ -1,8 +1,6 @@
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { compareBytes } from "../../base/bytes.ts";
-import type { KeyBounds } from "./leveldb-manifest.ts";
-import type { TableDamage } from "./leveldb-table.ts";
+import type { DamagedRows } from "../../backend/damaged-rows.ts";
 
 /**
  * The file in a store's folder that lists the damage that a running member has found in tables. LevelDB may compact a
@@ -13,7 +11,7 @@ const DAMAGED_ROWS_FILE = "damaged-rows.json";
 type SavedDamage = Readonly<Record<"table" | "reason" | "first" | "last", string>>;
 
 /** Reads the list. It is empty if the file is missing or unreadable. */
-export async function readDamagedRows(folder: string): Promise<readonly TableDamage[]> {
+export async function readDamagedRows(folder: string): Promise<readonly DamagedRows[]> {
   try {
     const saved = JSON.parse(await readFile(join(folder, DAMAGED_ROWS_FILE), "utf8")) as readonly SavedDamage[];
     return saved.map(({ table, reason, first, last }) => ({
@@ -27,7 +25,7 @@ export async function readDamagedRows(folder: string): Promise<readonly TableDam
 }
 
 /** Replaces the list atomically. */
-export async function writeDamagedRows(folder: string, list: readonly TableDamage[]): Promise<void> {
+export async function writeDamagedRows(folder: string, list: readonly DamagedRows[]): Promise<void> {
   const path = join(folder, DAMAGED_ROWS_FILE);
   if (list.length === 0) return rm(path, { force: true });
   const saved = list.map(({ damage: { file, reason }, first, last }): SavedDamage => {
@@ -35,11 +33,6 @@ export async function writeDamagedRows(folder: string, list: readonly TableDamag
   });
   await writeFile(`${path}.new`, JSON.stringify(saved), { flush: true });
   await rename(`${path}.new`, path);
-}
-
-/** Checks whether two bounds have a key in common. */
-export function overlaps(a: KeyBounds, b: KeyBounds): boolean {
-  return compareBytes(a.first, b.last) <= 0 && compareBytes(b.first, a.last) <= 0;
 }
 
 function hex(key: Uint8Array): string {

@@ -1,0 +1,37 @@
+import { compareBytes } from "../base/bytes.ts";
+import type { Damage } from "../ports/damage-error.ts";
+
+/** The store keys from `first` to `last`, both included. */
+export interface KeyBounds {
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
+}
+
+/** Damage to a row store, and the bounds of the rows that it may affect. */
+export interface DamagedRows extends KeyBounds {
+  readonly damage: Damage;
+  /** If the bounds are one row: that row's value, which must not be trusted. */
+  readonly doubtfulValue?: Uint8Array;
+}
+
+/** The result of copying the readable rows of a damaged row store. */
+export interface CopiedRows {
+  /** Within these bounds, the copy has only rows that were written after the damaged ones. */
+  readonly lost: readonly DamagedRows[];
+  /** The blocks in which one flipped bit was corrected. */
+  readonly corrected: readonly Damage[];
+}
+
+/** Checks whether two bounds have a key in common. */
+export function overlaps(a: KeyBounds, b: KeyBounds): boolean {
+  return compareBytes(a.first, b.last) <= 0 && compareBytes(b.first, a.last) <= 0;
+}
+
+/** A row with its record in place of a pointer. */
+export interface SurvivingRow {
+  readonly key: Uint8Array;
+  /** The bytes that are left of the record. They are empty if its file is missing. */
+  readonly value: Uint8Array;
+  /** If those bytes are damaged, the checksum that they should have. */
+  readonly expectedCrc?: number;
+}

@@ -1,0 +1,113 @@
+import { dirname, join } from "node:path";
+import type { RowStore } from "../../backend/store.ts";
+import {
+  DataFormat,
+  dataFolder,
+  newestStoreFolder,
+  NewerFormatError,
+  readFormat,
+  restoringFolder,
+  type DataFolder,
+} from "../../data-dir/data-folder.ts";
+import type { RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
+import type { Dropped } from "../../data-dir/salvage/dropped-data.ts";
+import { SalvageError } from "../../data-dir/salvage/salvage-error.ts";
+import type { SalvageSource } from "../../data-dir/salvage/salvage-source.ts";
+import { salvage, type SalvageOptions, type SalvageReport } from "../../data-dir/salvage/salvage.ts";
+import { borrowProcessLock } from "../../host/disk/borrowed-lock.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { copyReadableRows } from "../../host/leveldb/copy-readable-rows.ts";
+import { openLeveldownStore } from "../../host/leveldb/leveldown-store.ts";
+import { NodeRangeReader } from "../../host/store/node-range-reader.ts";
+import { printableKey } from "../../ports/damage-error.ts";
+import type { DiskLock } from "../../ports/disk.ts";
+import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
+import { readSurvivingRecords } from "../../value-files/read-surviving-records.ts";
+import { CommandError } from "../command-error.ts";
+import { toolLog } from "../io/tool-log.ts";
+
+const REASONS = {
+  current: "its current value cannot be read",
+  replaced: "an old value cannot be read; a later write has replaced it",
+  doubtful: "a lost write may have replaced this value",
+  lease: "its lease is lost",
+  unapplied: "a lost write may have created it",
+} as const satisfies Record<Exclude<Dropped["kind"], "unknown">, string>;
+
+/** Runs `etcdutl snapshot restore DATA-DIR --salvage`, and prints a line for everything that it drops. */
+export async function salvageDataDir(dataDir: string, requested: RestoreTarget, keepsIdentity: boolean): Promise<void> {
+  const folder = dataFolder(dataDir, undefined);
+  const format = await readFormat(nodeDisk, folder).catch((error: unknown) => {
+    // The rows themselves show whether they point to value files, so only a newer format matters.
+    if (error instanceof NewerFormatError || error instanceof DiskError) throw error;
+  });
+  // An emergency must not change the format, which would rule out a rollback.
+  const isInline = requested.valueFiles === "auto" && format === DataFormat.inline;
+  const target: RestoreTarget = isInline ? { ...requested, valueFiles: "off" } : requested;
+  const storeFolder = await newestStoreFolder(nodeDisk, folder);
+  if (storeFolder === undefined) throw new SalvageError(`data directory ${dataDir} contains no store of Kvorum`);
+  // The name makes a later restore treat the folder as a leftover, and not as data.
+  const scratch = `${restoringFolder(target.folder.root)}.salvage`;
+  let created = scratch;
+  while (!(await nodeDisk.exists(dirname(created)))) created = dirname(created);
+  let report: SalvageReport;
+  try {
+    await nodeDisk.remove(scratch);
+    await nodeDisk.makeFolder(scratch);
+    report = await salvageStore({ folder, storeFolder, keepsIdentity }, scratch, target);
+  } catch (error) {
+    await nodeDisk.remove(created);
+    throw error;
+  }
+  await nodeDisk.remove(scratch);
+  // The restore has synced only the folders that it created itself.
+  for (let path = scratch; path !== dirname(created); path = dirname(path)) await nodeDisk.syncFolder(dirname(path));
+  for (const { file, reason } of report.corrected) toolLog("warn", "corrected a flipped bit", { file, reason });
+  for (const dropped of report.dropped) process.stdout.write(`${droppedLine(dropped)}\n`);
+  toolLog("info", "salvaged the data directory", { path: dataDir, dropped: report.dropped.length });
+}
+
+async function salvageStore(
+  options: Pick<SalvageOptions, "folder" | "storeFolder" | "keepsIdentity">,
+  scratch: string,
+  target: RestoreTarget,
+): Promise<SalvageReport> {
+  const { storeFolder } = options;
+  const lock = await lockSource(options.folder, scratch);
+  const reader = new NodeRangeReader({ usesThread: false });
+  const source: SalvageSource = {
+    copyRows: (into) => copyReadableRows(storeFolder, into),
+    readRecords: (rows) => readSurvivingRecords(reader, storeFolder, rows),
+  };
+  const stores: RowStore[] = [];
+  const openScratch = async (): Promise<RowStore> => {
+    const store = await openLeveldownStore(join(scratch, `rows-${String(stores.length)}`));
+    stores.push(store);
+    return store;
+  };
+  try {
+    return await salvage({ ...options, disk: nodeDisk, source, openScratch }, target);
+  } finally {
+    for (const store of stores) await store.close();
+    await reader.close();
+    await lock?.release();
+  }
+}
+
+function lockSource({ root }: DataFolder, scratch: string): Promise<DiskLock | undefined> {
+  return borrowProcessLock(join(root, "lock"), join(scratch, "lock")).catch((error: unknown) => {
+    if (!(error instanceof DiskError && error.code === LOCK_HELD)) throw error;
+    throw new CommandError(`data directory ${root} is in use by a running member: stop it first`, 1, { cause: error });
+  });
+}
+
+function droppedLine(dropped: Dropped): string {
+  if (dropped.kind === "unknown") {
+    const { from, to } = dropped;
+    const records =
+      from === to ? `key at revision ${String(from)}` : `keys at revisions ${String(from)} to ${String(to)}`;
+    return `dropped unknown ${records}: the data cannot be read`;
+  }
+  const revision = "revision" in dropped ? ` at revision ${String(dropped.revision)}` : "";
+  return `dropped "${printableKey(dropped.key, Infinity)}"${revision}: ${REASONS[dropped.kind]}`;
+}

@@ -1,0 +1,42 @@
+import type { Index, Term } from "../../base/ids.ts";
+import type { Disk } from "../../ports/disk.ts";
+import type { Entry } from "../../proto/raft-message.ts";
+import { replaySegments } from "../../wal/replay.ts";
+import { decodeItem, existingSegments, neededSegments } from "../../wal/wal-contents.ts";
+import { WalError } from "../../wal/wal-error.ts";
+
+/** The last entry that a store has applied. */
+export interface StorePosition {
+  readonly index: Index;
+  readonly term: Term;
+  /** Whether the store is a snapshot that the WAL may not have recorded yet. */
+  readonly isFreshSnapshot: boolean;
+}
+
+/**
+ * Returns all entries that follow a store's position. Unlike a start, it needs no snapshot marker and no segment before
+ * that position. Throws a WalError unless the WAL shows that no entry is missing.
+ */
+export async function entriesAfter(disk: Disk, folder: string, position: StorePosition): Promise<readonly Entry[]> {
+  const { index, term, isFreshSnapshot } = position;
+  if (!(await disk.exists(folder))) throw new WalError("no segment found", folder);
+  const segments = neededSegments(folder, await existingSegments(disk, folder), index);
+  const entries: Entry[] = [];
+  let [lastIndex, commit] = [0, 0];
+  await replaySegments(disk, folder, segments, (record, file, offset) => {
+    const item = decodeItem(record, file, offset);
+    if (item.kind === "hard-state") ({ commit } = item.hardState);
+    else if (item.kind === "snapshot") lastIndex = Math.max(lastIndex, item.snapshot.index);
+    else if (item.kind === "entry") {
+      lastIndex = item.entry.index;
+      const place = lastIndex - index - 1;
+      if (place > entries.length) throw new WalError(`entry ${String(lastIndex)} follows a gap`, file, offset);
+      entries.length = Math.max(0, place);
+      if (place >= 0) entries.push(item.entry);
+    }
+  });
+  if ((lastIndex < index && !isFreshSnapshot) || Math.max(commit, lastIndex) > index + entries.length)
+    throw new WalError(`the entries after ${String(Math.min(lastIndex, index + entries.length))} are lost`, folder);
+  // Entries of an older term were never committed. A snapshot has replaced them.
+  return (entries[0]?.term ?? term) < term ? [] : entries;
+}

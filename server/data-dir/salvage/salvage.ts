@@ -1,0 +1,147 @@
+import { ALL_BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
+import type { CopiedRows, SurvivingRow } from "../../backend/damaged-rows.ts";
+import { decodeRevision } from "../../backend/revision.ts";
+import type { RowStore } from "../../backend/store.ts";
+import { byteString } from "../../base/byte-string.ts";
+import { decodeRecord } from "../../mvcc/record-codec.ts";
+import { DamageError, type Damage } from "../../ports/damage-error.ts";
+import type { Disk } from "../../ports/disk.ts";
+import type { Entry } from "../../proto/raft-message.ts";
+import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { WalError } from "../../wal/wal-error.ts";
+import { initialState, type BootstrapState } from "../bootstrap/bootstrap.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { RestoreError, restoreRows, type RestoreTarget } from "../restore/restore-snapshot.ts";
+import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
+import { lostCurrentRecords, selectKeys, type Dropped, type Selection } from "./dropped-data.ts";
+import { entriesAfter } from "./entries-after.ts";
+import { loadSurvivors, type Survivors } from "./load-survivors.ts";
+import { replayEntries } from "./replay-entries.ts";
+import { SalvageError } from "./salvage-error.ts";
+import { survivingRows, type SalvageSource } from "./salvage-source.ts";
+
+export interface SalvageOptions {
+  readonly disk: Disk;
+  /** The damaged data directory, which is only read, and its newest store. */
+  readonly folder: DataFolder;
+  readonly storeFolder: string;
+  readonly source: SalvageSource;
+  /** Opens an empty temporary store, which the caller closes and removes. */
+  readonly openScratch: () => Promise<RowStore>;
+  /** Whether the result is the same member of the same cluster, and not a member of the target's new cluster. */
+  readonly keepsIdentity: boolean;
+}
+
+/** The differences between a salvaged data directory and its source. */
+export interface SalvageReport {
+  readonly dropped: readonly Dropped[];
+  readonly corrected: readonly Damage[];
+}
+
+/** A copy of the readable rows, and the entries that must be applied to it. */
+interface Basis {
+  readonly copy: RowStore;
+  readonly corrected: readonly Damage[];
+  readonly survivors: Survivors;
+  readonly entries: readonly Entry[];
+}
+
+/**
+ * Creates a data directory with the current value of every key for which a damaged one can prove that value. It keeps
+ * no history. `target.bumpRevision` is added to the highest revision that the source may have reached.
+ */
+export async function salvage(options: SalvageOptions, target: RestoreTarget): Promise<SalvageReport> {
+  const { source } = options;
+  const { copy, corrected, survivors, entries } = await chooseBasis(options);
+  const lostCurrent = lostCurrentRecords(survivors);
+  const unapplied = await replayEntries({ source, copy, survivors, lostKeys: new Set(lostCurrent.keys()) }, entries);
+  const selection = selectKeys(survivors, lostCurrent, unapplied);
+  const { lostRecords, lostSpans, machine } = survivors;
+  const revisions = [...lostRecords.map(({ main }) => main), ...lostSpans.map(({ to }) => to)];
+  const highest = revisions.reduce((a, b) => Math.max(a, b), machine.mvcc.currentRevision);
+  const skippedEntries = (entries.at(-1)?.index ?? machine.consistentIndex) - machine.consistentIndex;
+  const bumpRevision = target.bumpRevision + highest + skippedEntries - selection.lastKeptRevision;
+  const identity = options.keepsIdentity ? await keptIdentity(options, survivors) : undefined;
+  await restoreRows(
+    { ...target, bumpRevision, identity },
+    keptRows(source, copy, survivors, selection),
+    options.folder.root,
+  );
+  return { dropped: selection.dropped, corrected };
+}
+
+/**
+ * Starts from the store. If its damage has an unknown extent and the WAL still begins with the cluster's first entry,
+ * starts from an empty store instead, which loses nothing.
+ */
+async function chooseBasis(options: SalvageOptions): Promise<Basis> {
+  const { disk, folder, storeFolder, source, openScratch } = options;
+  const identity = await readStoreIdentity(disk, storeFolder).catch(() => undefined);
+  const wal = separateWalFolder(identity) ?? folder.wal;
+  const load = async (copy: RowStore, { lost, corrected }: CopiedRows): Promise<Basis> => {
+    const survivors = await loadSurvivors(source, copy, lost);
+    const { index, term } = survivors.state;
+    if (index < (identity?.bornAt ?? 0)) throw new SalvageError(`${storeFolder} has lost the data that it began with`);
+    const position = { index, term, isFreshSnapshot: index === identity?.bornAt };
+    return { copy, corrected, survivors, entries: await entriesAfter(disk, wal, position) };
+  };
+  const copy = await openScratch();
+  const fromStore = await source
+    .copyRows(copy)
+    .then((copied) => load(copy, copied))
+    .catch(toSalvageError);
+  if (!(fromStore instanceof SalvageError) && isLossKnown(fromStore.survivors)) return fromStore;
+  const fromWal = await load(await openScratch(), { lost: [], corrected: [] }).catch(toSalvageError);
+  const storeIndex = fromStore instanceof SalvageError ? 1 : fromStore.survivors.state.index;
+  if (identity && !(fromWal instanceof SalvageError) && fromWal.entries.length >= storeIndex) return fromWal;
+  if (fromStore instanceof SalvageError) throw fromStore;
+  return fromStore;
+}
+
+/** Other members would take the result for their old peer, although it has another log. */
+async function keptIdentity({ disk, storeFolder }: SalvageOptions, { machine }: Survivors): Promise<BootstrapState> {
+  const identity = await readStoreIdentity(disk, storeFolder);
+  const [member, other] = machine.membership.members;
+  if (!identity || member?.id !== identity.selfId || other)
+    throw new RestoreError("--keep-identity needs the data directory of a cluster's only member");
+  return initialState(identity, [member]);
+}
+
+function isLossKnown({ lostRecords, lostSpans, hasLostLeases }: Survivors): boolean {
+  return !hasLostLeases && lostSpans.length === 0 && lostRecords.every(({ key }) => key !== undefined);
+}
+
+/** Converts the errors that damage causes, and throws all others. */
+function toSalvageError(error: unknown): SalvageError {
+  if (error instanceof SalvageError) return error;
+  if (error instanceof DamageError) return new SalvageError(`${error.damage.file}: ${error.damage.reason}`);
+  if (!(error instanceof WalError)) throw error;
+  return new SalvageError(
+    `any key may have a newer value in the part of the WAL that cannot be read (${error.message})`,
+    "Restore a snapshot. If the store is intact, you can also omit --salvage, which restores the store's last state " +
+      "without the later writes",
+  );
+}
+
+async function* keptRows(
+  source: SalvageSource,
+  copy: RowStore,
+  { machine, lostRecords }: Survivors,
+  { droppedKeys }: Selection,
+): AsyncGenerator<readonly SnapshotRow[]> {
+  let expectedLosses = lostRecords.length;
+  const isKept = ({ key: storeKey, value, expectedCrc }: SurvivingRow): boolean => {
+    if (splitBucketKey(storeKey).bucket !== "key") return true;
+    const revision = decodeRevision(storeKey, 1);
+    if (expectedCrc !== undefined && --expectedLosses < 0)
+      throw new RestoreError(
+        "a record became unreadable during the salvage: copy the data directory to another disk first",
+      );
+    if (!revision || revision.isTombstone || expectedCrc !== undefined) return false;
+    const key = byteString(decodeRecord(value).key);
+    const newest = machine.mvcc.index.get(key)?.newest();
+    return !droppedKeys.has(key) && newest?.main === revision.main && newest.sub === revision.sub;
+  };
+  for await (const rows of survivingRows(source, copy, ALL_BUCKETS))
+    yield rows.filter(isKept).map(({ key, value }) => ({ ...splitBucketKey(key), value }));
+}

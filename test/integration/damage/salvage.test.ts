@@ -1,0 +1,166 @@
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test, type TestContext } from "vitest";
+import { must } from "../../../server/base/assert.ts";
+import { filesEndingWith, findText, flipBit, overwrite } from "../../support/storage/damaged-files.ts";
+import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
+
+const large = (text: string): string => text.padEnd(4000, ".");
+const SALVAGE_ADVICE = "etcdutl snapshot restore DATA-DIR --salvage --data-dir NEW";
+
+/** Returns a stopped member that has put these values, from revision 2 on. */
+async function memberWith(context: TestContext, ...writes: readonly Record<string, string>[]): Promise<LoneMember> {
+  const member = await LoneMember.create();
+  context.onTestFinished(() => member.cluster.destroy());
+  await member.start();
+  for (const values of writes) await member.put(values);
+  await member.server.stop();
+  return member;
+}
+
+async function salvage(member: LoneMember): Promise<{ dropped: readonly string[]; values: Record<string, string> }> {
+  const { isRestored, dropped, stderr } = await member.restore("--salvage");
+  expect(isRestored, stderr).toBe(true);
+  return { dropped, values: await (await member.start()).readAll() };
+}
+
+function destroyText(member: LoneMember, suffix: string, text: string, bytes: number): void {
+  const { file, offset } = must(findText(join(member.server.dataDir, "member"), suffix, text));
+  overwrite(file, offset, Buffer.alloc(bytes, 0x55));
+}
+
+test.concurrent("a damaged old value costs no key, and clients must list again", async (context) => {
+  const member = await memberWith(context, { k: large("old"), other: "1" }, { k: "new" });
+  flipBit(member.server.dataDir, ".val", "old.");
+  await expect(member.start()).rejects.toThrow(SALVAGE_ADVICE);
+  expect((await member.restore()).stderr).toContain(SALVAGE_ADVICE);
+  expect(await salvage(member)).toEqual({
+    dropped: ['dropped "k" at revision 2: an old value cannot be read; a later write has replaced it'],
+    values: { k: "new", other: "1" },
+  });
+  await expect(member.call("kv/range", { key: base64("k"), revision: 4 })).rejects.toThrow("has been compacted");
+  expect(await member.call("maintenance/status", {})).toMatchObject({ header: { revision: "1000000004" } });
+});
+
+test.concurrent.for([
+  ["its value", "new."],
+  ["its key, which then names another key", "key-2"],
+])("an older value does not replace a current one with a flipped bit in %s", async ([, text], context) => {
+  const member = await memberWith(context, { "key-2": "old", "key-3": "other" }, { "key-2": large("new") });
+  flipBit(member.server.dataDir, ".val", text);
+  expect(await salvage(member)).toEqual({
+    dropped: ['dropped "key-2" at revision 4: its current value cannot be read'],
+    values: { "key-3": "other" },
+  });
+});
+
+test.concurrent("a member that cannot apply a comparison with a damaged value can be salvaged", async (context) => {
+  const member = await memberWith(context, { k: large("value"), target: "old", other: "1" });
+  await member.saveIndex();
+  flipBit(member.server.dataDir, ".val", "value.");
+  await (await member.start(NO_FLUSH)).put({ onlyInWal: "1" });
+  const compare = [{ key: base64("k"), target: "VALUE", value: base64(large("value")) }];
+  const success = [{ request_put: { key: base64("target"), value: base64("new") } }];
+  await expect(member.call("kv/txn", { compare, success })).rejects.toThrow("fetch failed");
+  await member.server.ended();
+  member.server.start();
+  await member.server.ended();
+  expect(member.error).toContain('(key "k", revision 2)');
+  expect(await salvage(member)).toEqual({
+    dropped: [
+      'dropped "k" at revision 2: its current value cannot be read',
+      'dropped "target" at revision 3: a lost write may have replaced this value',
+    ],
+    values: { other: "1", onlyInWal: "1" },
+  });
+});
+
+const HISTORY = [{ a: "old", b: "1" }, { a: large("new") }, { c: "1" }];
+
+test.concurrent.for([
+  ["a complete WAL", async () => undefined, [], { a: large("new"), b: "1", c: "1" }],
+  [
+    "a saved index",
+    (member: LoneMember) => member.forgetWal().then(() => member.saveIndex()),
+    ['dropped "a" at revision 4: its current value cannot be read'],
+    { b: "1", c: "1" },
+  ],
+  [
+    "nothing that names its keys",
+    (member: LoneMember) => member.forgetWal(),
+    [
+      "dropped unknown key at revision 4: the data cannot be read",
+      'dropped "a" at revision 2: a lost write may have replaced this value',
+      'dropped "b" at revision 3: a lost write may have replaced this value',
+    ],
+    { c: "1" },
+  ],
+] as const)("a deleted value file is salvaged with %s", async ([, prepare, dropped, values], context) => {
+  const member = await memberWith(context, ...HISTORY);
+  await prepare(member);
+  rmSync(must(filesEndingWith(member.server.dataDir, ".val")[0]));
+  expect(await salvage(member)).toEqual({ dropped, values });
+});
+
+test.concurrent("a flipped bit in a table is corrected, but wider damage to the users is refused", async (context) => {
+  const member = await memberWith(context, { k: "small value" });
+  await (await member.start()).call("auth/user/add", { name: "alice", options: { no_password: true } });
+  expect((await member.restore("--salvage")).stderr).toContain("is in use by a running member");
+  await member.server.stop();
+  await member.forgetWal();
+  flipBit(member.server.dataDir, ".ldb", "small value");
+  expect(await salvage(member)).toEqual({ dropped: [], values: { k: "small value" } });
+  expect(await member.call("auth/user/list", {})).toMatchObject({ users: ["alice"] });
+  await member.server.stop();
+  destroyText(member, ".ldb", "alice", 5);
+  expect((await member.restore("--salvage")).stderr).toMatch(/nothing can be salvaged: .* users, roles or the switch/);
+});
+
+test.concurrent("a large value in a table is dropped alone after a flipped bit", async (context) => {
+  const member = await memberWith(context, { k: "old", other: "1" }, { k: "new".padEnd(100_000, "."), last: "1" });
+  await member.forgetWal("--value-files=off");
+  flipBit(member.server.dataDir, ".ldb", "new.");
+  expect(await salvage(member)).toEqual({
+    dropped: ['dropped "k" at revision 4: its current value cannot be read'],
+    values: { other: "1", last: "1" },
+  });
+});
+
+test.concurrent("a destroyed block of a table costs only its keys if the index is saved", async (context) => {
+  const values = Object.fromEntries(Array.from({ length: 60 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(1500, ".")]));
+  const member = await memberWith(context, values);
+  await member.forgetWal();
+  await member.saveIndex();
+  destroyText(member, ".ldb", "value 30 ", 512);
+  const salvaged = await salvage(member);
+  const missing = Object.keys(values).filter((key) => !(key in salvaged.values));
+  expect(values).toMatchObject(salvaged.values);
+  expect(missing).toContain("k30");
+  expect(missing.length).toBeLessThan(14);
+  expect(new Set(salvaged.dropped.map((line) => /"(.*)"/.exec(line)?.[1]))).toEqual(new Set(missing));
+});
+
+test.concurrent("a member keeps its identity only if it is alone in its cluster", async (context) => {
+  const member = await memberWith(context, { k: "1" });
+  await (
+    await member.start(NO_FLUSH)
+  ).call("cluster/member/add", { peerURLs: ["http://127.0.0.1:1"], isLearner: true });
+  await member.server.kill();
+  expect((await member.restore("--salvage", "--keep-identity")).stderr).toContain("a cluster's only member");
+});
+
+test.concurrent("a salvage refuses a WAL that may hide newer values, and names a way on", async (context) => {
+  const member = await memberWith(context, { k: "old" });
+  await (await member.start(NO_FLUSH)).put({ k: "newer value", other: "1" });
+  await member.server.kill();
+  flipBit(member.server.dataDir, ".wal", "newer value");
+  expect((await member.restore("--salvage")).stderr).toMatch(/nothing can be salvaged: .* omit --salvage/);
+  await member.restore();
+  expect(await (await member.start()).readAll()).toEqual({ k: "old" });
+});
+
+test.concurrent("a damaged lock does not keep a member from starting", async (context) => {
+  const member = await memberWith(context, { k: "1" });
+  writeFileSync(join(member.server.dataDir, "lock/CURRENT"), "damaged");
+  expect(await (await member.start()).readAll()).toEqual({ k: "1" });
+});
