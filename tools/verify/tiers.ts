@@ -99,6 +99,7 @@ const verify: readonly Step[] = [
     name: "crash-large-values",
     command: withRandomSeed(suite("crash", "--kills", "60", "--rate", "200", "--large-values")),
   },
+  { name: "random-damage", command: withRandomSeed(withEnv("KVORUM_DAMAGE_RUNS=600", testFiles("random-damage"))) },
   { name: "standstills", command: withRandomSeed(suite("standstills")) },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
   { name: "mixed-clusters", command: suite("mixed-clusters") },
