@@ -149,6 +149,7 @@ const verify: readonly Step[] = [
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "demo", command: testFiles("test/package/demo") },
   { name: "memory-limit", command: suite("memory-limit") },
+  { name: "foreign-data-dir", command: testFiles("test/package/foreign-data-dir") },
   { name: "full-disk", command: suite("full-disk") },
   { name: "bench", command: bench() },
   { name: "bench-production", command: bench("production") },

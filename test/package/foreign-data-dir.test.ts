@@ -1,12 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
+import { repositoryRoot } from "../../tools/repository-root.ts";
+import { atEnd } from "../support/harness/lifetime.ts";
+import { Cluster } from "../support/members/cluster.ts";
+import { serverBinary } from "../support/members/server-binary.ts";
 
-test.runIf(process.getuid() === 0)("etcdutl as root leaves all files of a data directory to their owner", async () => {
+// Only root can give files to another user.
+test("etcdutl as root leaves all files of a data directory to their owner", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
   atEnd(() => cluster.destroy());
   await cluster.start();
