@@ -1,99 +1,172 @@
-// Runs two kube-apiservers on one cluster of three members, each under its own prefix. One fills its quota and then
-// cleans up, while the other keeps working.
+// Runs two kube-apiservers on three members with authentication, as docs/server/shared-control-planes.md says. One tenant
+// fills its quota, restarts, rewrites a large object, floods and cleans up, while the other keeps working.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
-import { BareApiServer, type KubectlResult } from "../support/kubernetes/bare-api-server.ts";
-import { Cluster } from "../support/members/cluster.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
-import { metricByLabel, PolicyVolume } from "../support/kubernetes/policy-volume.ts";
-import { serverBinary } from "../support/members/server-binary.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
+import { waitUntil } from "../support/time/wait-until.ts";
+import type { KubeApi, KubeFailure } from "./control-plane/kube-api.ts";
+import { readRecipe } from "./shared-control-planes/recipe.ts";
+import { startSharedStore, type SharedStore } from "./shared-control-planes/shared-store.ts";
+import {
+  CONFIG_MAPS,
+  createObject,
+  deleteObject,
+  failureOf,
+  holdLease,
+  repeat,
+} from "./shared-control-planes/tenant-work.ts";
 
-const QUOTA_BYTES = 1_000_000;
 const MAX_OBJECTS = 200;
+const LARGE_BYTES = 200_000;
+const REWRITE_PERIODS = 6;
+const FLOOD_MS = 10_000;
+const ENDPOINTS = "/api/v1/namespaces/default/endpoints/kubernetes";
 
+const recipe = readRecipe();
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   await using cleanUp = new AsyncDisposableStack();
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 3 });
-  cleanUp.defer(() => cluster.destroy());
-  const policy = new PolicyVolume(cluster.folder, { limits: [{ eachUnder: "/tenants/", bytes: QUOTA_BYTES }] });
-  for (const member of cluster.members) member.start(`--policy-file=${policy.path}`);
-  await cluster.start();
-  const startTenant = async (prefix: string): Promise<BareApiServer> =>
-    cleanUp.adopt(await BareApiServer.start(KUBERNETES_MINOR, { endpoints: cluster.endpoints, prefix }), (server) =>
-      server.stop(),
-    );
-  const [full, other] = [await startTenant("/tenants/full"), await startTenant("/tenants/other")];
+  const folder = cleanUp.adopt(mkdtempSync(join(tmpdir(), "kvorum-shared-")), (path) =>
+    rmSync(path, { recursive: true }),
+  );
+  const store = await startSharedStore(recipe, folder, cleanUp);
+  const first = await store.startTenant("a");
+  const other = await store.startTenant("b");
+  const stopOther = repeat(
+    async (round) => {
+      await createObject(other.api, `work-${String(round)}`, 5000);
+      await other.api.list(CONFIG_MAPS);
+      await deleteObject(other.api, `work-${String(round)}`);
+    },
+    { pauseMs: 200 },
+  );
+  cleanUp.defer(async () => void (await stopOther()));
 
-  const otherResults: KubectlResult[] = [];
-  const useOther = (): void => {
-    otherResults.push(create(other, "work", 50_000), deleteWithFinalizer(other, "work"));
-  };
-  const { names, refusal } = fillQuota(full, useOther);
+  const names = await fillQuota(first.api);
+  first.api.close();
+  await first.apiServer.stop();
+  const { api } = await store.startTenant("a");
+  await checkRestart(store, api);
+  const stopRenewing = repeat(await holdLease(api), { pauseMs: 500 });
+  cleanUp.defer(async () => void (await stopRenewing()));
+  await rewriteLargeObject(store, api, names[0]!);
+  await flood(store, api, names);
+  checkNoFailure("the first tenant renews a Lease meanwhile", await stopRenewing());
+
+  for (const name of names) await deleteObject(api, name);
   verdicts.check(
-    refusal.includes('quota exceeded for prefix "/tenants/full/"'),
-    `after ${String(names.length)} objects, kubectl shows the tenant's refusal: ${refusal}`,
+    !(await failureOf(createObject(api, "more", LARGE_BYTES))),
+    "the first tenant cleans up, and can create objects again",
   );
-  const usedBytes = (await metricByLabel(cluster.member(0), "kvorum_tenant_bytes", "prefix"))["/tenants/full/"] ?? 0;
-  verdicts.check(Math.abs(usedBytes - QUOTA_BYTES) < 1000, `the tenant holds ${String(usedBytes)} bytes`);
-
-  // kube-apiserver renews its identity lease every ten seconds.
-  const renewTimes = (): string =>
-    full.kubectl(["get", "leases", "-n", "kube-system", "-o", "jsonpath={.items[*].spec.renewTime}"]).text;
-  const renewedAt = renewTimes();
-  await sleep(12_000);
-  verdicts.check(renewTimes() > renewedAt, "the full tenant's API server still renews its lease");
-  verdicts.check(full.kubectl(["get", "--raw", "/readyz"]).isDone, "the full tenant's API server is ready");
-  useOther();
-
-  const marked = full.kubectl(["delete", "configmaps", ...names, "--wait=false"]);
-  verdicts.check(marked.isDone, "the full tenant marks all its objects for deletion, which makes each larger");
-  verdicts.check(!create(full, "more", 0).isDone, "their finalizers keep the tenant full");
-  useOther();
-  const failed = names.map((name) => deleteWithFinalizer(full, name)).find(({ isDone }) => !isDone);
-  verdicts.check(!failed, `the full tenant removes the finalizers${failed ? `: ${failed.text}` : ""}`);
-  verdicts.check(create(full, "more", 100_000).isDone, "the tenant can create objects again");
-
-  const otherFailure = otherResults.find(({ isDone }) => !isDone);
-  const refusals = await Promise.all(
-    cluster.members.map((member) => metricByLabel(member, "kvorum_tenant_refused_requests_total", "prefix")),
-  );
-  verdicts.check(
-    !otherFailure && refusals.every((byPrefix) => !("/tenants/other/" in byPrefix)),
-    `the other tenant got no error in ${String(otherResults.length)} commands${otherFailure ? `: ${otherFailure.text}` : ""}`,
-  );
-  const agreement = await hashAgreement(cluster.members);
-  verdicts.check(agreement.isEqual, `the members have equal hashes ${hashText(agreement)}`);
+  checkNoFailure("the other tenant creates, lists and deletes throughout", await stopOther());
+  await checkStore(store);
 });
 
-/** Creates ever smaller objects until not even an empty one fits. Calls `between` after each size. */
-function fillQuota(server: BareApiServer, between: () => void) {
+/** Creates ever smaller objects until not even an empty one fits, and then grows one beyond the quota. */
+async function fillQuota(api: KubeApi): Promise<readonly string[]> {
   const names: string[] = [];
-  let refusal = "";
-  for (const size of [200_000, 20_000, 2000, 0]) {
-    while (names.length < MAX_OBJECTS) {
+  let refusal: KubeFailure | undefined;
+  for (const size of [LARGE_BYTES, 20_000, 2000, 0]) {
+    do {
       const name = `object-${String(names.length)}`;
-      const { isDone, text } = create(server, name, size);
-      if (!isDone) {
-        refusal = text;
-        break;
-      }
-      names.push(name);
-    }
-    between();
+      refusal = await failureOf(createObject(api, name, size));
+      if (!refusal) names.push(name);
+    } while (!refusal && names.length < MAX_OBJECTS);
   }
-  return { names, refusal };
+  verdicts.check(
+    refusal?.status === 500 && refusal.message.includes('quota exceeded for prefix "/tenants/a/configmaps/"'),
+    `after ${String(names.length)} objects, the tenant gets ${String(refusal?.message)}`,
+  );
+  await api.mergePatch(`${CONFIG_MAPS}/${names.at(-1)!}`, { data: { more: "x".repeat(5000) } });
+  return names;
 }
 
-function create(server: BareApiServer, name: string, size: number): KubectlResult {
-  const metadata = { name, finalizers: ["example.com/hold"] };
-  const object = { apiVersion: "v1", kind: "ConfigMap", metadata, data: { text: "x".repeat(size) } };
-  return server.kubectl(["create", "--validate=false", "-f", "-"], JSON.stringify(object));
+/** An API server removes its address from the Service when it stops. */
+async function checkRestart(store: SharedStore, api: KubeApi): Promise<void> {
+  const usage = await store.samples("kvorum_tenant_bytes");
+  const usedBytes = usage.find(({ labels }) => labels["prefix"] === "/tenants/a/configmaps/")?.value ?? 0;
+  verdicts.check(
+    usedBytes > recipe.kindQuotaBytes,
+    `the tenant holds ${String(usedBytes)} of ${String(recipe.kindQuotaBytes)} bytes`,
+  );
+  const subsets = await waitUntil("the Service has endpoints", async () => (await api.call("GET", ENDPOINTS)).subsets, {
+    timeoutMs: 30_000,
+  });
+  verdicts.check(
+    subsets[0].addresses.length === 1,
+    "its restarted API server is an endpoint of the Service kubernetes",
+  );
 }
 
-function deleteWithFinalizer(server: BareApiServer, name: string): KubectlResult {
-  const marked = server.kubectl(["delete", "configmap", name, "--wait=false"]);
-  if (!marked.isDone) return marked;
-  return server.kubectl(["patch", "configmap", name, "--type=merge", "-p", '{"metadata":{"finalizers":null}}']);
+async function rewriteLargeObject(store: SharedStore, api: KubeApi, name: string): Promise<void> {
+  const sizeInUse = async (): Promise<number> =>
+    Math.max(...(await store.samples("etcd_mvcc_db_total_size_in_use_in_bytes")).map(({ value }) => value));
+  const startBytes = await sizeInUse();
+  const rewrite = (round: number) => api.mergePatch(`${CONFIG_MAPS}/${name}`, { data: { round: String(round) } });
+  const stop = repeat(rewrite);
+  let growthBytes = 0;
+  for (let ms = 0; ms < REWRITE_PERIODS * recipe.retentionMs; ms += 1000) {
+    await sleep(1000);
+    growthBytes = Math.max(growthBytes, (await sizeInUse()) - startBytes);
+  }
+  const { rounds, failures } = await stop();
+  const writtenBytes = (rounds - failures.length) * LARGE_BYTES;
+  // The page allows a third more than its formula.
+  const maxBytes = ((recipe.kindWriteBytesPerSecond * 3 * 2 * recipe.retentionMs) / 1000) * (4 / 3);
+  verdicts.check(
+    growthBytes <= maxBytes && writtenBytes > maxBytes,
+    `rewrites of ${String(writtenBytes)} bytes add at most ${String(growthBytes)} of the allowed ${String(maxBytes)}`,
+  );
+}
+
+async function flood(store: SharedStore, api: KubeApi, names: readonly string[]): Promise<void> {
+  const stop = repeat(
+    (round) => api.mergePatch(`${CONFIG_MAPS}/${names[round % names.length]!}`, { data: { round: String(round) } }),
+    { workers: 64 },
+  );
+  await sleep(FLOOD_MS);
+  const { rounds, failures } = await stop();
+  const refused = failures.filter(({ status, message }) => status === 500 && message.includes("rate limit exceeded"));
+  verdicts.check(
+    refused.length > 0,
+    `the rate limits refuse ${String(refused.length)} of a flood of ${String(rounds)} updates`,
+  );
+  const delays = await store.samples("kvorum_tenant_delay_seconds_total");
+  const leaseDelays = delays.filter(({ labels }) => labels["prefix"] === "/tenants/a/leases/");
+  verdicts.check(leaseDelays.length === 0, "no Lease has waited for the limits of its kind");
+  const refusals = await store.samples("kvorum_tenant_refused_requests_total");
+  const prefixes = new Set(refusals.map(({ labels }) => labels["prefix"] ?? labels["user"]));
+  verdicts.check(
+    String([...prefixes]) === "/tenants/a/configmaps/",
+    `only these limits have refused a request: ${String([...prefixes])}`,
+  );
+}
+
+function checkNoFailure(work: string, { rounds, failures, longestMs }): void {
+  const outcome =
+    failures[0]?.message ?? `no error in ${String(rounds)} rounds, of which the longest took ${String(longestMs)} ms`;
+  verdicts.check(rounds > 0 && failures.length === 0, `${work}: ${outcome}`);
+}
+
+async function checkStore(store: SharedStore): Promise<void> {
+  const lines = store.auditLines();
+  const denied = lines.filter(({ result }) => result === "Denied");
+  verdicts.check(
+    lines.some(({ method }) => method === "AuthEnable") && denied.length === 0,
+    `the audit log has ${String(lines.length)} lines, and ${String(denied.length)} denials ${JSON.stringify(denied[0] ?? "")}`,
+  );
+  // A hash depends on the compact revision, so compare them right after a compaction.
+  const compactRevisions = async () =>
+    (await store.samples("etcd_debugging_mvcc_compact_revision")).map(({ value }) => value);
+  const previous = Math.max(...(await compactRevisions()));
+  await waitUntil(
+    "all members have compacted again",
+    async () => Math.min(...(await compactRevisions())) > previous || undefined,
+    { timeoutMs: 60_000 },
+  );
+  const agreement = await hashAgreement(store.cluster.members);
+  verdicts.check(agreement.isEqual, `the members have equal hashes ${hashText(agreement)}`);
 }

@@ -2,6 +2,7 @@
 # account key:
 #   openssl genrsa -out service-account.key 2048
 #   kubectl create secret generic control-plane --from-file=service-account.key
+# It compacts the history itself. With a user that is confined to a prefix, see docs/server/shared-control-planes.md.
 apiVersion: v1
 kind: Pod
 metadata:
