@@ -1,5 +1,7 @@
 import dns from "node:dns";
 import { connect, createServer, type AddressInfo } from "node:net";
+import { once } from "node:events";
+import { networkInterfaces } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
@@ -25,7 +27,7 @@ async function startMember(name: string, port = 0): Promise<Remote & { readonly 
   return { host: "127.0.0.1", port: (server.address() as AddressInfo).port, priority: 0, weight: 0, stop };
 }
 
-async function startGateway(remotes: readonly Remote[], random = seededRandom(1)) {
+async function startGateway(remotes: readonly Remote[], random = seededRandom(1), host = "127.0.0.1") {
   const lines: string[] = [];
   const bugs: unknown[] = [];
   const record = (message: string, fields: Readonly<Record<string, unknown>> = {}): void => {
@@ -37,7 +39,7 @@ async function startGateway(remotes: readonly Remote[], random = seededRandom(1)
   const guard = recordingGuard(bugs);
   const options = { remotes, retryDelayMs: 1000, maxConnections: 100, guard, logger, clock, random };
   const tcpGateway = new TcpGateway(options);
-  const port = await tcpGateway.listen({ host: "127.0.0.1", port: 0 });
+  const port = await tcpGateway.listen({ host, port: 0 });
   onTestFinished(() => tcpGateway.close());
   return { port, clock, lines, bugs };
 }
@@ -117,4 +119,15 @@ test("a member that neither accepts nor refuses a connection is skipped after th
   await waitUntil("the gateway dials", () => lookup.mock.calls.length > 0 || undefined);
   clock.advance(DIAL_TIMEOUT_MS);
   expect(await response).toBe("b heard hello");
+});
+
+test("a gateway on 0.0.0.0 accepts connections on every loopback address", async () => {
+  const { port } = await startGateway([await startMember("a")], undefined, "0.0.0.0");
+  const loopbacks = Object.values(networkInterfaces())
+    .flat()
+    .filter(({ address }) => ["127.0.0.1", "::1"].includes(address));
+  for (const { address } of loopbacks) {
+    const [reply] = await once(connect(port, address).end("hello"), "data");
+    expect(String(reply)).toBe("a heard hello");
+  }
 });
