@@ -92,12 +92,13 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
       const attemptDeadline = isReadMethod(codec.path) ? nextAttemptDeadline(deadline, endpoints.count) : deadline;
       return await callOnce(channel, codec, request, options, attemptDeadline);
     } catch (error) {
-      if (!(error instanceof RpcError) || !mayRetry(codec.path, error, attempt >= endpoints.count)) throw error;
+      if (!(error instanceof RpcError) || options.signal?.aborted === true) throw error;
+      if (!mayRetry(codec.path, error, attempt >= endpoints.count)) throw error;
       endpoints.failOver(channel);
       // Each endpoint is tried once without delay.
       const rounds = Math.floor(attempt / endpoints.count);
       const delayMs = rounds === 0 ? 0 : Math.min(FIRST_RETRY_DELAY_MS * 2 ** (rounds - 1), MAX_RETRY_DELAY_MS);
-      if (Date.now() + delayMs >= deadline || options.signal?.aborted === true) throw error;
+      if (Date.now() + delayMs >= deadline) throw error;
       await pause(delayMs);
       // The timer may fire late. Another attempt would report only a timeout and hide the real error.
       if (Date.now() >= deadline) throw error;

@@ -31,7 +31,8 @@ export function isReadMethod(path: string): boolean {
  */
 export function mayRetry(path: string, error: RpcError, hasTriedAllEndpoints: boolean): boolean {
   if (error.message.endsWith(REFUSED_BY_LEARNER)) return !hasTriedAllEndpoints;
-  if (error.code === Code.DEADLINE_EXCEEDED) return READ_METHODS.has(path);
+  // etcd resets a stream whose deadline has passed, and that reset can arrive before the client's own timer fires.
+  if (error.code === Code.DEADLINE_EXCEEDED || error.code === Code.CANCELED) return READ_METHODS.has(path);
   if (error.code !== Code.UNAVAILABLE) return false;
   return READ_METHODS.has(path) || NEVER_SENT.test(error.message) || error.message.startsWith(faultStatus.impaired[1]);
 }

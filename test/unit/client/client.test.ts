@@ -158,6 +158,17 @@ test("a stream that fails before it is read throws its error to the reader, and 
   await expect(Array.fromAsync(readLate)).rejects.toMatchObject({ code: Code.UNAVAILABLE });
 });
 
+test("a read that a member cancels is repeated on the next endpoint, and one that its caller cancels is not", async () => {
+  const cancel = (): never => {
+    throw new RpcError(Code.CANCELED, "Call cancelled");
+  };
+  const members = [await fakeEtcd({ kv: { range: cancel } }), await fakeEtcd(rangeHandlers)];
+  const client = createClient({ endpoints: members.map(({ endpoint }) => endpoint) });
+  await expect(client.kv.range({}, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: Code.CANCELED });
+  expect(members[1]!.calls).toEqual([]);
+  expect((await client.kv.range({}, { timeoutMs: LONG_TIMEOUT_MS })).count).toBe(1n);
+});
+
 test("a write that an impaired member has refused is repeated on the next endpoint", async () => {
   const refuse = (): never => {
     throw new RpcError(Code.UNAVAILABLE, `${faultStatus.impaired[1]} it hears from no leader`);
