@@ -1,4 +1,5 @@
 import { Code, RpcError } from "../../server/client/client.ts";
+import { isImpairedRefusal } from "../../server/client/retry.ts";
 
 /**
  * The reason why a request to a cluster failed.
@@ -98,7 +99,9 @@ const KIND_BY_CODE: Readonly<Partial<Record<Code, EtcdFailureKind>>> = {
   [Code.RESOURCE_EXHAUSTED]: "Broken",
 };
 
-function failureKind({ code, message }: RpcError): EtcdFailureKind {
+function failureKind(error: RpcError): EtcdFailureKind {
+  if (isImpairedRefusal(error)) return "NoQuorum";
+  const { code, message } = error;
   const messageMatch = KIND_BY_MESSAGE.find(([text]) => message.includes(text));
   return messageMatch?.[1] ?? KIND_BY_CODE[code] ?? "Unexpected";
 }

@@ -25,6 +25,11 @@ export function isReadMethod(path: string): boolean {
   return READ_METHODS.has(path);
 }
 
+/** Checks whether an impaired member has refused a call. The call has had no effect. */
+export function isImpairedRefusal({ message }: Error): boolean {
+  return message.startsWith(faultStatus.impaired[1]);
+}
+
 /**
  * Checks whether a failed call may be retried on another endpoint. A write is retried only if it cannot have taken
  * effect.
@@ -34,5 +39,5 @@ export function mayRetry(path: string, error: RpcError, hasTriedAllEndpoints: bo
   // etcd resets a stream whose deadline has passed, and that reset can arrive before the client's own timer fires.
   if (error.code === Code.DEADLINE_EXCEEDED || error.code === Code.CANCELED) return READ_METHODS.has(path);
   if (error.code !== Code.UNAVAILABLE) return false;
-  return READ_METHODS.has(path) || NEVER_SENT.test(error.message) || error.message.startsWith(faultStatus.impaired[1]);
+  return READ_METHODS.has(path) || NEVER_SENT.test(error.message) || isImpairedRefusal(error);
 }

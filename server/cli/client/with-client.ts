@@ -1,6 +1,7 @@
 import { ConnectTimeoutError } from "../../client/calls.ts";
 import { Client, Code, RpcError, type ClientOptions } from "../../client/client.ts";
 import { CompactedError } from "../../client/compacted-error.ts";
+import { isImpairedRefusal } from "../../client/retry.ts";
 import { WatchRefusedError } from "../../client/watch-refused-error.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 
@@ -57,7 +58,8 @@ export async function withClient<T>(options: ClientOptions, use: (client: Client
       throw error;
     const isUnavailable =
       error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED);
-    const cause = isTimeout(error) ? await diagnoseTimeout(options) : explainFailure(error);
+    const cause =
+      isTimeout(error) || isImpairedRefusal(error) ? await diagnoseTimeout(options, error) : explainFailure(error);
     throw new CommandError(isUnavailable ? `${options.endpoints.join(",")}: ${cause}` : cause, ExitCode.error, {
       cause: error,
     });
@@ -94,7 +96,7 @@ function explainFailure(error: Error): string {
  * Queries the members to explain a timeout, because the timeout error does not state a cause. The queries are
  * unauthenticated, because logging in requires a leader.
  */
-async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<string> {
+async function diagnoseTimeout({ endpoints, tls }: ClientOptions, failure: Error): Promise<string> {
   const hasLeader = async (endpoint: string): Promise<boolean | undefined> => {
     const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
     // With this metadata, a member without a leader rejects the call before it authenticates the caller.
@@ -110,6 +112,8 @@ async function diagnoseTimeout({ endpoints, tls }: ClientOptions): Promise<strin
     }
   };
   const results = await Promise.all(endpoints.map(hasLeader));
+  if (isImpairedRefusal(failure))
+    return results.includes(false) && !results.includes(true) ? NO_LEADER_MESSAGE : failure.message;
   if (results.includes(true)) return "the request timed out. Check the members' load, or raise --command-timeout.";
   if (results.includes(false)) return NO_LEADER_MESSAGE;
   return "no member responded in time. Check --endpoints and the network, or raise --command-timeout.";

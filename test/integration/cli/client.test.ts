@@ -106,18 +106,23 @@ test("status lists the endpoints that respond, and fails for one that does not",
   expect(output).not.toContain("kvorum dev");
 });
 
-test("a request to a cluster without a quorum fails with a one-line error about the missing leader", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2, flags: ["--election-timeout=500"] });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  await cluster.member(1).kill();
-  await expect.poll(async () => (await cluster.member(0).client.status()).leader).toBe(0n);
-  const env = { ETCDCTL_ENDPOINTS: cluster.endpointsFlag, ETCDCTL_COMMAND_TIMEOUT: "500ms" };
-  expect(kvorum(["get", "k"], { env })).toMatch(/^exit 1: Error: \S+: the cluster has no leader\..*\n$/);
-  expect(kvorum(["put", "k", "v", `--endpoints=${cluster.member(0).clientUrl}`], { env })).toMatch(
-    /^exit 1: Error: \S+: the cluster has no leader\..* may still take effect\.\n$/,
-  );
-});
+test.each([
+  ["is refused", true, /^exit 1: Error: \S+: the cluster has no leader\..*\n$/],
+  ["times out", false, /^exit 1: Error: \S+: the cluster has no leader\..* may still take effect\.\n$/],
+])(
+  "a request that %s for lack of a quorum fails with a one-line error about the missing leader",
+  async (_, gate, putError) => {
+    const flags = ["--election-timeout=500", `--feature-gates=ClientRedirect=${gate}`];
+    const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2, flags });
+    onTestFinished(() => cluster.destroy());
+    await cluster.start();
+    await cluster.member(1).kill();
+    await expect.poll(async () => (await cluster.member(0).client.status()).leader).toBe(0n);
+    const env = { ETCDCTL_ENDPOINTS: cluster.endpointsFlag, ETCDCTL_COMMAND_TIMEOUT: "500ms" };
+    expect(kvorum(["get", "k"], { env })).toMatch(/^exit 1: Error: \S+: the cluster has no leader\..*\n$/);
+    expect(kvorum(["put", "k", "v", `--endpoints=${cluster.member(0).clientUrl}`], { env })).toMatch(putError);
+  },
+);
 
 test("a failure to read the value or to write the output is reported in one line", async () => {
   const env = { ...process.env, ETCDCTL_ENDPOINTS: await startMember() };
