@@ -1,6 +1,7 @@
 import type { RevisionKey } from "../../backend/revision.ts";
 import type { ByteString } from "../../base/byte-string.ts";
 import type { Revision } from "../../base/ids.ts";
+import { LargeMap } from "../../base/large-map.ts";
 import type { KeyHistory } from "../../mvcc/key-history.ts";
 import type { LostRecord } from "./lost-record.ts";
 import type { Survivors } from "./load-survivors.ts";
@@ -20,14 +21,14 @@ export type Dropped =
 export interface Selection {
   readonly dropped: readonly Dropped[];
   /** The existing keys that the new data directory must not have. */
-  readonly droppedKeys: ReadonlySet<ByteString>;
+  readonly droppedKeys: LargeMap<true>;
   /** The revision of the newest record that is kept, or 0. */
   readonly lastKeptRevision: Revision;
 }
 
 /** Returns the newest lost record of each key that has no newer readable one. */
-export function lostCurrentRecords({ machine, lostRecords }: Survivors): ReadonlyMap<ByteString, LostRecord> {
-  const byKey = new Map<ByteString, LostRecord>();
+export function lostCurrentRecords({ machine, lostRecords }: Survivors): LargeMap<LostRecord> {
+  const byKey = new LargeMap<LostRecord>();
   for (const record of lostRecords) {
     if (record.key === undefined) continue;
     const newest = byKey.get(record.key) ?? machine.mvcc.index.get(record.key)?.newest();
@@ -39,8 +40,8 @@ export function lostCurrentRecords({ machine, lostRecords }: Survivors): Readonl
 /** Decides which keys to leave out. `unapplied` has the keys that entries with an unknown effect may have changed. */
 export function selectKeys(
   survivors: Survivors,
-  lostCurrent: ReadonlyMap<ByteString, LostRecord>,
-  unapplied: ReadonlySet<ByteString>,
+  lostCurrent: LargeMap<LostRecord>,
+  unapplied: LargeMap<true>,
 ): Selection {
   const { index } = survivors.machine.mvcc;
   const dropped: Dropped[] = survivors.lostSpans.map((span) => ({ kind: "unknown", ...span }));
@@ -49,9 +50,10 @@ export function selectKeys(
     if (key === undefined) dropped.push({ kind: "unknown", from: revision, to: revision });
     else dropped.push({ kind: lostCurrent.get(key) === record ? "current" : "replaced", key, revision });
   }
-  for (const key of unapplied)
+  for (const key of unapplied.keys())
     if (index.get(key)?.isAlive !== true && !lostCurrent.has(key)) dropped.push({ kind: "unapplied", key });
-  const droppedKeys = new Set(lostCurrent.keys());
+  const droppedKeys = new LargeMap<true>();
+  for (const key of lostCurrent.keys()) droppedKeys.set(key, true);
   let lastKeptRevision = 0;
   index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
     const { key, isAlive } = history;
@@ -60,7 +62,7 @@ export function selectKeys(
     // The record of an earlier restore's bump has no key.
     const kind = key === "" ? undefined : reasonToDrop(survivors, history, unapplied);
     if (kind) dropped.push({ kind, key, revision });
-    if (kind || key === "") droppedKeys.add(key);
+    if (kind || key === "") droppedKeys.set(key, true);
     else lastKeptRevision = Math.max(lastKeptRevision, revision);
   });
   return { dropped, droppedKeys, lastKeptRevision };
@@ -69,7 +71,7 @@ export function selectKeys(
 function reasonToDrop(
   { machine: { lessor }, doubtfulRevision, hasLostLeases }: Survivors,
   history: KeyHistory,
-  unapplied: ReadonlySet<ByteString>,
+  unapplied: LargeMap<true>,
 ): "doubtful" | "lease" | undefined {
   // A transaction puts a key only once, so a lost record of the same revision has not replaced this one.
   if (unapplied.has(history.key) || history.newest().main < doubtfulRevision) return "doubtful";

@@ -4,6 +4,7 @@ import { must } from "../../base/assert.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { correctFlippedBit } from "../../base/flipped-bit.ts";
 import type { Revision } from "../../base/ids.ts";
+import { LargeMap } from "../../base/large-map.ts";
 import { decodeRecordHeader } from "../../mvcc/record-codec.ts";
 import type { HistoryIndex } from "../../mvcc/key-history.ts";
 
@@ -26,7 +27,7 @@ export class LostRecordReader {
   readonly #index: HistoryIndex;
   readonly #compactedRevision: Revision;
   /** The create revision in each key's last lost record. */
-  readonly #createRevisions = new Map<ByteString, Revision>();
+  readonly #createRevisions = new LargeMap<Revision>();
 
   constructor(index: HistoryIndex, compactedRevision: Revision) {
     this.#index = index;

@@ -3,7 +3,7 @@ import { operationOf, type Operation } from "../../apply/operation.ts";
 import { rowKey } from "../../backend/revision.ts";
 import type { RowStore } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
-import type { ByteString } from "../../base/byte-string.ts";
+import { LargeMap } from "../../base/large-map.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { isWithin } from "../../mvcc/key-range.ts";
 import { decodeEntryRequest } from "../../proto/nested-requests.ts";
@@ -11,6 +11,7 @@ import { decodeConfChange, decodeConfChangeV2 } from "../../proto/raft-codec-con
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
 import type { Survivors } from "./load-survivors.ts";
+import type { LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
 import type { SalvageSource } from "./salvage-source.ts";
 import { touchedKeys } from "./touched-keys.ts";
@@ -22,17 +23,14 @@ export interface ReplayOptions {
   readonly copy: RowStore;
   readonly survivors: Survivors;
   /** The keys whose newest record is lost. */
-  readonly lostKeys: ReadonlySet<ByteString>;
+  readonly lostKeys: LargeMap<LostRecord>;
 }
 
 /**
  * Applies the WAL's remaining entries to the copy, up to the first one whose effect depends on lost data. The effects
  * of that entry and of all later ones are unknown, so it returns the keys that they may have changed.
  */
-export async function replayEntries(
-  options: ReplayOptions,
-  entries: readonly Entry[],
-): Promise<ReadonlySet<ByteString>> {
+export async function replayEntries(options: ReplayOptions, entries: readonly Entry[]): Promise<LargeMap<true>> {
   const { machine, state } = options.survivors;
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
@@ -52,7 +50,7 @@ export async function replayEntries(
     if (machine.buffer.bytes >= FLUSH_BYTES) await flush();
   }
   await flush();
-  const changed = new Set<ByteString>();
+  const changed = new LargeMap<true>();
   for (const entry of entries.slice(applied)) addChangedKeys(options.survivors, entry, changed);
   return changed;
 }
@@ -69,7 +67,8 @@ function dependsOnLostData({ survivors, lostKeys }: ReplayOptions, operation: Op
   const { compared, written } = touchedKeys(operation);
   return [...compared, ...written].some(
     (range) =>
-      hasUnknownLoss || (range.isSingle ? lostKeys.has(range.from) : [...lostKeys].some((key) => isWithin(range, key))),
+      hasUnknownLoss ||
+      (range.isSingle ? lostKeys.has(range.from) : [...lostKeys.keys()].some((key) => isWithin(range, key))),
   );
 }
 
@@ -98,7 +97,7 @@ async function applyEntry(
   return true;
 }
 
-function addChangedKeys({ machine }: Survivors, entry: Entry, changed: Set<ByteString>): void {
+function addChangedKeys({ machine }: Survivors, entry: Entry, changed: LargeMap<true>): void {
   const request = requestOf(entry);
   const operation = request && operationOf(request);
   if (!operation) return;
@@ -109,10 +108,13 @@ function addChangedKeys({ machine }: Survivors, entry: Entry, changed: Set<ByteS
     );
   }
   if (operation.kind === "lease-revoke")
-    for (const key of machine.lessor.attachedKeys(operation.request.ID)) changed.add(key);
+    for (const key of machine.lessor.attachedKeys(operation.request.ID)) changed.set(key, true);
   for (const range of touchedKeys(operation).written) {
-    if (range.isSingle) changed.add(range.from);
-    else machine.mvcc.index.scan(range, Infinity, ({ key, isAlive }) => isAlive && changed.add(key));
+    if (range.isSingle) changed.set(range.from, true);
+    else
+      machine.mvcc.index.scan(range, Infinity, ({ key, isAlive }) => {
+        if (isAlive) changed.set(key, true);
+      });
   }
 }
 

@@ -54,7 +54,7 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
   const { source } = options;
   const { copy, corrected, survivors, entries } = await chooseBasis(options);
   const lostCurrent = lostCurrentRecords(survivors);
-  const unapplied = await replayEntries({ source, copy, survivors, lostKeys: new Set(lostCurrent.keys()) }, entries);
+  const unapplied = await replayEntries({ source, copy, survivors, lostKeys: lostCurrent }, entries);
   const selection = selectKeys(survivors, lostCurrent, unapplied);
   const { lostRecords, lostSpans, machine } = survivors;
   const revisions = [...lostRecords.map(({ main }) => main), ...lostSpans.map(({ to }) => to)];
