@@ -1,5 +1,7 @@
 import { compareBytes } from "../base/bytes.ts";
 import type { Damage } from "../ports/damage-error.ts";
+import { KEY_PREFIX } from "./buckets.ts";
+import { decodeRevision } from "./revision.ts";
 
 /** The store keys from `first` to `last`, both included. */
 export interface KeyBounds {
@@ -34,4 +36,10 @@ export interface SurvivingRow {
   readonly value: Uint8Array;
   /** If those bytes are damaged, the checksum that they should have. */
   readonly expectedCrc?: number;
+}
+
+/** Adds the revision to damage that affects the row with this store key, if that row is a record. */
+export function damageOfRow(damage: Damage, storeKey: Uint8Array): Damage {
+  const revision = storeKey[0] === KEY_PREFIX ? decodeRevision(storeKey, 1) : undefined;
+  return revision ? { ...damage, revision: revision.main, subRevision: revision.sub } : damage;
 }

@@ -1,6 +1,4 @@
 import type { Damage } from "../ports/damage-error.ts";
-import { KEY_PREFIX } from "./buckets.ts";
-import { decodeRevision } from "./revision.ts";
 
 /** The approximate number of bytes that one step of a verification reads. Checking them takes under a millisecond. */
 export const VERIFY_STEP_BYTES = 256 * 1024;
@@ -28,10 +26,4 @@ export interface VerifyRange {
   readonly from: VerifyPosition | undefined;
   /** The last revision whose records are read, so that the pass ends even if writes arrive faster than it reads. */
   readonly lastRevision: number;
-}
-
-/** Adds the revision to damage that affects the row with this store key, if that row is a record. */
-export function damageOfRow(damage: Damage, storeKey: Uint8Array): Damage {
-  const revision = storeKey[0] === KEY_PREFIX ? decodeRevision(storeKey, 1) : undefined;
-  return revision ? { ...damage, revision: revision.main, subRevision: revision.sub } : damage;
 }

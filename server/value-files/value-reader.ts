@@ -1,6 +1,6 @@
+import { damageOfRow } from "../backend/damaged-rows.ts";
 import type { StoreRow } from "../backend/store.ts";
 import { decodePointer, type ValuePointer } from "../backend/value-pointer.ts";
-import { damageOfRow } from "../backend/verification.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { DamageError, type Damage } from "../ports/damage-error.ts";
 import { DiskError } from "../ports/disk-error.ts";

@@ -1,5 +1,5 @@
-import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
-import { damageOfRow, type VerifyPosition, type VerifyStep } from "../../backend/verification.ts";
+import { damageOfRow, overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
+import type { VerifyPosition, VerifyStep } from "../../backend/verification.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
