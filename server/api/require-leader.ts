@@ -23,10 +23,12 @@ export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[
   return methods.map((method) => {
     if (method.kind === "unary") {
       const { handle } = method;
+      // etcd's Go client logs in before it opens a stream, and the login's failure closes that stream for good.
+      const precedesStreams = method.name === "Authenticate";
       return {
         ...method,
         handle: (request, call) => {
-          checkLeader(node, call);
+          if (!precedesStreams || !mayAwaitElection(node, call)) checkLeader(node, call);
           return handle(request, call);
         },
       };

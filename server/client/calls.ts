@@ -6,7 +6,7 @@ import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
 import { iterateResponses, toRpcError } from "./iterate-responses.ts";
 import { Endpoints } from "./endpoints.ts";
-import { isReadMethod, mayRetry } from "./retry.ts";
+import { isImpairedRefusal, isReadMethod, mayRetry } from "./retry.ts";
 
 /** Options for a single gRPC call. */
 export interface CallOptions {
@@ -85,6 +85,8 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
   options: CallOptions,
 ): Promise<MessageShape<O>> {
   const deadline = Date.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  // A member's refusal explains a failed call better than another endpoint's closed port.
+  let refusal: RpcError | undefined;
   for (let attempt = 1; ; attempt++) {
     const channel = endpoints.current;
     try {
@@ -94,14 +96,15 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
     } catch (error) {
       if (!(error instanceof RpcError) || options.signal?.aborted === true) throw error;
       if (!mayRetry(codec.path, error, attempt >= endpoints.count)) throw error;
+      if (isImpairedRefusal(error)) refusal = error;
       endpoints.failOver(channel);
       // Each endpoint is tried once without delay.
       const rounds = Math.floor(attempt / endpoints.count);
       const delayMs = rounds === 0 ? 0 : Math.min(FIRST_RETRY_DELAY_MS * 2 ** (rounds - 1), MAX_RETRY_DELAY_MS);
-      if (Date.now() + delayMs >= deadline) throw error;
+      if (Date.now() + delayMs >= deadline) throw refusal ?? error;
       await pause(delayMs);
       // The timer may fire late. Another attempt would report only a timeout and hide the real error.
-      if (Date.now() >= deadline) throw error;
+      if (Date.now() >= deadline) throw refusal ?? error;
     }
   }
 }

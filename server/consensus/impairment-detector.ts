@@ -20,7 +20,7 @@ const RESIGN_ELECTION_TIMEOUTS = 3;
 
 export interface ImpairmentDetectorOptions {
   readonly selfId: NodeId;
-  readonly raft: Pick<RawNode, "status" | "stableIndex">;
+  readonly raft: Pick<RawNode, "status" | "stableIndex" | "knownCommit">;
   readonly electionTicks: number;
   /** Whether the feature gate ClientRedirect is enabled. If not, the detector only makes a leader with a stalled WAL resign. */
   readonly redirectsClients: boolean;
@@ -72,7 +72,7 @@ export class ImpairmentDetector {
     this.wal.tick();
     if (redirectsClients) this.store.tick();
     this.contact.tick(status.configuration);
-    const stall = this.#findStall(status);
+    const stall = this.#findStall();
     this.#resignIfDue(status, stall);
     if (!redirectsClients) return;
     if (this.contact.silentTicks === this.#suspicionTicks && status.role === "follower") probeLeader();
@@ -94,10 +94,10 @@ export class ImpairmentDetector {
     return this.contact.isLossShared(configuration, this.#suspicionTicks) ? undefined : "no-leader";
   }
 
-  #findStall({ commit }: Status): ImpairmentCause | undefined {
+  #findStall(): ImpairmentCause | undefined {
     const { raft, electionTicks } = this.#options;
     // A commit beyond this member's WAL shows that the disks of a quorum work.
-    if (this.wal.stalledTicks >= electionTicks && commit > raft.stableIndex) return "wal-stalled";
+    if (this.wal.stalledTicks >= electionTicks && raft.knownCommit > raft.stableIndex) return "wal-stalled";
     return this.store.stalledTicks >= STORE_STALL_ELECTION_TIMEOUTS * electionTicks ? "store-stalled" : undefined;
   }
 

@@ -66,7 +66,7 @@ export class Log {
 
   /** The index up to which storage is known to hold this log's entries. Beyond it, storage may hold replaced ones. */
   get stableIndex(): Index {
-    return this.#unstable.offset - 1;
+    return this.#unstable.stableIndex;
   }
 
   get lastEntryId(): EntryId {

@@ -258,6 +258,11 @@ export class RawNode {
     return this.#raft.log.applied;
   }
 
+  /** The highest commit index that this member has heard of. It can be beyond this member's log. */
+  get knownCommit(): Index {
+    return Math.max(this.#raft.log.committed, this.#raft.leaderCommit);
+  }
+
   /** The index up to which storage holds the log. It can be below the applied index. */
   get stableIndex(): Index {
     return this.#raft.log.stableIndex;

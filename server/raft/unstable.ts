@@ -10,6 +10,7 @@ export class Unstable {
   #entries: Entry[] = [];
   #snapshot: Snapshot | undefined;
   #isSnapshotInProgress = false;
+  #stableIndexBeforeSnapshot: Index = 0;
   /** The index of the first unstable entry, or of the next one if there are none. */
   #offset: Index;
   /** Entries below this index are being written. Invariant: offset <= inProgressEnd. */
@@ -22,6 +23,11 @@ export class Unstable {
 
   get offset(): Index {
     return this.#offset;
+  }
+
+  /** The index up to which storage is known to hold the log. A snapshot counts only once it is written. */
+  get stableIndex(): Index {
+    return this.#snapshot === undefined ? this.#offset - 1 : this.#stableIndexBeforeSnapshot;
   }
 
   /** Whether there are unstable entries, including those being written. */
@@ -91,6 +97,7 @@ export class Unstable {
 
   /** Resets the contents to a received snapshot. */
   restore(snapshot: Snapshot): void {
+    this.#stableIndexBeforeSnapshot = Math.min(this.stableIndex, snapshot.metadata.index);
     this.#offset = snapshot.metadata.index + 1;
     this.#inProgressEnd = this.#offset;
     this.#entries = [];

@@ -62,6 +62,11 @@ export class Logins {
     return applied.value >= index ? this.#tokens.use(token, this.#nowMs()) : this.#lookUpWhenApplied(token, index);
   }
 
+  /** Checks whether `userOf` would wait, because this member has not applied the token's login yet. */
+  isPending(token: string): boolean {
+    return (tokenIndex(token) ?? 0) > this.#options.applied.value;
+  }
+
   #nowMs(): number {
     return this.#options.clock.monotonicMs() - this.#pausedMs;
   }

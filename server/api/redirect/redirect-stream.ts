@@ -39,8 +39,10 @@ async function runUntilRedirected(
   const { impairment, clock } = redirector.node;
   if (impairment.isStopping) throw new DomainError("stopped");
   const stream = new InterruptibleStream(call);
-  const mustMove = (): boolean =>
-    impairment.cause !== undefined && causes.includes(impairment.cause) && followsRedirects(call);
+  const mustMove = (): boolean => {
+    if (impairment.cause === undefined || causes.length === 0 || !followsRedirects(call)) return false;
+    return causes.includes(impairment.cause) || redirector.awaitsLogin(call);
+  };
   const check = (): void => {
     if (impairment.isStopping) stream.interrupt(new DomainError("stopped"));
     else if (mustMove()) stream.interrupt(redirector.refuse(call, "impaired"));

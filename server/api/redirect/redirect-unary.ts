@@ -26,11 +26,14 @@ export function redirectUnary(redirector: Redirector, method: UnaryMethod): Unar
   const { node, holdMs } = redirector;
   const { handle } = method;
   const rule = consistencyLevels[method.path as keyof typeof consistencyLevels] as LevelRule;
-  const needsPeers = (request: unknown): boolean =>
-    (typeof rule === "function" ? rule(request, node.machine.compatibility) : rule) !== "own-state";
+  const mustRefuse = (request: unknown, call: CallContext): boolean => {
+    if (node.impairment.cause === undefined) return false;
+    const level = typeof rule === "function" ? rule(request, node.machine.compatibility) : rule;
+    return level !== "own-state" || redirector.awaitsLogin(call);
+  };
   const handleAfterHold = async (request: unknown, call: RedirectableCall): Promise<unknown> => {
     await pause(node.clock, holdMs);
-    if (node.impairment.cause !== undefined) throw call.refuse();
+    if (mustRefuse(request, call)) throw call.refuse();
     return handle(request, call);
   };
   return {
@@ -38,8 +41,7 @@ export function redirectUnary(redirector: Redirector, method: UnaryMethod): Unar
     handle: (request, context) => {
       if (!followsRedirects(context)) return handle(request, context);
       const call = new RedirectableCall(context, redirector, isRepeatedRead);
-      const mustHold = node.impairment.cause !== undefined && needsPeers(request);
-      return mustHold ? handleAfterHold(request, call) : handle(request, call);
+      return mustRefuse(request, call) ? handleAfterHold(request, call) : handle(request, call);
     },
   };
 }

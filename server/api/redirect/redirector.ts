@@ -11,7 +11,7 @@ const GO_CLIENT_ATTEMPTS = 100;
 const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
 
 /** The parts of a node that are needed to send its clients away. */
-export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine">;
+export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine" | "logins">;
 
 /** Refuses the calls of an impaired member, and moves their connections. */
 export class Redirector {
@@ -26,6 +26,12 @@ export class Redirector {
     this.node = node;
     this.electionTimeoutMs = node.config.tickMs * node.config.electionTicks;
     this.holdMs = requestTimeoutMs(node.config) / GO_CLIENT_ATTEMPTS;
+  }
+
+  /** Checks whether the call would wait for a login that another member has served. */
+  awaitsLogin(call: CallContext): boolean {
+    const token = call.metadata("token");
+    return token !== undefined && this.node.logins.isPending(token);
   }
 
   /** Returns the error for a call that has had no effect. Call it only while the member is impaired. */

@@ -87,6 +87,18 @@ describe.each([1, 2, 3])("with seed %i", (seed) => {
     },
   );
 
+  test("a member whose WAL stalls is impaired even if it has missed a change of leader", async () => {
+    const cluster = await FailingCluster.started(seed);
+    const { leader } = cluster;
+    leader.process!.impairDisk({ lengthMs: 60_000 });
+    cluster.setLinks(leader, false);
+    await cluster.advance(4000);
+    await cluster.finish([cluster.put(cluster.leader)]);
+    cluster.setLinks(leader, true);
+    await causesDuring(cluster, 2000);
+    expect(causes(cluster)).toEqual(["wal-stalled"]);
+  });
+
   test("if all WALs stall, the leader stays and reads are served", async () => {
     const cluster = await FailingCluster.started(seed);
     const { term } = cluster.leader.node!.raftStatus;

@@ -40,3 +40,18 @@ test("a member that loses power with applied entries that its WAL lacks starts a
   cluster.setLinks(member, true);
   await cluster.advanceUntil(() => member.node!.machine.mvcc.currentRevision === 11);
 });
+
+test.each([3, 4])("the store waits for a slow WAL even when a snapshot arrives (seed %i)", async (seed) => {
+  const cluster = await FailingCluster.started(seed, { snapshotCount: 100, snapshotCatchUpEntries: 10 });
+  const { leader } = cluster;
+  const member = cluster.followers[0]!;
+  await cluster.advance(1000);
+  member.process!.impairDisk({ lengthMs: 60_000, maxDelayMs: 8000, sparesStore: true });
+  await cluster.finish([cluster.put(leader)]);
+  await cluster.advance(seed * 1000);
+  for (let i = 0; i < 700; i++) await cluster.finish([cluster.put(leader)]);
+  await cluster.advance(20_000);
+  member.cutPower();
+  member.start();
+  await cluster.advanceUntil(() => member.node?.machine.mvcc.currentRevision === 702);
+});

@@ -26,7 +26,14 @@ function setUp() {
   const [impairment, leadership] = [new Impairment(clock, silentLogger), new Leadership()];
   leadership.update(1n, false, clock.nowMs);
   const config = { tickMs: 100, electionTicks: 10, redirectsClients: true };
-  const node = { clock, impairment, leadership, config, machine: {} };
+  const node = {
+    clock,
+    impairment,
+    leadership,
+    config,
+    machine: {},
+    logins: { isPending: (token) => token === "new" },
+  };
   /** Starts a call. Its `outcome` is "open", "OK" or the error's message. */
   const start = (name: string, kind: string, metadata: object, request: object = {}, origin = connect()) => {
     const [service, method] = name.split("/");
@@ -62,6 +69,8 @@ describe("an impaired member", () => {
     ["etcdserverpb.KV/Put", {}, OURS, IMPAIRED],
     ["etcdserverpb.KV/Put", {}, {}, "OK"],
     ["etcdserverpb.KV/Range", { serializable: true }, GO, "OK"],
+    ["etcdserverpb.KV/Range", { serializable: true }, { ...GO, token: "old" }, "OK"],
+    ["etcdserverpb.KV/Range", { serializable: true }, { ...GO, token: "new" }, IMPAIRED],
     ["etcdserverpb.Cluster/MemberList", {}, GO, "OK"],
     ["etcdserverpb.Cluster/MemberAdd", {}, GO, "OK"],
     ["etcdserverpb.Maintenance/Status", {}, GO, "OK"],
@@ -100,6 +109,7 @@ describe("an impaired member", () => {
     ["wal-stalled", WATCH, GO, true],
     ["no-quorum", KEEP_ALIVE, GO, true],
     ["wal-stalled", KEEP_ALIVE, GO, false],
+    ["wal-stalled", KEEP_ALIVE, { ...GO, token: "new" }, true],
     ["no-leader", "etcdserverpb.Maintenance/Snapshot", GO, false],
   ])("with the cause %s ends %s with metadata %j: %s", async (cause, name, metadata, isEnded) => {
     const { impairment, start, advance } = setUp();
@@ -135,7 +145,7 @@ test("a stopping member ends the endless streams of every client, and lets a sna
   ]);
 });
 
-test("during an election, only a stream that may have been sent here is accepted although it requires a leader", async () => {
+test("during an election, only a stream that may have been sent here and its login are accepted although they require a leader", async () => {
   const { clock, leadership, start, advance } = setUp();
   leadership.update(0n, false, clock.nowMs);
   const hasleader = "true";
@@ -144,8 +154,9 @@ test("during an election, only a stream that may have been sent here is accepted
     start(WATCH, "bidi_streaming", { hasleader }),
     start("etcdserverpb.KV/Put", "unary", { ...GO, hasleader }),
   ];
+  const login = start("etcdserverpb.Auth/Authenticate", "unary", { ...GO, hasleader });
   await advance(2999);
-  expect(stream.outcome).toBe("open");
+  expect([stream.outcome, login.outcome]).toEqual(["open", "OK"]);
   await advance(1);
   refused.push(stream, start(WATCH, "bidi_streaming", { ...GO, hasleader }));
   await advance(0);
