@@ -37,4 +37,6 @@ export interface LogComparison {
    * acknowledged to this member.
    */
   onFirstContact(peer: NodeId, end: LogEnd): boolean;
+  /** Handles every later report of a peer. At first contact, that peer may not have replayed its log yet. */
+  onLaterContact(end: LogEnd): void;
 }

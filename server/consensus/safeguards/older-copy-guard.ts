@@ -97,8 +97,7 @@ export class OlderCopyGuard implements LogComparison {
   onFirstContact(peer: NodeId, end: LogEnd): boolean {
     const { raft, logger } = this.#options;
     this.#peerLogEnds.set(peer, end);
-    if (end.voters.length > 0 && end.appliedIndex > (this.#mostAdvancedPeer?.appliedIndex ?? 0))
-      this.#mostAdvancedPeer = end;
+    this.onLaterContact(end);
     const match = raft.status().progress.get(peer)?.match ?? 0;
     if (end.index >= match) return false;
     logger.warn("a peer has lost entries that it had acknowledged; sending them again", {
@@ -108,6 +107,11 @@ export class OlderCopyGuard implements LogComparison {
     });
     raft.resetMemberProgress(peer);
     return true;
+  }
+
+  onLaterContact(end: LogEnd): void {
+    if (end.voters.length > 0 && end.appliedIndex > (this.#mostAdvancedPeer?.appliedIndex ?? 0))
+      this.#mostAdvancedPeer = end;
   }
 
   onRecordedIndex(peer: NodeId, applied: Index): void {

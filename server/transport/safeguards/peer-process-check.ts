@@ -93,8 +93,8 @@ export class PeerProcessCheck {
       return false;
     // Check for lost entries only at first contact. Later headers may describe an outdated log, because newer
     // acknowledgements can overtake them.
-    if (this.#comparedIncarnations.get(member) !== peerIncarnation && comparison.onFirstContact(member, end))
-      onEntriesLost(member);
+    if (this.#comparedIncarnations.get(member) === peerIncarnation) comparison.onLaterContact(end);
+    else if (comparison.onFirstContact(member, end)) onEntriesLost(member);
     this.#comparedIncarnations.set(member, peerIncarnation);
     return true;
   }

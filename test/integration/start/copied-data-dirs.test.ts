@@ -60,7 +60,8 @@ test("a member restored from an older copy of its data directory does not help e
 });
 
 test("a member restored from an older copy does not wait for a voter that has since been removed", async () => {
-  const cluster = await createCluster(3, ["--strict-reconfig-check=false"]);
+  // Without a flush, the other member learns of the removal again only while it replays its log.
+  const cluster = await createCluster(3, ["--strict-reconfig-check=false", "--backend-batch-interval=10s"]);
   await cluster.start();
   const [upToDate, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -74,7 +75,9 @@ test("a member restored from an older copy does not wait for a voter that has si
   await Promise.all([upToDate.kill(), copied.kill()]);
 
   restoreCopy(backup, copied);
-  for (const member of [upToDate, copied]) member.start();
+  copied.start();
+  await copied.logged("started peer network");
+  upToDate.start();
   await copied.logged("votes normally again");
   await copied.ready();
   expect((await copied.client.range({ key: Buffer.from("acknowledged") })).count).toBe(1n);

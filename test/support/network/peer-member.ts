@@ -52,6 +52,7 @@ export const emptyLog: PeerHandlers["comparison"] = {
   onRecordedIndex: () => undefined,
   contradicts: () => false,
   onFirstContact: () => false,
+  onLaterContact: () => undefined,
 };
 
 /** Peer handlers that record their calls. They treat every peer as known unless it is in `unknownIds`. */
