@@ -1,4 +1,3 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -40,9 +39,10 @@ export const scenario: Scenario = {
 };
 
 async function checkFullTenant(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  // A put can time out soon after a member's restart.
-  for (const key of ["/tenants/a/1", "/tenants/a/2"])
-    await waitUntil(`${key} is written`, async () => (await put(cluster, key)) === "OK" || undefined);
+  for (const key of ["/tenants/a/1", "/tenants/a/2"]) {
+    const result = await put(cluster, key);
+    test.check(result === "OK", `${key} is written at the first attempt: ${result}`);
+  }
   const refusal = await put(cluster, "/tenants/a/3");
   test.check(refusal.includes('prefix "/tenants/a/"'), `a full tenant is refused: ${refusal}`);
   test.check((await put(cluster, "/tenants/b/1")) === "OK", "another tenant still writes");
