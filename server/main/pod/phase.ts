@@ -1,4 +1,5 @@
 import { hexId } from "../../base/ids.ts";
+import type { ImpairmentCause } from "../../base/impairment-cause.ts";
 import type { MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
@@ -54,6 +55,8 @@ export interface IdentityResponse extends Pod {
   /** The format of the data directory, once the member has opened it. */
   readonly dataFormat?: number | undefined;
   readonly space?: SpaceReport | undefined;
+  /** Present while the running member sends its clients to the others. */
+  readonly impairment?: ImpairmentCause;
   /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */
   readonly peerChecks?: readonly PeerCheck[] | undefined;
   /** The first finding in each file whose damage is proven. Only a release that verifies its data has this field. */
@@ -66,7 +69,7 @@ export interface IdentityResponse extends Pod {
 
 /**
  * Builds the identity response: the pod's identity, the state and owner of its volume, and what the member is waiting
- * for.
+ * for. It reads only memory, so that a member whose disk has stalled still responds.
  */
 export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Phase): IdentityResponse {
   const pod = { podName, podUid, clusterUid };
@@ -89,8 +92,16 @@ export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Ph
         ...(phase.refusesToStart && { refusesToStart: true }),
         message: phase.message,
       };
-    case "running":
-      return { ...pod, phase: "Running", volume: "Owned", ...idFields(phase.member) };
+    case "running": {
+      const impairment = phase.node.impairment.cause;
+      return {
+        ...pod,
+        phase: "Running",
+        volume: "Owned",
+        ...idFields(phase.member),
+        ...(impairment && { impairment }),
+      };
+    }
   }
 }
 
