@@ -36,6 +36,7 @@ export const FAILPOINTS = {
   "after-finish-replace": "the replacement member votes in place of the member that lost its disk",
   "after-enable-auth": "authentication is enabled, but the status is not updated",
   "after-disable-auth": "authentication is disabled, but the status is not updated",
+  "after-verify-data": "a member has begun to verify its data",
   "after-defragment": "a member's defragmentation has started",
   "after-disarm-no-space": "the NOSPACE alarm is disarmed",
   "after-delete-pod": "the pod's deletion is requested",

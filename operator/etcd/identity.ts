@@ -1,6 +1,8 @@
+import type { FaultReport } from "../types/cluster/fault-report.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
+import { parseFaultReport } from "./parse-fault-report.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 
@@ -22,7 +24,7 @@ const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
  * The state that a pod's process reports about itself and its volume, even while it waits for a permit. A permit is the
  * operator's signed permission for the pod to start a member.
  */
-export interface Identity {
+export interface Identity extends FaultReport {
   readonly podName: string;
   readonly podUid: string;
   readonly clusterUid: string;
@@ -62,23 +64,35 @@ export async function fetchIdentity(peerUrl: string, sendRequest: PeerRequest = 
 }
 
 /**
- * The result of sending a permit. After `Unreachable`, the permit may still have arrived. The pod's identity shows
- * whether it did.
+ * The result of sending a permit or a request to a pod. After `Unreachable`, it may still have arrived. The pod's
+ * identity shows whether it did.
  */
-export type PermitResult =
+export type DeliveryResult =
   | { readonly kind: "Accepted" }
   | { readonly kind: "Refused"; readonly message: string }
   | { readonly kind: "Unreachable"; readonly message: string };
 
 /** Sends a permit to a pod. */
-export async function sendPermit(
+export function sendPermit(
   peerUrl: string,
   permit: SignedPermit,
   sendRequest: PeerRequest = peerRequest,
-): Promise<PermitResult> {
-  const url = `${peerUrl}/kvorum/v1/permit`;
+): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/permit`, permit, sendRequest);
+}
+
+/** Asks a running member to verify all its data. Its identity reports the result under the ID `request`. */
+export function requestVerification(
+  peerUrl: string,
+  request: string,
+  sendRequest: PeerRequest,
+): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/verify`, { request }, sendRequest);
+}
+
+async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
   try {
-    const { status, text } = await sendRequest(url, { body: JSON.stringify(permit), timeoutMs: TIMEOUT_MS });
+    const { status, text } = await sendRequest(url, { body: JSON.stringify(body), timeoutMs: TIMEOUT_MS });
     if (isSuccess(status)) return { kind: "Accepted" };
     if (status >= 500) return unreachable(url, statusText(status));
     return { kind: "Refused", message: parseErrorMessage(text) ?? statusText(status) };
@@ -100,6 +114,7 @@ function statusText(status: number): string {
 }
 
 function parseIdentity(text: string): Identity | undefined {
+  const fields = parseJsonObject(text);
   const {
     podName,
     podUid,
@@ -116,7 +131,7 @@ function parseIdentity(text: string): Identity | undefined {
     space,
     policy,
     peerChecks,
-  } = parseJsonObject(text);
+  } = fields;
   const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!hasRequiredFields || !isOneOf(PHASES, phase) || !isOneOf(VOLUME_STATES, volume)) return undefined;
   return {
@@ -135,6 +150,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
+    ...parseFaultReport(fields),
   };
 }
 

@@ -33,11 +33,13 @@ export interface MemberAddress {
   /** The member's Kvorum version, if it is already known. */
   readonly version?: string | undefined;
   readonly sendRequest?: PeerRequest;
+  /** Whether the member has reported that it is impaired. A read would then only wait for its timeout. */
+  readonly isImpaired?: boolean;
 }
 
 /** Checks one member: requests its status, and tests whether it serves reads. */
 export async function memberHealth(address: MemberAddress): Promise<MemberHealth> {
-  const { client, peerUrl, sendRequest = peerRequest } = address;
+  const { client, peerUrl, sendRequest = peerRequest, isImpaired = false } = address;
   const [status, version] = await Promise.all([
     toEtcdResult("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
     address.version ?? fetchKvorumVersion(peerUrl, sendRequest),
@@ -45,18 +47,18 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
   if (!status.ok) {
     const { kind, message } = status.failure;
     if (kind !== "NotPermitted") return { kind: "Unreachable", message };
-    return { kind: "LoginRequired", healthy: (await checkLinearizableRead(client)) === undefined };
+    return { kind: "LoginRequired", healthy: !isImpaired && (await checkLinearizableRead(client)) === undefined };
   }
   const { header, leader, isLearner, errors, ...rest } = status.value;
   const memberId = header?.memberId ?? 0n;
-  const readError = isLearner ? undefined : await checkLinearizableRead(client);
+  const readError = isLearner || isImpaired ? undefined : await checkLinearizableRead(client);
   return {
     kind: "Running",
     memberId: hexId(memberId),
     clusterId: hexId(header?.clusterId ?? 0n),
     isLearner,
     isLeader: leader !== 0n && leader === memberId,
-    healthy: readError === undefined && leader !== 0n,
+    healthy: !isImpaired && readError === undefined && leader !== 0n,
     version,
     etcdVersion: rest.version,
     ...(rest.storageVersion && { storageVersion: rest.storageVersion }),

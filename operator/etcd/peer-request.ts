@@ -4,10 +4,10 @@ import { createSecureContext, type SecureContext, type TLSSocket } from "node:tl
 import type { ClientTls } from "../../server/client/client-tls.ts";
 
 /**
- * The maximum size of a response. A member's responses have a few hundred bytes, so a larger response than this is
- * invalid. The server at a pod's address is untrusted, and could send data forever.
+ * The maximum size of a response. The largest valid one is an identity with 16 damaged files, each with an escaped key
+ * of 5 KiB. The server at a pod's address is untrusted, and could send data forever.
  */
-const MAX_RESPONSE_BYTES = 64 * 1024;
+const MAX_RESPONSE_BYTES = 128 * 1024;
 /**
  * The maximum number of concurrent connections to one pod. It allows one for each kind of request: the pod's identity,
  * its version, and the permit that lets it start a member.

@@ -47,7 +47,7 @@ export const EVENT_REASONS = {
   MemberReplaced: { type: "Normal", meaning: "a new member replaced the member that lost its disk" },
   LearnerStuck: { type: "Warning", meaning: "a learner did not catch up in time and was removed" },
   PodDeleted: { type: "Normal", meaning: "a pod was deleted" },
-  ClaimDeleted: { type: "Normal", meaning: "the PVC of a removed member was deleted" },
+  ClaimDeleted: { type: "Normal", meaning: "the PVC of a removed or replaced member was deleted" },
   // Disk space.
   DefragmentationStarted: { type: "Normal", meaning: "the operator started to defragment a member" },
   AlarmDisarmed: { type: "Normal", meaning: "the operator disarmed the NOSPACE alarm" },
@@ -69,6 +69,9 @@ export const EVENT_REASONS = {
   VolumeNotBackedUp: { type: "Warning", meaning: "the volume of a stopped member is unreadable or unreachable" },
   QuorumRestored: { type: "Normal", meaning: "a majority of the voters is healthy again" },
   MemberUnhealthy: { type: "Warning", meaning: "a member does not respond, or reports errors" },
+  MemberImpaired: { type: "Warning", meaning: "a member is cut off or its disk has stalled" },
+  DataDamaged: { type: "Warning", meaning: "a member has found damage in its data" },
+  VerificationStarted: { type: "Normal", meaning: "a member verifies its data, before a damaged member is replaced" },
   NodeUnreachable: { type: "Warning", meaning: "the node of a member has stopped reporting to Kubernetes" },
   NodeGone: { type: "Warning", meaning: "the Node of a member's pod or volume no longer exists" },
   MajorityColocated: { type: "Warning", meaning: "one node, or one zone of several, runs a majority of the voters" },

@@ -1,3 +1,4 @@
+import { faultsOf } from "../../plan/cluster/member-pod.ts";
 import type { Pod } from "../../plan/cluster/observation.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -7,7 +8,7 @@ import type { ClusterObjects } from "./cluster-objects.ts";
 /**
  * Computes each pod's serving label, by which the client Service selects pods. A member is taken out of the Service
  * before it is removed, either by a scale-down or to replace its volume. It stays in the Service while none of the
- * remaining members is ready. A silent pod is taken out too. A pod that lacks the label gets it only when a member is
+ * remaining members is ready. A silent or impaired pod is taken out too. A pod that lacks the label gets it only when a member is
  * about to be taken out.
  */
 export function desiredServingLabels(
@@ -24,10 +25,10 @@ export function desiredServingLabels(
     pods.some(({ ordinal }) => !isRemaining(ordinal)) &&
     observed.some(({ ordinal, ready }) => isRemaining(ordinal) && ready);
   const staysInService = (ordinal: number): boolean => !isShrinking || isRemaining(ordinal);
-  const silent = silentOrdinals(observed.filter(({ ordinal }) => staysInService(ordinal)));
+  const failing = failingOrdinals(observed.filter(({ ordinal }) => staysInService(ordinal)));
   return pods.map(({ ordinal, pod: { metadata } }) => {
-    const shouldServe = staysInService(ordinal) && !silent.includes(ordinal);
-    const label = metadata.labels?.[LABELS.serving] ?? (isShrinking || silent.length > 0 ? undefined : "true");
+    const shouldServe = staysInService(ordinal) && !failing.includes(ordinal);
+    const label = metadata.labels?.[LABELS.serving] ?? (isShrinking || failing.length > 0 ? undefined : "true");
     const isUpToDate = label === String(shouldServe) || metadata.deletionTimestamp !== undefined;
     const patch = {
       metadata: {
@@ -42,16 +43,17 @@ export function desiredServingLabels(
 }
 
 /**
- * Lists the pods that Kubernetes reports as ready although they do not respond, as it does at first when their node has
- * lost power. Once a pod is not ready, that alone keeps it out of the Service, and it can return without the operator.
+ * Lists the pods that Kubernetes reports as ready although they are impaired or do not respond, as it does until two
+ * probes have failed, or at first when their node has lost power. Once a pod is not ready, that alone keeps it out of
+ * the Service, and it can return without the operator.
  *
- * Unless more of the ready pods are healthy than silent, the operator itself may be cut off, and the list is empty.
+ * Unless more of the ready pods are healthy than failing, the operator itself may be cut off, and the list is empty.
  */
-function silentOrdinals(pods: readonly Pod[]): readonly number[] {
+function failingOrdinals(pods: readonly Pod[]): readonly number[] {
   const ready = pods.filter((pod) => pod.ready);
-  const silent = ready.filter(({ process }) => process.kind === "Unreachable");
+  const failing = ready.filter((pod) => pod.process.kind === "Unreachable" || faultsOf(pod).impairment !== undefined);
   const healthy = ready.filter(({ process }) => "healthy" in process && process.healthy);
-  return healthy.length > silent.length ? silent.map(({ ordinal }) => ordinal) : [];
+  return healthy.length > failing.length ? failing.map(({ ordinal }) => ordinal) : [];
 }
 
 /**

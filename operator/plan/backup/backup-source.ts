@@ -111,7 +111,9 @@ function hasTls({ tls }: EtcdClusterStatus): boolean {
   return tls !== undefined && tls.mode !== "Disabled";
 }
 
-function rank({ role }: MemberStatus): number {
+/** A damaged member comes last, because a snapshot that reaches the damaged record makes it exit. */
+function rank({ role, damage }: MemberStatus): number {
+  if (damage) return 2;
   return role === "Leader" ? 1 : 0;
 }
 

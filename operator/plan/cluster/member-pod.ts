@@ -1,3 +1,4 @@
+import { impairmentMessage, type FaultReport } from "../../types/cluster/fault-report.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
@@ -65,6 +66,12 @@ export function volumeMemberId({ process }: Pod): HexId | undefined {
   return process.memberId;
 }
 
+/** Returns the faults that the pod's process reports now. The report is empty if the pod has no member or is silent. */
+export function faultsOf(pod: Pod | undefined): FaultReport {
+  const process = pod?.process;
+  return process === undefined || process.kind === "Unreachable" || process.kind === "Waiting" ? {} : process;
+}
+
 /**
  * Returns the leader, if one is known. If two members claim to be the leader, the one with the later term is returned.
  */
@@ -86,6 +93,8 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   if (!pod) return `${name} has no pod${parenthesize(observation.statefulSet?.problem)}`;
   const { process, sinceMs, problem } = pod;
   if (pod.terminating) return `${name} is being deleted`;
+  const { impairment } = faultsOf(pod);
+  if (impairment) return impairmentMessage(name, impairment);
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
   const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";

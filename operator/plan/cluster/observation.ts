@@ -1,4 +1,5 @@
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
+import type { FaultReport } from "../../types/cluster/fault-report.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
 import type { PeerCheck, RunningMember } from "../../types/cluster/running-member.ts";
@@ -124,6 +125,8 @@ export interface Cluster {
   readonly autoGrowLimit?: string;
   /** `spec.autoReplace.nodeGoneFor`. */
   readonly nodeGoneForMs?: number;
+  /** `spec.autoReplace.damagedData`. */
+  readonly replacesDamaged?: boolean;
   readonly hasAutoCompaction?: boolean;
   /**
    * Whether `spec.storage.renewal` is Automatic. A renewal replaces the members one at a time to give them new volumes.
@@ -303,7 +306,7 @@ export interface Pod {
   readonly unresponsiveSinceMs?: number;
   /** When this operator last saw the starting member or learner make progress in catching up. */
   readonly lastProgressMs?: number;
-  /** When the pod was taken out of the client Service, because it is silent or ahead of its member's removal. */
+  /** When the pod was taken out of the client Service, because it is failing or ahead of its member's removal. */
   readonly leftServiceMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly problem?: string;
@@ -356,7 +359,7 @@ export interface Waiting {
 export type Volume = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 
 /** The process has its permit and its data, but does not serve yet. */
-export interface Starting {
+export interface Starting extends FaultReport {
   readonly kind: "Starting";
   readonly memberId?: HexId;
   /** A number that grows while the member catches up. Absent if the member's image does not report it. */
@@ -366,7 +369,7 @@ export interface Starting {
 }
 
 /** The process runs as a member but reports no details, because authentication is on and the operator cannot log in. */
-export interface LoginRequired {
+export interface LoginRequired extends FaultReport {
   readonly kind: "LoginRequired";
   readonly progress?: number;
   readonly memberId: HexId;
@@ -397,7 +400,7 @@ export interface Claim {
   readonly zone?: string;
   readonly unbound?: UnboundClaim;
   readonly expansion?: Expansion;
-  /** Why the API server would refuse the claim that replaces this one. Checked only while its renewal may be next. */
+  /** Why the API server would refuse the claim that replaces this one. Checked only while its deletion may be next. */
   readonly replacementRefusal?: string;
   /** A message that explains why the volume has to be replaced. */
   readonly renewalCause?: string;

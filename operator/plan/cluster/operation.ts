@@ -3,7 +3,7 @@ import type { Step } from "./step.ts";
 
 /**
  * The multi-step change that is in progress, such as a scale-up or a rollout. A cluster has at most one. The type
- * Replace replaces a member that lost its disk, and Renew replaces a member to give it a new volume.
+ * Replace replaces a member whose disk is lost or damaged, and Renew replaces a member to give it a new volume.
  *
  * The controller writes the operation to `status.operation` before executing a step. After a crash, the operator can
  * then tell which change was started, for which member, and when. `startedMs` is the time of an attempt's first step.

@@ -46,6 +46,7 @@ export type Step =
   | FinishReplace
   | EnableAuth
   | DisableAuth
+  | VerifyData
   | Defragment
   | DisarmNoSpace
   | DeletePod
@@ -285,6 +286,14 @@ export interface EnableAuth {
 /** Disable authentication. Users and roles are kept. */
 export interface DisableAuth {
   readonly kind: "DisableAuth";
+}
+
+/** Ask the pod's member to verify all its data. It reports the result under the ID `request`. */
+export interface VerifyData {
+  readonly kind: "VerifyData";
+  readonly pod: string;
+  readonly podUid: string;
+  readonly request: string;
 }
 
 /** Start a defragmentation of one member. The member reports that it is defragmenting until it has finished. */

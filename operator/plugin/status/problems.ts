@@ -20,6 +20,7 @@ export interface Problem {
 /** The conditions that indicate a problem when they have this status, the most severe first. */
 const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["status"]])[] = [
   ["Available", "False"],
+  ["DataDamaged", "True"],
   ["RecoveryPossible", "True"],
   ["Degraded", "True"],
   ["Progressing", "False"],
@@ -75,7 +76,7 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
     if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
     const reason = condition.reason as ClusterReason;
     // Degraded names the same members, and may have a more specific reason.
-    if (type === "Progressing" && reason === "MemberUnhealthy" && isNodeLost(status?.conditions)) return [];
+    if (type === "Progressing" && reason === "MemberUnhealthy" && hasSpecificCause(status?.conditions)) return [];
     const runbook = RUNBOOKS[reason];
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
@@ -86,9 +87,9 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
   });
 }
 
-function isNodeLost(conditions: readonly Condition[] | undefined): boolean {
+function hasSpecificCause(conditions: readonly Condition[] | undefined): boolean {
   const reason = findCondition(conditions, "Degraded")?.reason;
-  return reason === "NodeUnreachable" || reason === "NodeGone";
+  return ["NodeUnreachable", "NodeGone", "MemberImpaired", "DataDamaged"].includes(reason ?? "");
 }
 
 function certificateProblems({ spec, status }: EtcdCluster, nowMs: number): readonly Problem[] {

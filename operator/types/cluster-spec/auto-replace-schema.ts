@@ -7,6 +7,11 @@ export const AUTO_REPLACE = {
   description:
     "When the operator deletes a member's PVC and replaces the member on its own. It replaces one member at a time, and only while the others have a quorum.",
   properties: {
+    damagedData: {
+      type: "boolean",
+      description:
+        "Replace a member that has found damage in its data, whether it runs or refuses to start. The cluster needs three voters, and every other voter must first verify all its data. If unset, the operator only reports the damage.",
+    },
     nodeGoneFor: {
       ...DURATION,
       description:

@@ -4,6 +4,7 @@ import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
 import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
+import { IMPAIRMENTS } from "./fault-report.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 
 const OPERATION = {
@@ -54,6 +55,35 @@ const RESTORING = {
   },
 } as const satisfies Schema;
 
+/** The most findings that the status lists for one member. Its log has all of them. */
+export const MAX_FINDINGS = 4;
+
+const DAMAGE = {
+  type: "object",
+  description: "Present while the member has damaged data. It remains while the member does not respond.",
+  required: ["since", "findings"],
+  properties: {
+    since: time("When the operator learned of the damage."),
+    refusesToStart: flag("Whether the damage keeps the member from starting."),
+    findings: {
+      type: "array",
+      description: "The first finding in each of the first four damaged files.",
+      maxItems: MAX_FINDINGS,
+      "x-kubernetes-list-type": "atomic",
+      items: {
+        type: "object",
+        required: ["file", "reason"],
+        properties: {
+          file: text("The path of the file in the pod."),
+          reason: text("What is wrong with the file."),
+          key: text("The key of the affected record, if it is known. A long key is cut off."),
+          revision: int64("The revision of the affected record, if it is known."),
+        },
+      },
+    },
+  },
+} as const satisfies Schema;
+
 const MEMBER = {
   type: "object",
   required: ["name", "phase", "healthy"],
@@ -72,6 +102,12 @@ const MEMBER = {
       enum: ["Missing", "Unreachable", "Waiting", "Running"],
     },
     healthy: flag("Whether the member serves a linearizable read."),
+    impairment: {
+      type: "string",
+      description: "Present while the member sends its clients to the others. The value is the cause.",
+      enum: Object.values(IMPAIRMENTS),
+    },
+    damage: DAMAGE,
     node: text("The node of the pod. While the pod has none, the node that its volume is tied to."),
     goneNode: {
       type: "object",
@@ -248,6 +284,9 @@ export type EtcdClusterStatus = FromSchema<typeof ETCD_CLUSTER_STATUS>;
 
 /** The operation in progress, as recorded in `status.operation`. */
 export type ClusterOperation = FromSchema<typeof OPERATION>;
+
+/** The damaged data of a member, as recorded in `status.members[].damage`. */
+export type MemberDamage = FromSchema<typeof DAMAGE>;
 
 /** One entry of `status.members`. */
 export type MemberStatus = FromSchema<typeof MEMBER>;

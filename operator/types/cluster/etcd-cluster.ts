@@ -47,6 +47,7 @@ export const CLUSTER_CONDITIONS = {
   SpaceLow: "The database has reached 80% of its quota. The message shows what to set.",
   PolicyApplied:
     "Every member enforces the current spec.limits and spec.audit. A cluster without them lacks this condition.",
+  DataDamaged: "A member has found damage in its data. Present only while it is True.",
   MajorityColocated:
     "One node, or one zone of several, runs a majority of the voters. Other clusters lack this condition.",
   Hibernated: "The cluster is scaled to 0, and its data is kept.",

@@ -1,10 +1,11 @@
 import type { HexId } from "../hex-id.ts";
+import type { FaultReport } from "./fault-report.ts";
 
 /**
  * The state that a responding member reports. The member may have been removed from its cluster, or may belong to a
  * different cluster than the expected one.
  */
-export interface RunningMember {
+export interface RunningMember extends FaultReport {
   readonly kind: "Running";
   readonly memberId: HexId;
   readonly clusterId: HexId;
@@ -14,6 +15,7 @@ export interface RunningMember {
   readonly isLeader: boolean;
   /**
    * For a voter, whether it serves a linearizable read. A learner cannot serve one, and is healthy if it has a leader.
+   * An impaired member is never healthy.
    */
   readonly healthy: boolean;
   /** The Kvorum version. Empty if the member does not report one, as is the case for etcd itself. */

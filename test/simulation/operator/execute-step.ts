@@ -198,6 +198,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":
+    case "VerifyData":
     case "Defragment":
     case "DisarmNoSpace":
       throw new Error(

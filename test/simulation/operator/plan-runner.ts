@@ -97,6 +97,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "GrantSeed":
     case "GrantJoin":
     case "GrantAdopt":
+    case "VerifyData":
       return `${step.kind} ${step.pod}`;
     case "DeletePod":
       return `${step.kind} ${step.name}`;

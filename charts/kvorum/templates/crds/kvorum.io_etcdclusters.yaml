@@ -281,6 +281,9 @@ spec:
                   type: object
                   description: When the operator deletes a member's PVC and replaces the member on its own. It replaces one member at a time, and only while the others have a quorum.
                   properties:
+                    damagedData:
+                      type: boolean
+                      description: Replace a member that has found damage in its data, whether it runs or refuses to start. The cluster needs three voters, and every other voter must first verify all its data. If unset, the operator only reports the damage.
                     nodeGoneFor:
                       type: string
                       maxLength: 32
@@ -2566,6 +2569,55 @@ spec:
                       healthy:
                         type: boolean
                         description: Whether the member serves a linearizable read.
+                      impairment:
+                        type: string
+                        description: Present while the member sends its clients to the others. The value is the cause.
+                        enum:
+                          - NoLeader
+                          - NoQuorum
+                          - WalStalled
+                          - StoreStalled
+                      damage:
+                        type: object
+                        description: Present while the member has damaged data. It remains while the member does not respond.
+                        required:
+                          - since
+                          - findings
+                        properties:
+                          since:
+                            type: string
+                            format: date-time
+                            description: When the operator learned of the damage.
+                          refusesToStart:
+                            type: boolean
+                            description: Whether the damage keeps the member from starting.
+                          findings:
+                            type: array
+                            description: The first finding in each of the first four damaged files.
+                            maxItems: 4
+                            x-kubernetes-list-type: atomic
+                            items:
+                              type: object
+                              required:
+                                - file
+                                - reason
+                              properties:
+                                file:
+                                  type: string
+                                  maxLength: 4096
+                                  description: The path of the file in the pod.
+                                reason:
+                                  type: string
+                                  maxLength: 4096
+                                  description: What is wrong with the file.
+                                key:
+                                  type: string
+                                  maxLength: 4096
+                                  description: The key of the affected record, if it is known. A long key is cut off.
+                                revision:
+                                  type: integer
+                                  format: int64
+                                  description: The revision of the affected record, if it is known.
                       node:
                         type: string
                         maxLength: 4096

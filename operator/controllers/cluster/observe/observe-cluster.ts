@@ -178,6 +178,7 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     ...spaceSettings(cluster),
     ...renewalSettings(cluster, objects),
     ...(nodeGoneForMs !== undefined && { nodeGoneForMs }),
+    ...(autoReplace?.damagedData === true && { replacesDamaged: true }),
     restore: seedSnapshot(cluster) !== undefined,
     ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
   };

@@ -4,6 +4,7 @@ import { memberHealth, type MemberHealth } from "../../../etcd/member-health.ts"
 import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts";
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
+import type { FaultReport } from "../../../types/cluster/fault-report.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../types/names.ts";
 import type { StoredPod } from "../cluster-objects.ts";
@@ -53,6 +54,7 @@ export async function probePod(
     return { kind: "Unreachable", message: "a different pod responds at its address" };
   const { phase, volume, memberId, message, progress, peerChecks } = result.identity;
   const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
+  const faults = faultReport(result.identity);
   switch (phase) {
     case "Waiting":
       return {
@@ -63,7 +65,7 @@ export async function probePod(
         ...(peerChecks && { peerChecks }),
       };
     case "Starting":
-      return { kind: "Starting", ...reported, ...(progress !== undefined && { progress }) };
+      return { kind: "Starting", ...reported, ...faults, ...(progress !== undefined && { progress }) };
     case "Running": {
       const cachedVersion = podVersions.get(uid);
       const health = await memberHealth({
@@ -71,12 +73,22 @@ export async function probePod(
         peerUrl: peer,
         version: cachedVersion,
         sendRequest: requestPeer,
+        isImpaired: faults.impairment !== undefined,
       });
       if (health.kind === "Running" && cachedVersion === undefined && health.version !== "")
         podVersions.set(uid, health.version);
-      return { ...runningProcess(result.identity, health), ...(progress !== undefined && { progress }) };
+      return { ...runningProcess(result.identity, health), ...faults, ...(progress !== undefined && { progress }) };
     }
   }
+}
+
+function faultReport({ impairment, damage, refusesToStart, verification }: Identity): FaultReport {
+  return {
+    ...(impairment && { impairment }),
+    ...(damage && { damage }),
+    ...(refusesToStart && { refusesToStart }),
+    ...(verification && { verification }),
+  };
 }
 
 function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waiting, "former"> {

@@ -1,6 +1,7 @@
 import { claimKind, podKind } from "../../../kube/kinds.ts";
 import type { KubeClient } from "../../../kube/kube-client.ts";
 import { replacementRefusal, type QuotaUsage } from "../../../kube/replacement-refusal.ts";
+import { memberDamage } from "../../../plan/cluster/member-damage.ts";
 import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
 import { mountsPolicy } from "../../../resources/pod/policy-mount.ts";
 import { DATA_VOLUME, memberClaim } from "../../../resources/storage/member-claim.ts";
@@ -22,8 +23,10 @@ export async function withDryRuns(
   observation: Observation,
 ): Promise<Observation> {
   if (!statefulSet || !mayRestart(observation)) return observation;
-  const needsNewVolume = ({ renewalCause, expansion }: Claim): boolean =>
-    renewalCause !== undefined || (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
+  const needsNewVolume = ({ ordinal, renewalCause, expansion }: Claim): boolean =>
+    renewalCause !== undefined ||
+    (observation.cluster.replacesDamaged === true && memberDamage(observation, ordinal) !== undefined) ||
+    (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
   const ordinalsWithNewVolume = new Set(observation.claims.filter(needsNewVolume).map(({ ordinal }) => ordinal));
   const isRestoreNext = observation.inPlaceRestore?.isRequested === true && !observation.inPlaceRestore.inProgress;
   const rejecting = podThatRejectsPolicy(statefulSet, pods, observation);

@@ -16,6 +16,7 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
 import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
+import { verifyData } from "./verify-data.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
 import { createObject } from "../../write-object.ts";
 
@@ -74,6 +75,10 @@ export async function executeStep(
       return endTakeOver(dependencies, cluster, step, observed);
     case "GrantJoin":
       return permitJoin(dependencies, cluster, step, observed);
+    case "VerifyData":
+      await verifyData(dependencies, cluster, step, observed.objects);
+      await failpoint("after-verify-data");
+      return DONE;
     case "FinalBackup":
       await requestBackup(dependencies, cluster, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");

@@ -1,6 +1,6 @@
 import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, hasFreshVolume, isHealthy } from "../member-pod.ts";
+import { claimAt, faultsOf, hasFreshVolume, isHealthy } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
@@ -22,6 +22,7 @@ export function restartOutdated(
       !candidate.terminating &&
       !candidate.ready &&
       !runsHealthyMember(observation, candidate) &&
+      !isImpairedByOtherCause(observation, candidate) &&
       canRestartWithoutDataLoss(observation, candidate),
   );
   if (!pod) return undefined;
@@ -38,6 +39,16 @@ export function restartOutdated(
 export function canRestartWithoutDataLoss(observation: Observation, pod: Pod): boolean {
   if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;
   return hasQuorum(observation) && voters(observation).length >= 3;
+}
+
+/**
+ * Checks whether the member is impaired although the rollout has not restarted it. The template is then not the cause,
+ * and a restart repairs neither a link nor a disk.
+ */
+function isImpairedByOtherCause({ recorded: { operation } }: Observation, pod: Pod): boolean {
+  const isRolloutTarget =
+    operation?.type === "Rollout" && operation.phase === "DeletePod" && operation.target === pod.name;
+  return faultsOf(pod).impairment !== undefined && !isRolloutTarget;
 }
 
 function runsHealthyMember(observation: Observation, pod: Pod): boolean {

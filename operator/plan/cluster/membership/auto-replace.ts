@@ -1,20 +1,21 @@
 import { podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { act, operationFor, since } from "../make-decision.ts";
-import { claimAt, isHealthy, podAt } from "../member-pod.ts";
+import { claimAt, faultsOf, isHealthy, podAt } from "../member-pod.ts";
 import { nodeGoneSinceMs, nodeProblem } from "../node-problem.ts";
 import type { Claim } from "../observation.ts";
 import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
+import { replaceDamaged } from "./replace-damaged.ts";
 
 /**
- * Applies `spec.autoReplace`: deletes the claim of a volume whose Node has been gone for the stated time. The pod then
- * starts with an empty volume, and `repair` replaces its member as after any lost disk.
+ * Applies `spec.autoReplace`: deletes the claim of a volume whose Node has been gone for the stated time, or whose data
+ * is damaged. The pod then starts with an empty volume, and `repair` replaces its member as after any lost disk.
  */
 export function autoReplace(observation: QuorateObservation): Decision | undefined {
-  const { nodeGoneForMs } = observation.cluster;
-  if (nodeGoneForMs === undefined) return undefined;
+  const { nodeGoneForMs, replacesDamaged = false } = observation.cluster;
+  if (nodeGoneForMs === undefined && !replacesDamaged) return undefined;
   if (healthyVoters(observation).length < majority(voters(observation).length)) return undefined;
-  return recreatePod(observation) ?? deleteStrandedClaim(observation, nodeGoneForMs);
+  return recreatePod(observation) ?? deleteStrandedClaim(observation) ?? replaceDamaged(observation);
 }
 
 /**
@@ -32,7 +33,8 @@ function recreatePod(observation: QuorateObservation): Decision | undefined {
   return act(step, "ReplacingMember", message, operationFor(observation, "Replace", pod.name));
 }
 
-function deleteStrandedClaim(observation: QuorateObservation, nodeGoneForMs: number): Decision | undefined {
+function deleteStrandedClaim(observation: QuorateObservation): Decision | undefined {
+  const { nodeGoneForMs = Infinity } = observation.cluster;
   for (const claim of observation.claims) {
     const { ordinal, uid, node } = claim;
     const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
@@ -53,7 +55,7 @@ function isStranded(observation: QuorateObservation, { ordinal, isOwned, termina
 
 /**
  * Checks whether another member may be in the middle of its own replacement. That is so for every unhealthy voter,
- * unless a lost node explains its state.
+ * unless a lost node explains its state, or damage whose replacement has not begun.
  */
 function isAnotherMemberChanging(observation: QuorateObservation, ordinal: number): boolean {
   const { operation } = observation.recorded;
@@ -61,6 +63,8 @@ function isAnotherMemberChanging(observation: QuorateObservation, ordinal: numbe
   if (isRenewing && operation.target !== podName(observation.cluster.name, ordinal)) return true;
   return voters(observation).some((voter) => {
     if (voter.ordinal === undefined || voter.ordinal === ordinal || isHealthy(observation, voter)) return false;
+    if (faultsOf(podAt(observation, voter.ordinal)).refusesToStart)
+      return claimAt(observation, voter.ordinal)?.terminating !== false;
     return nodeProblem(observation, voter.ordinal)?.reason === undefined;
   });
 }

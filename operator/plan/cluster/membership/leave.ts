@@ -1,6 +1,8 @@
+import type { HexId } from "../../../types/hex-id.ts";
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { podAt } from "../member-pod.ts";
 import { moveLeader } from "./move-leader.ts";
 import { type QuorateObservation, keepsQuorumWithout, voters } from "../quorum.ts";
@@ -27,6 +29,10 @@ export function leave(observation: QuorateObservation): Decision | undefined {
     const message = `cannot remove ${name} yet: without it, the healthy voters would not be a majority`;
     return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
   }
+  if (isLastIntactCopy(observation, voterToRemove.id)) {
+    const message = `cannot remove ${name}: the data of every remaining member is damaged`;
+    return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
+  }
   const transfer = moveLeader(observation, voterToRemove.id, "ScalingDown", leaving);
   if (transfer) return transfer;
   if (isDraining(observation, voterToRemove.ordinal))
@@ -38,6 +44,12 @@ export function leave(observation: QuorateObservation): Decision | undefined {
     );
   const step = { kind: "RemoveMember", memberId: voterToRemove.id, ordinal: voterToRemove.ordinal } as const;
   return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: voterToRemove.id });
+}
+
+/** Checks whether the voter is the only one without known damage. */
+function isLastIntactCopy(observation: QuorateObservation, id: HexId): boolean {
+  const intact = voters(observation).filter(({ ordinal }) => !memberDamage(observation, ordinal));
+  return intact.length === 1 && intact[0]?.id === id && voters(observation).length > 1;
 }
 
 /** Checks whether the pod left the client Service less than `DRAIN_MS` ago. */

@@ -14,7 +14,7 @@ import type { MemberAtOrdinal } from "../step.ts";
 export function moveLeader(
   observation: QuorateObservation,
   from: HexId,
-  reason: "ScalingDown" | "RenewingVolume" | "RolloutInProgress",
+  reason: "ScalingDown" | "RenewingVolume" | "ReplacingMember" | "RolloutInProgress",
   inFlight: Operation,
 ): Decision | undefined {
   const healthy = healthyVoters(observation);

@@ -3,9 +3,12 @@ import type { ConditionUpdate } from "../../../types/condition.ts";
 import type { ClusterConditionType } from "../../../types/cluster/etcd-cluster.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, healthyPodsRequiringLogin } from "../login-required.ts";
+import { memberDamage } from "../member-damage.ts";
 import {
   unhealthyPodMessage,
+  faultsOf,
   isHealthy,
+  podAt,
   currentLeader,
   unhealthyMemberMessage,
   ordinalsWithoutPod,
@@ -18,6 +21,7 @@ import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
+import { damageCondition } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
@@ -63,7 +67,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "FinalBackupFailed",
 ]);
 
-/** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow, PolicyApplied and MajorityColocated. */
+/** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow and those that exist only while they apply. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
     ready(observation, decision),
@@ -151,15 +155,24 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
     ...(isActive ? unhealthy : []).map((voter) => unhealthyMemberMessage(observation, voter)),
     ...failingPods(observation).map((ordinal) => unhealthyPodMessage(observation, ordinal)),
   ]);
-  if (problems.size > 0) {
-    const ordinals = [...unhealthy.flatMap(({ ordinal }) => ordinal ?? []), ...failingPods(observation)];
-    const [cause = "MemberUnhealthy"] = ordinals.flatMap((ordinal) => nodeProblem(observation, ordinal)?.reason ?? []);
-    return { type, status: "True", reason: cause, message: [...problems].join("; ") };
-  }
+  const ordinals = [...unhealthy.flatMap(({ ordinal }) => ordinal ?? []), ...failingPods(observation)];
+  const [damage] = damageCondition(observation);
+  // Damage has a condition of its own, so it must not hide the failure of another member.
+  if (damage && ordinals.length >= problems.size && ordinals.every((ordinal) => memberDamage(observation, ordinal)))
+    return { ...damage, type };
+  if (problems.size > 0)
+    return { type, status: "True", reason: failureReason(observation, ordinals), message: [...problems].join("; ") };
   const refusal = refusalSummary(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
   const healthy = isActive ? "all members are healthy" : "no pod reports a failure";
   return { type, status: "False", reason: "AllMembersHealthy", message: healthy };
+}
+
+/** Returns the most specific reason for which the members at these ordinals are unhealthy. */
+function failureReason(observation: Observation, ordinals: readonly number[]): ClusterReason {
+  const [onNode] = ordinals.flatMap((ordinal) => nodeProblem(observation, ordinal)?.reason ?? []);
+  const isImpaired = ordinals.some((ordinal) => faultsOf(podAt(observation, ordinal)).impairment !== undefined);
+  return onNode ?? (isImpaired ? "MemberImpaired" : "MemberUnhealthy");
 }
 
 function refusalSummary(

@@ -1,11 +1,13 @@
-import { findCondition, type Condition } from "../../../types/condition.ts";
+import { findCondition, isTrue, type Condition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { evenSizeWarning } from "../../../types/cluster/even-size.ts";
+import { impairmentMessage } from "../../../types/cluster/fault-report.ts";
 import type { EventReason } from "../../../types/event-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { growthNote } from "../space/auto-grow.ts";
+import { damageMessage } from "./damage-condition.ts";
 
 /** A Kubernetes event to record on an EtcdCluster. */
 export interface ClusterEvent {
@@ -32,6 +34,7 @@ export function clusterEvents(
     ...(observation.members ? memberEvents(previousStatus, newStatus.members ?? []) : []),
     ...conditionEvents(previousStatus, newStatus),
     ...nodeEvents(previousStatus, newStatus),
+    ...faultEvents(previousStatus, newStatus),
     ...tlsEvents(previousStatus, newStatus),
     ...growthEvents(observation, newStatus),
     ...decisionEvents(observation, decision, previousStatus, newStatus),
@@ -59,6 +62,19 @@ function nodeEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterSta
   if (degraded?.reason === "NodeUnreachable" || degraded?.reason === "NodeGone")
     events.push([degraded.reason, degraded.message]);
   return events;
+}
+
+/** Reports new damage and new impairments. Without a quorum every member is impaired, and QuorumLost says so. */
+function faultEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {
+  const hasQuorum = isTrue(newStatus.conditions, "QuorumHealthy");
+  return (newStatus.members ?? []).flatMap(({ name, damage, impairment }) => {
+    const previous = previousStatus.members?.find((member) => member.name === name);
+    const events: EventEntry[] = [];
+    if (damage && damage.since !== previous?.damage?.since) events.push(["DataDamaged", damageMessage(name, damage)]);
+    if (impairment && !previous?.impairment && hasQuorum)
+      events.push(["MemberImpaired", impairmentMessage(name, impairment)]);
+    return events;
+  });
 }
 
 function tlsEvents(previousStatus: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {

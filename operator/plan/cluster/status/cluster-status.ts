@@ -10,6 +10,7 @@ import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
 import type { Decision } from "../decision.ts";
 import { currentLeader } from "../member-pod.ts";
+import { damageCondition } from "./damage-condition.ts";
 import { memberTable, withPreviousStats } from "./member-table.ts";
 import type { ObservedTls, Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
@@ -21,7 +22,7 @@ import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
 
 /** The conditions that a cluster has only while they apply to it. */
-const OPTIONAL_CONDITIONS: readonly string[] = ["PolicyApplied", "MajorityColocated"];
+const OPTIONAL_CONDITIONS: readonly string[] = ["PolicyApplied", "MajorityColocated", "DataDamaged"];
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
@@ -103,7 +104,11 @@ function updatedConditions(
   backups: BackupReadiness,
   previous: readonly Condition[] = [],
 ): readonly Condition[] {
-  const optional = [...policyCondition(observation, previous), ...placementCondition(observation, previous)];
+  const optional = [
+    ...policyCondition(observation, previous),
+    ...placementCondition(observation, previous),
+    ...damageCondition(observation),
+  ];
   const isObsolete = ({ type }: Condition): boolean =>
     OPTIONAL_CONDITIONS.includes(type) && !optional.some((update) => update.type === type);
   return [

@@ -1,8 +1,10 @@
 import { timestamp } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { podName } from "../../../types/names.ts";
+import { memberDamage } from "../member-damage.ts";
 import {
   claimAt,
+  faultsOf,
   unhealthyPodMessage,
   volumeMemberId,
   isHealthy,
@@ -55,6 +57,7 @@ function buildRow(
     healthy,
     ...(!healthy && previousRow && lastKnownFields(observation, previousRow)),
     ...runningFields(pod),
+    ...faultFields(observation, ordinal),
     ...nodeFields(observation, ordinal),
     ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
@@ -71,6 +74,12 @@ function lastKnownFields({ members, nowMs }: Observation, previousRow: MemberSta
     ...(lastContactTime !== undefined && { lastContactTime }),
     ...(!members && previousRow.revision !== undefined && { revision: previousRow.revision }),
   };
+}
+
+function faultFields(observation: Observation, ordinal: number): Pick<MemberStatus, "impairment" | "damage"> {
+  const { impairment } = faultsOf(podAt(observation, ordinal));
+  const damage = memberDamage(observation, ordinal);
+  return { ...(impairment && { impairment }), ...(damage && { damage }) };
 }
 
 function nodeFields(observation: Observation, ordinal: number): Pick<MemberStatus, "node" | "goneNode"> {

@@ -17,6 +17,7 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   StartReplace: "ReplaceStarted",
   EnableAuth: "AuthenticationEnabled",
   DisableAuth: "AuthenticationDisabled",
+  VerifyData: "VerificationStarted",
   Defragment: "DefragmentationStarted",
   DisarmNoSpace: "AlarmDisarmed",
   DeleteStatefulSet: "StatefulSetReplaced",

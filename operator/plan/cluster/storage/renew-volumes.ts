@@ -3,7 +3,8 @@ import type { Decision } from "../decision.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
 import { waitForPrecedingUpgrade } from "../lifecycle/upgrade-order.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
-import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
+import { memberDamage } from "../member-damage.ts";
+import { claimAt, memberName, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { isDraining } from "../membership/leave.ts";
 import { moveLeader } from "../membership/move-leader.ts";
 import { nodeProblem } from "../node-problem.ts";
@@ -96,13 +97,15 @@ export function discardSuperseded(observation: QuorateObservation): Decision | u
 }
 
 /**
- * Lists the voters whose volumes have to be replaced. An unhealthy voter comes first, because its old volume may be the
+ * Lists the voters whose volumes have to be replaced. An unhealthy or damaged voter comes first, because its old volume may be the
  * cause of the failure. The leader comes last.
  */
 function candidates(observation: QuorateObservation): readonly Candidate[] {
   const leader = currentLeader(observation);
   const rank = ({ voter }: Candidate): number =>
-    isHealthy(observation, voter) ? 1 + Number(voter.id === leader?.id) : 0;
+    isHealthy(observation, voter) && !memberDamage(observation, voter.ordinal)
+      ? 1 + Number(voter.id === leader?.id)
+      : 0;
   return voters(observation)
     .flatMap((voter) => {
       const claim = claimAt(observation, voter.ordinal);
@@ -118,6 +121,9 @@ function candidates(observation: QuorateObservation): readonly Candidate[] {
 function renewalObstacle(observation: QuorateObservation, next: Candidate): string | undefined {
   if (voters(observation).length < MIN_VOTERS)
     return "a renewal needs three members: set spec.replicas to 3, and scale down afterwards";
+  const damaged = voters(observation).find(({ ordinal }) => memberDamage(observation, ordinal));
+  if (damaged && !memberDamage(observation, next.ordinal))
+    return `${memberName(observation, damaged)} has damaged data: replace that member first`;
   const terminatingClaim = observation.claims.find(({ ordinal, terminating }) => {
     return terminating && ordinal !== next.ordinal && voters(observation).some((voter) => voter.ordinal === ordinal);
   });

@@ -80,6 +80,12 @@ export function requestRecovery(simulation: Simulation): void {
   simulation.objects.patch("clusters", "x", { spec: { recovery } });
 }
 
+/** Lets a pod's member find damage in its data. */
+export function damageDisk({ members, objects }: Simulation, pod: string, { refusesToStart = false } = {}): void {
+  const disk = members.disks.get(objects.get("claims", `data-${pod}`).metadata.uid);
+  Object.assign(disk, { isDamaged: true, refusesToStart });
+}
+
 function moveLeader({ members }: Simulation, ordinal: number): void {
   const [raft] = members.rafts.values();
   const target = raft?.voters[ordinal];
@@ -134,6 +140,17 @@ export const SCENARIOS: readonly Scenario[] = [
     run: async (simulation) => {
       simulation.objects.delete("claims", "data-x-1");
       simulation.objects.delete("pods", "x-1");
+      await simulation.runUntil("the member is replaced", () => {
+        const [raft] = simulation.members.rafts.values();
+        return raft?.membersCreated === 4 && isClusterHealthy(simulation);
+      });
+    },
+  },
+  {
+    name: "the leader's data is damaged",
+    prepare: (simulation) => createHealthyCluster(simulation, { ...SPEC, autoReplace: { damagedData: true } }),
+    run: async (simulation) => {
+      damageDisk(simulation, "x-0");
       await simulation.runUntil("the member is replaced", () => {
         const [raft] = simulation.members.rafts.values();
         return raft?.membersCreated === 4 && isClusterHealthy(simulation);

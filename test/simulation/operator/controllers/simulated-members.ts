@@ -6,6 +6,7 @@ import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
 import { peerUrl } from "../../../../operator/types/names.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
+import { SimulatedFaults } from "./simulated-faults.ts";
 import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
 import { authHandlers } from "../../../support/operator/auth-handlers.ts";
@@ -22,6 +23,9 @@ export interface Disk {
   memberId?: HexId;
   /** The format of the data directory. It rises when a pod that enables value files starts. */
   dataFormat?: number;
+  isDamaged?: boolean;
+  /** Whether the damage keeps the member from starting. */
+  refusesToStart?: boolean;
   /** Whether a restore has written data to the volume. */
   isRestored?: boolean;
   /**
@@ -65,6 +69,7 @@ export class SimulatedMembers {
   /** The names of the pods whose peer port the operator cannot reach, although they run. */
   readonly hiddenFromOperator = new Set<string>();
   readonly space = new SimulatedSpace();
+  readonly faults = new SimulatedFaults();
   /** The members of an existing etcd that an EtcdCluster takes over, by host. */
   readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
   /** The TLS of that etcd: the certificate that it serves, and the only common name that it accepts, if any. */
@@ -90,7 +95,7 @@ export class SimulatedMembers {
     const process = this.processOf(podUid);
     const raft = process && this.rafts.get(process.clusterUid);
     const member = process?.disk.memberId === undefined ? undefined : raft?.find(process.disk.memberId);
-    return member?.isLearner === false && raft?.isServing === true;
+    return member?.isLearner === false && raft?.isServing === true && this.faults.isReady(process);
   }
 
   /** Executes the members' next background event, and returns its description. */
@@ -100,7 +105,7 @@ export class SimulatedMembers {
       if (event !== undefined) return event;
     }
     for (const process of this.processes.values()) if (this.#usePermit(process)) return `${process.podName} starts`;
-    return this.space.step();
+    return this.space.step() ?? this.faults.step();
   }
 
   /** The clients through which the operator calls the members. */
@@ -133,6 +138,8 @@ export class SimulatedMembers {
         return json(200, this.#identity(process));
       case "/kvorum/v1/permit":
         return this.#acceptPermit(process, JSON.parse(body ?? "") as SignedPermit);
+      case "/kvorum/v1/verify":
+        return json(200, this.faults.verify(process, JSON.parse(body).request));
       case "/version":
         return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
       default:
@@ -168,6 +175,7 @@ export class SimulatedMembers {
         phase: isMember ? "Running" : "Waiting",
         volume: "Owned",
         ...ids,
+        ...(isMember && this.faults.report(process)),
         dataFormat: disk.dataFormat ?? 1,
         space: this.space.report(memberId),
         policy: process.policy && {
@@ -269,7 +277,10 @@ export class SimulatedMembers {
     const isAlive = (id: HexId): boolean =>
       [...this.source.values()].some((member) => member.id === id && member.isUp) ||
       [...this.processes.values()].some(
-        (process) => process.clusterUid === process.disk.incarnation && process.disk.memberId === id,
+        (process) =>
+          process.clusterUid === process.disk.incarnation &&
+          process.disk.memberId === id &&
+          !process.disk.refusesToStart,
       );
     const raft = new SimulatedRaft(this.rafts.size + 1, isAlive, this.#nowMs);
     this.rafts.set(clusterUid, raft);

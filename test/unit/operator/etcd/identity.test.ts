@@ -29,6 +29,8 @@ test.each([
   waitingIdentity,
   runningIdentity,
   { ...runningIdentity, policy: {} },
+  { ...runningIdentity, damage: [], verification: { request: "r", state: "Clean" } },
+  { ...runningIdentity, refusesToStart: true, damage: [{ file: "f", reason: "r", key: "k", revision: 2 }] },
   {
     ...runningIdentity,
     policy: {
@@ -62,7 +64,7 @@ test.each([
     (response: ServerResponse) => response.end(JSON.stringify({ ...waitingIdentity, podUid: undefined })),
     "the response is not a member identity",
   ],
-  ["an oversized body", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],
+  ["an oversized body", (response: ServerResponse) => response.end("x".repeat(140_000)), "the response is too large"],
   ["a redirect", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(), "redirect"],
 ] as const)("a response with %s counts as unreachable", async (_label, respond, reason) => {
   const url = await startPeerServer((_request, response) => {
@@ -98,4 +100,18 @@ test("a permit is accepted, refused with the pod's reason, or reported as unreac
   expect(await sendPermit(url, permit)).toEqual({ kind: "Refused", message: "status 409" });
   [status, body] = [500, ""];
   expect(await sendPermit(url, permit)).toMatchObject({ kind: "Unreachable" });
+});
+
+test("reads the longest report of damage, and ignores an impairment and a state that it does not know", async () => {
+  const damage = Array.from({ length: 16 }, () => ({ file: "f", reason: "r", key: "\\x00".repeat(1024) }));
+  const faults = { damage, impairment: "new", verification: { request: "r", state: "New" } };
+  const url = await startPeerServer((_, response) => response.end(JSON.stringify({ ...runningIdentity, ...faults })));
+  const shortened = damage.map((finding) => ({ ...finding, key: `${"\\x00".repeat(64)}...` }));
+  expect(await fetchIdentity(url)).toEqual({ kind: "Identity", identity: { ...runningIdentity, damage: shortened } });
+});
+
+test("gives the cause of an impairment the name that the status uses", async () => {
+  const identity = { ...runningIdentity, impairment: "wal-stalled" };
+  const url = await startPeerServer((_, response) => response.end(JSON.stringify(identity)));
+  expect(await fetchIdentity(url)).toMatchObject({ identity: { impairment: "WalStalled" } });
 });

@@ -43,3 +43,12 @@ test("reports why a named member cannot provide a snapshot", () => {
   const unknownPodMessage = "EtcdCluster x has no pod y-0: its pods are x-1, x-2";
   expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknownPodMessage });
 });
+
+test("a backup prefers the leader to a follower with damaged data", () => {
+  const members = [
+    { name: "x-0", role: "Follower", damage: { since: "", findings: [] } },
+    { name: "x-1", role: "Leader" },
+  ].map((member) => ({ ...member, phase: "Running", healthy: true }));
+  const status = { clusterID: "c0de", members, conditions: [{ type: "QuorumHealthy", status: "True" }] };
+  expect(backupSource("x", { ...cluster, status } as unknown as EtcdCluster)).toMatchObject({ member: "x-1" });
+});

@@ -1,0 +1,91 @@
+import type { Decision } from "../decision.ts";
+import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { memberDamage } from "../member-damage.ts";
+import { claimAt, faultsOf, isHealthy, memberName, podAt, volumeMemberId } from "../member-pod.ts";
+import type { Member, Observation, Pod } from "../observation.ts";
+import type { Operation } from "../operation.ts";
+import { voters, type QuorateObservation } from "../quorum.ts";
+import { copyProof } from "./copy-proof.ts";
+import { moveLeader } from "./move-leader.ts";
+
+/** With fewer voters, the others have no quorum while the damaged member is replaced. */
+const MIN_VOTERS = 3;
+
+/**
+ * Applies `spec.autoReplace.damagedData`. Once every other voter has verified all its data, it deletes the damaged
+ * member's claim and then its pod. `repair` then replaces the member as after any lost disk.
+ *
+ * A replacement that cannot begin holds up no other rule, because a rollout or a scale-up may remove its obstacle.
+ */
+export function replaceDamaged(observation: QuorateObservation): Decision | undefined {
+  if (observation.cluster.replacesDamaged !== true) return undefined;
+  const voter = voters(observation).find(({ ordinal }) => memberDamage(observation, ordinal));
+  const pod = voter && podAt(observation, voter.ordinal);
+  if (!voter || !pod || replacementObstacle(observation, voter) !== undefined) return undefined;
+  const { type, phase, target, startedMs } = operationFor(observation, "Replace", pod.name);
+  const replacing = { type, phase, target, startedMs, attempt: 1 };
+  return (
+    proveOtherCopies(observation, voter, replacing) ??
+    moveLeader(observation, voter.id, "ReplacingMember", replacing) ??
+    discardVolume(observation, pod, replacing)
+  );
+}
+
+/** Explains why the operator does not replace a damaged voter now, although the spec allows it. */
+export function replacementObstacle(observation: QuorateObservation, voter: Member): string | undefined {
+  if (voters(observation).length < MIN_VOTERS) return "the cluster has fewer than three voters";
+  const [pod, claim] = [podAt(observation, voter.ordinal), claimAt(observation, voter.ordinal)];
+  if (!pod || !claim?.isOwned) return "its pod or its PVC is missing, or belongs to another cluster";
+  if (pod.ordinal >= observation.cluster.desired) return "spec.replicas no longer includes it";
+  // The recorded damage is no proof: an administrator may have repaired the files, or the volume may be a new one.
+  const isReported = (faultsOf(pod).damage ?? []).length > 0 && volumeMemberId(pod) === voter.id;
+  if (!isReported && !claim.terminating) return "its pod does not report the damage at present";
+  const [obstacle] = otherVoters(observation, voter).flatMap((other) => copyObstacle(observation, voter, other) ?? []);
+  return obstacle ?? (claim.terminating ? undefined : (claim.replacementRefusal ?? pod.replacementRefusal));
+}
+
+/** Explains why another voter cannot prove that it has an intact copy, which it will keep. */
+function copyObstacle(observation: Observation, damaged: Member, other: Member): string | undefined {
+  const name = memberName(observation, other);
+  if (memberDamage(observation, other.ordinal)) return `${name} has damaged data too`;
+  if (!isHealthy(observation, other)) return `${name} is unhealthy`;
+  if (claimAt(observation, other.ordinal)?.terminating === true) return `the PVC of ${name} is being deleted`;
+  const proof = copyProof(observation, damaged, other);
+  if (proof.kind === "Unsupported") return `the image of ${name} is too old to verify its data`;
+  return proof.kind === "Failed" ? `${name} failed to verify its data (${proof.error})` : undefined;
+}
+
+function proveOtherCopies(observation: Observation, damaged: Member, replacing: Operation): Decision | undefined {
+  const purpose = `before ${replacing.target} is replaced for its damaged data`;
+  const pending: string[] = [];
+  for (const other of otherVoters(observation, damaged)) {
+    const proof = copyProof(observation, damaged, other);
+    const name = memberName(observation, other);
+    if (proof.kind === "Due")
+      return act(proof.step, "VerifyingData", `verifying the data of ${name}, ${purpose}`, replacing);
+    if (proof.kind !== "Clean") pending.push(name);
+  }
+  if (pending.length === 0) return undefined;
+  return wait(
+    "VerifyingData",
+    `verifying the data of ${pending.join(", ")}, ${purpose}`,
+    RETRY_MS.memberProcess,
+    replacing,
+  );
+}
+
+/** Deletes the claim and then the pod. The data stays until the pod has stopped, so both steps need the proof. */
+function discardVolume(observation: Observation, pod: Pod, replacing: Operation): Decision {
+  const { ordinal, name, uid } = pod;
+  const claim = claimAt(observation, ordinal);
+  const message = `replacing the volume of ${name}, because its data is damaged and the other members have verified theirs`;
+  if (claim && !claim.terminating)
+    return act({ kind: "DeleteClaim", ordinal, uid: claim.uid }, "ReplacingMember", message, replacing);
+  return pod.terminating
+    ? wait("ReplacingMember", message, RETRY_MS.pod, replacing)
+    : act({ kind: "DeletePod", name, uid }, "ReplacingMember", message, replacing);
+}
+
+function otherVoters(observation: Observation, { id }: Member): readonly Member[] {
+  return voters(observation).filter((voter) => voter.id !== id);
+}

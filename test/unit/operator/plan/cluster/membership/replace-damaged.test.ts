@@ -1,0 +1,137 @@
+import { expect, test } from "vitest";
+import { memberDamage } from "../../../../../../operator/plan/cluster/member-damage.ts";
+import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
+import { damageCondition } from "../../../../../../operator/plan/cluster/status/damage-condition.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import type { Verification } from "../../../../../../operator/types/cluster/fault-report.ts";
+import { timestamp } from "../../../../../../operator/types/condition.ts";
+import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+
+const HOUR_MS = 3_600_000;
+const FINDINGS = [{ file: "1.val", reason: "corrupt", key: "k", revision: 2 }];
+const DAMAGE = { since: timestamp(NOW_MS - 48 * HOUR_MS), findings: FINDINGS };
+const RECORDED = {
+  clusterId: "c1",
+  members: [{ name: "x-2", id: "m2", phase: "Running", healthy: true, damage: DAMAGE }],
+} as const;
+
+const request = (ageMs = 1000, since = DAMAGE.since): string => `m2/${since}/${NOW_MS - ageMs}`;
+const damagedPod = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { damage: FINDINGS }) });
+const REFUSING = pod(2, { process: { kind: "Starting", memberId: "m2", damage: FINDINGS, refusesToStart: true } });
+
+function verified(ordinal: number, overrides: Partial<Verification> = {}): Pod {
+  const verification = { request: request(), state: "Clean", ...overrides } as const;
+  return pod(ordinal, { process: running(ordinal, { damage: [], verification }) });
+}
+
+const defaultPod = (ordinal: number): Pod => (ordinal === 2 ? damagedPod(2) : verified(ordinal));
+
+/** Returns a cluster in which x-2 is damaged, and the others have verified their data. `pods` replace some of its pods. */
+function damaged(pods: readonly Pod[] = [], { cluster = {}, ...overrides } = {}, size = 3): Observation {
+  const healthy = observed(size, { cluster: { replacesDamaged: true, ...cluster }, recorded: RECORDED });
+  return {
+    ...healthy,
+    pods: healthy.pods.map(({ ordinal }) => pods.find((other) => other.ordinal === ordinal) ?? defaultPod(ordinal)),
+    ...overrides,
+  };
+}
+
+const withClaim = (ordinal: number, overrides: Parameters<typeof claim>[1], size = 3) => ({
+  claims: Array.from({ length: size }, (_, index) => claim(index, index === ordinal ? overrides : {})),
+});
+
+test.each([
+  ["runs", damagedPod(2)],
+  ["refuses to start", REFUSING],
+])("the claim and then the pod of a damaged member that %s are deleted", (_, victim) => {
+  expect(plan(damaged([victim])).step).toEqual({ kind: "DeleteClaim", ordinal: 2, uid: "c2" });
+  const next = damaged([victim], withClaim(2, { terminating: true }));
+  expect(plan(next).step).toEqual({ kind: "DeletePod", name: "x-2", uid: "p2" });
+});
+
+test("a damaged leader transfers leadership first", () => {
+  const leader = pod(2, { process: running(2, { damage: FINDINGS, isLeader: true, raftTerm: 3 }) });
+  expect(plan(damaged([leader])).step).toMatchObject({ kind: "MoveLeader", from: { ordinal: 2 } });
+});
+
+test.each([
+  ["was never asked", pod(1, { process: running(1, { damage: [] }) })],
+  ["was asked before this damage was found", verified(1, { request: request(1000, timestamp(0)) })],
+  ["was clean a day ago", verified(1, { request: request(24 * HOUR_MS) })],
+  ["failed ten minutes ago", verified(1, { request: request(600_000), state: "Failed" })],
+])("a member that %s verifies its data, even if the claim is being deleted", (_, other) => {
+  const step = { kind: "VerifyData", pod: "x-1", podUid: "p1", request: request(0) };
+  expect(plan(damaged([other])).step).toEqual(step);
+  expect(plan(damaged([other], withClaim(2, { terminating: true }))).step).toEqual(step);
+});
+
+test("the operator waits for a pass that is running", () => {
+  expect(plan(damaged([verified(1, { state: "Running" })]))).toMatchObject({
+    step: { kind: "Wait" },
+    reason: "VerifyingData",
+  });
+});
+
+const IMPAIRED = pod(1, { process: running(1, { healthy: false, impairment: "WalStalled", damage: [] }) });
+const TWO_MEMBERS = observed(2, { cluster: { replacesDamaged: true }, pods: [verified(0), damagedPod(1)] });
+
+test.each([
+  ["spec.autoReplace.damagedData is not true", damaged([], { cluster: { replacesDamaged: false, nodeGoneForMs: 1 } })],
+  ["spec.paused is true", damaged([], { cluster: { paused: true } })],
+  ["the cluster has no quorum", damaged([unreachable(1), REFUSING], { members: undefined })],
+  ["the cluster has fewer than three voters", TWO_MEMBERS],
+  ["x-1 has damaged data too", damaged([damagedPod(1)])],
+  ["x-1 is unhealthy", damaged([IMPAIRED])],
+  ["x-1 is unhealthy", damaged([unreachable(1)], {}, 5)],
+  ["the PVC of x-1 is being deleted", damaged([], withClaim(1, { terminating: true }))],
+  ["the image of x-1 is too old to verify its data", damaged([pod(1)])],
+  ["x-1 failed to verify its data (EACCES)", damaged([verified(1, { state: "Failed", error: "EACCES" })])],
+  ["its pod does not report the damage at present", damaged([unreachable(2)])],
+  ["its pod or its PVC is missing, or belongs to another cluster", damaged([], withClaim(2, { isOwned: false }))],
+  ["over quota", damaged([], withClaim(2, { replacementRefusal: "over quota" }))],
+])("nothing is deleted, and the condition says that %s", (obstacle, observation) => {
+  expect(["None", "Wait"]).toContain(plan(observation).step.kind);
+  expect(damageCondition(observation)[0].message).toContain(`does not replace it, because ${obstacle}`);
+});
+
+test("a member that fails to start without a finding, as on a full disk, is not damaged", () => {
+  const failing = pod(2, { process: { kind: "Starting", memberId: "m2", damage: [], message: "damaged: ENOSPC" } });
+  const observation = damaged([failing], { recorded: { clusterId: "c1" } });
+  expect([plan(observation).reason, damageCondition(observation)]).toEqual(["MemberUnhealthy", []]);
+});
+
+test.each([
+  ["stays while the pod is silent", damaged([unreachable(2)]), DAMAGE],
+  ["stays while the member starts", damaged([pod(2, { process: { kind: "Starting", damage: [] } })]), DAMAGE],
+  ["ends when the member runs without a finding", damaged([verified(2)]), undefined],
+  ["ends with the volume", damaged([waiting(2, "Empty")]), undefined],
+  ["ends with the member", damaged([unreachable(2)], { members: [voter(0), voter(1), voter(2, "new")] }), undefined],
+])("recorded damage %s", (_, observation, expected) => {
+  expect(memberDamage(observation, 2)).toEqual(expected);
+});
+
+test("a member whose node is gone is replaced before a damaged one that waits for it", () => {
+  const goneNode = { name: "n", since: timestamp(0) };
+  const observation = damaged(
+    [REFUSING, unreachable(4, { isUnscheduled: true })],
+    {
+      cluster: { nodeGoneForMs: 1 },
+      recorded: { ...RECORDED, members: [...RECORDED.members, { name: "x-4", goneNode }] },
+      ...withClaim(4, { node: { name: "n", state: "Gone" } }, 5),
+    },
+    5,
+  );
+  expect(plan(observation).step).toMatchObject({ kind: "DeleteClaim", ordinal: 4 });
+});
+
+test("a scale-down keeps the last intact copy", () => {
+  const observation = observed(2, { cluster: { desired: 1 }, pods: [damagedPod(0), pod(1)] });
+  expect(plan(observation)).toMatchObject({ step: { kind: "Wait" }, reason: "MembershipBlocked" });
+});
+
+const renewing = (ordinal: number): Observation =>
+  damaged([], { cluster: { replacesDamaged: false }, ...withClaim(ordinal, { renewalCause: "it was requested" }) });
+
+test("a renewal removes no intact member while another is damaged", () => {
+  expect([plan(renewing(1)).reason, plan(renewing(2)).reason]).toEqual(["RenewalBlocked", "RenewingVolume"]);
+});
