@@ -41,6 +41,32 @@ groups:
           description: The member serves no linearizable reads, or Prometheus cannot scrape it.
           runbook_url: docs/operator/alerts.md#kvorummemberdown
 
+      # The window also catches a member that is impaired again and again. KvorumNoLeader covers a whole cluster.
+      - alert: KvorumMemberImpaired
+        expr: |
+          max by (namespace, job, pod) (max_over_time(kvorum_impaired{job=~"etcd/.+/.+"}[2m])) > 0
+          and on (namespace, job) max by (namespace, job) (etcd_server_has_leader{job=~"etcd/.+/.+"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+          cluster: *cluster
+        annotations:
+          summary: Member {{ $labels.pod }} of {{ $labels.job }} is impaired.
+          description: The member is cut off or its disk stalls, so it sends its clients to the other members.
+          runbook_url: docs/runbooks/member-impaired.md
+
+      # The window keeps the alert firing while the member restarts, and after a quick replacement.
+      - alert: KvorumDataDamaged
+        expr: max by (namespace, job, pod) (max_over_time(kvorum_damaged_files{job=~"etcd/.+/.+"}[10m])) > 0
+        for: 1m
+        labels:
+          severity: critical
+          cluster: *cluster
+        annotations:
+          summary: Member {{ $labels.pod }} of {{ $labels.job }} has found damaged data.
+          description: The member's log and the cluster's condition DataDamaged name the file.
+          runbook_url: docs/runbooks/data-damaged.md
+
       # A rollout moves the leadership once or twice.
       - alert: KvorumFrequentElections
         expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total{job=~"etcd/.+/.+"}[15m])) > 4
@@ -162,7 +188,7 @@ groups:
       - alert: KvorumClusterDegraded
         expr: |
           max by (namespace, cluster, reason) (
-            kvorum_cluster_condition_reason{type="Degraded", reason!~"AllMembersHealthy|MemberUnhealthy|QuorumLost|RolloutStalled"}
+            kvorum_cluster_condition_reason{type="Degraded", reason!~"AllMembersHealthy|DataDamaged|MemberImpaired|MemberUnhealthy|QuorumLost|RolloutStalled"}
           )
         for: 15m
         labels:

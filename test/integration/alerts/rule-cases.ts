@@ -34,6 +34,7 @@ const clusterSeries = (metric: string, extraLabels = ""): string =>
 const reasonSeries = (type: string, name: string): string =>
   clusterSeries("condition_reason", `,type="${type}",reason="${name}"`);
 const healthSeries = (pod: string): string => clusterSeries("member_healthy", `,member="${pod}"`);
+const impairedSeries = (pod: string): string => podSeries("kvorum_impaired", pod, ',cause="no-leader"');
 const fsyncSeries = (pod: string, le: string): string =>
   podSeries("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
 const tenantSeries = (metric: string, pod: string, prefix: string, limit?: string): string =>
@@ -46,6 +47,8 @@ const MEMBER_SERIES = eachPod((pod) => ({
   [podSeries("up", pod)]: constant(1),
   [podSeries("etcd_server_has_leader", pod)]: constant(1),
   [podSeries("etcd_server_leader_changes_seen_total", pod)]: constant(1),
+  [impairedSeries(pod)]: constant(0),
+  [podSeries("kvorum_damaged_files", pod)]: constant(0),
   [fsyncSeries(pod, "0.008")]: rising(0, 600),
   [fsyncSeries(pod, "0.512")]: rising(0, 600),
   [fsyncSeries(pod, "+Inf")]: rising(0, 600),
@@ -86,6 +89,11 @@ const memberDown = (pod: string) => ({
   labels: { pod },
   summary: `Member ${pod} of EtcdCluster db is down.`,
 });
+const memberImpaired = (pod: string) => ({
+  alert: "KvorumMemberImpaired",
+  labels: { job, pod },
+  summary: `Member ${pod} of ${job} is impaired.`,
+});
 const backupTooOld = (age: string) => ({
   alert: "KvorumBackupTooOld",
   summary: "EtcdCluster db has no recent backup.",
@@ -125,8 +133,32 @@ export const CASES: readonly RuleCase[] = [
   },
   {
     name: "one member is cut off from the leader",
-    series: { [podSeries("etcd_server_has_leader", "db-1")]: constant(0), [healthSeries("db-1")]: constant(0) },
-    firing: [memberDown("db-1")],
+    series: {
+      [podSeries("etcd_server_has_leader", "db-1")]: constant(0),
+      [impairedSeries("db-1")]: constant(1),
+      [healthSeries("db-1")]: constant(0),
+      [reasonSeries("Degraded", "MemberImpaired")]: constant(1),
+    },
+    firing: [memberDown("db-1"), memberImpaired("db-1")],
+  },
+  {
+    name: "one member is impaired every other minute, and another only once",
+    series: { [impairedSeries("db-0")]: `${"1 0 ".repeat(15)}1`, [impairedSeries("db-2")]: "0+0x27 1 0 0" },
+    firing: [memberImpaired("db-0")],
+  },
+  {
+    name: "a member has damaged data",
+    series: {
+      [podSeries("kvorum_damaged_files", "db-2")]: constant(1),
+      [reasonSeries("Degraded", "DataDamaged")]: constant(1),
+    },
+    firing: [
+      {
+        alert: "KvorumDataDamaged",
+        labels: { job, pod: "db-2" },
+        summary: `Member db-2 of ${job} has found damaged data.`,
+      },
+    ],
   },
   {
     name: "a member has no pod",
