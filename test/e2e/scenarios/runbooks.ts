@@ -46,7 +46,7 @@ async function repairClientProblems(test: TestCase): Promise<void> {
   await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
   const client = new Client({ endpoints: [endpoint] });
   try {
-    const { member } = await client.cluster.memberAdd({ peerURLs: ["http://192.0.2.1:2380"], isLearner: true });
+    const { member } = await client.cluster.memberAdd({ peerURLs: ["http://127.0.0.1:1"], isLearner: true });
     await repair(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
     await client.auth.userAdd({ name: "root", password: "secret" });
     await client.auth.userGrantRole({ user: "root", role: "root" });
