@@ -39,6 +39,16 @@ export function fileNumbers(names: readonly string[], suffix: ".ldb" | ".log"): 
 
 /** Returns the path of the manifest that the file CURRENT names. Throws a DamageError if either file is missing. */
 export async function manifestPath(folder: string): Promise<string> {
+  for (let missing: string | undefined; ;) {
+    const path = await readCurrent(folder);
+    if (await nodeDisk.exists(path)) return path;
+    if (path === missing) throw new DamageError("open", { file: path, reason: "the manifest is missing" });
+    // A store that reopens its database, as it does on a full disk, may have replaced the manifest since the read.
+    missing = path;
+  }
+}
+
+async function readCurrent(folder: string): Promise<string> {
   const current = join(folder, "CURRENT");
   if (!(await nodeDisk.exists(current)))
     throw new DamageError("open", { file: current, reason: "the CURRENT file is missing" });
@@ -47,9 +57,7 @@ export async function manifestPath(folder: string): Promise<string> {
   });
   const name = /^(MANIFEST-\d+)\n$/.exec(content)?.[1];
   if (name === undefined) throw new DamageError("read", { file: current, reason: "the file names no manifest" });
-  const path = join(folder, name);
-  if (!(await nodeDisk.exists(path))) throw new DamageError("open", { file: path, reason: "the manifest is missing" });
-  return path;
+  return join(folder, name);
 }
 
 /** Reads a database's manifest, without opening the database. Throws a DamageError if the manifest is damaged. */
