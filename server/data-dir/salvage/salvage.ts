@@ -12,7 +12,13 @@ import { WalError } from "../../wal/wal-error.ts";
 import { initialState, type BootstrapState } from "../bootstrap/bootstrap.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { RestoreError, restoreRows, type RestoreTarget } from "../restore/restore-snapshot.ts";
-import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
+import { EMPTY_ORIGIN } from "../safeguards/data-origin.ts";
+import {
+  readLogIdentity,
+  readStoreIdentity,
+  separateWalFolder,
+  type StoreIdentity,
+} from "../safeguards/identity-marker.ts";
 import { lostCurrentRecords, selectKeys, type Dropped, type Selection } from "./dropped-data.ts";
 import { entriesAfter } from "./entries-after.ts";
 import { loadSurvivors, type Survivors } from "./load-survivors.ts";
@@ -75,9 +81,9 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
  * starts from an empty store instead, which loses nothing.
  */
 async function chooseBasis(options: SalvageOptions): Promise<Basis> {
-  const { disk, folder, storeFolder, source, openScratch } = options;
+  const { disk, storeFolder, source, openScratch } = options;
   const identity = await readStoreIdentity(disk, storeFolder).catch(() => undefined);
-  const wal = separateWalFolder(identity) ?? folder.wal;
+  const wal = await findWal(options, identity);
   const load = async (copy: RowStore, { lost, corrected }: CopiedRows): Promise<Basis> => {
     const survivors = await loadSurvivors(source, copy, lost);
     const { index, term } = survivors.state;
@@ -93,9 +99,24 @@ async function chooseBasis(options: SalvageOptions): Promise<Basis> {
   if (!(fromStore instanceof SalvageError) && isLossKnown(fromStore.survivors)) return fromStore;
   const fromWal = await load(await openScratch(), { lost: [], corrected: [] }).catch(toSalvageError);
   const storeIndex = fromStore instanceof SalvageError ? 1 : fromStore.survivors.state.index;
-  if (identity && !(fromWal instanceof SalvageError) && fromWal.entries.length >= storeIndex) return fromWal;
+  // A restored cluster's WAL also begins with entry 1, but lacks the snapshot's keys and users. A marker file that a
+  // start has re-created does not show the restore, and has no origin.
+  const beganEmpty = identity?.origin === EMPTY_ORIGIN;
+  if (beganEmpty && !(fromWal instanceof SalvageError) && fromWal.entries.length >= storeIndex) return fromWal;
   if (fromStore instanceof SalvageError) throw fromStore;
   return fromStore;
+}
+
+/** Returns the folder of the store's WAL. Another member may have taken over a folder outside the data directory. */
+async function findWal({ disk, folder }: SalvageOptions, identity: StoreIdentity | undefined): Promise<string> {
+  const wal = separateWalFolder(identity);
+  if (wal === undefined) return folder.wal;
+  const found = await readLogIdentity(disk, wal).catch(() => undefined);
+  if (!found || found.logId === identity?.logId) return wal;
+  throw new SalvageError(
+    `the WAL in ${wal} belongs to another data directory`,
+    "Put this directory's WAL back there, or restore a snapshot",
+  );
 }
 
 /** Other members would take the result for their old peer, although it has another log. */

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 import { must } from "../../../server/base/assert.ts";
@@ -100,6 +100,34 @@ test.concurrent.for([
   await prepare(member);
   rmSync(must(filesEndingWith(member.server.dataDir, ".val")[0]));
   expect(await salvage(member)).toEqual({ dropped, values });
+});
+
+test.concurrent("a restored member is not rebuilt from its WAL, even with re-created marker files", async (context) => {
+  const member = await memberWith(context, { restored: "1" });
+  await member.forgetWal();
+  for (const marker of filesEndingWith(member.server.dataDir, "kvorum.json")) rmSync(marker);
+  await (await member.start()).put({ later: large("1") });
+  await member.server.stop();
+  rmSync(must(filesEndingWith(member.server.dataDir, ".val")[0]));
+  expect((await salvage(member)).dropped).toContain(
+    'dropped "restored" at revision 2: a lost write may have replaced this value',
+  );
+});
+
+test.concurrent("a salvage refuses a separate WAL that another member has taken over", async (context) => {
+  const member = await LoneMember.create();
+  context.onTestFinished(() => member.cluster.destroy());
+  const { dataDir, folder } = member.server;
+  const wal = join(folder, "separate-wal");
+  await (await member.start(`--wal-dir=${wal}`)).put({ k: "1" });
+  await member.server.stop();
+  renameSync(dataDir, `${dataDir}.old`);
+  rmSync(wal, { recursive: true });
+  await (await member.start(`--wal-dir=${wal}`)).put({ a: "1", b: "1", c: "1" });
+  await member.server.stop();
+  rmSync(dataDir, { recursive: true });
+  renameSync(`${dataDir}.old`, dataDir);
+  expect((await member.restore("--salvage")).stderr).toContain("belongs to another data directory");
 });
 
 test.concurrent("a flipped bit in a table is corrected, but wider damage to the users is refused", async (context) => {
