@@ -82,7 +82,8 @@ function unhealthySinceMs(observation: QuorateObservation, ordinal: number): num
 
 function isStarting({ process, problem, unresponsiveSinceMs, terminating, upToDate }: Pod): boolean {
   if (problem !== undefined || terminating || !upToDate) return false;
-  return process.kind === "Starting" || (process.kind === "Unreachable" && unresponsiveSinceMs === undefined);
+  if (process.kind === "Starting") return process.refusesToStart !== true;
+  return process.kind === "Unreachable" && unresponsiveSinceMs === undefined;
 }
 
 function restartNext(observation: QuorateObservation, outdated: readonly OutdatedVoter[]): Decision | undefined {

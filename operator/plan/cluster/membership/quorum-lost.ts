@@ -1,7 +1,7 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
-import { unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import { faultsOf, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
@@ -16,6 +16,7 @@ const RESUMING_MS = 600_000;
  * - Scale the StatefulSet up until every member has a pod. This is how a hibernated cluster resumes.
  * - Restart an outdated pod that does not respond, if the operator's own rollout took it down or its container is not
  *   running. Reverting the template or adding memory can thus fix even a cluster in which nothing runs.
+ * - Restart an outdated pod whose member refuses to start.
  * - Restart outdated pods with TLS, if the members serve but authentication locks the operator out.
  */
 export function quorumLost(observation: Observation): Decision {
@@ -50,12 +51,13 @@ function restartRolloutTarget(observation: Observation): Decision | undefined {
 }
 
 /**
- * Restarts an outdated pod whose container is not running. The operation in progress resumes when the quorum returns.
+ * Restarts an outdated pod whose container is not running, or whose member refuses to start. The operation in progress
+ * resumes when the quorum returns.
  */
 function restartCrashing(observation: Observation): Decision | undefined {
   const inFlight = observation.recorded.operation;
-  const crashing = observation.pods.filter(({ process, problem }) => {
-    return process.kind === "Unreachable" && problem !== undefined;
+  const crashing = observation.pods.filter((pod) => {
+    return (pod.process.kind === "Unreachable" && pod.problem !== undefined) || faultsOf(pod).refusesToStart === true;
   });
   const decision = restartOutdated(observation, undefined, crashing);
   return decision && inFlight ? { ...decision, operation: inFlight } : decision;
