@@ -107,12 +107,17 @@ const DETERMINISTIC_METRICS = [
   "etcd_server_health_success",
   "etcd_server_health_failures",
   "etcd_server_healthchecks_total",
-  "etcd_server_feature_enabled",
   "etcd_server_proposals_pending",
   "etcd_server_proposals_failed_total",
   "etcd_server_quota_backend_bytes",
   "etcd_server_is_learner",
 ];
+
+/** Lists the feature gates and their states. Kvorum has some that etcd lacks. */
+function featureGates(families: Families): readonly string[] {
+  const { samples } = families.get("etcd_server_feature_enabled")!;
+  return samples.map(({ labels, value }) => `${labels["name"]}=${value}`);
+}
 
 function deterministicValues(families: Families): Readonly<Record<string, number>> {
   return Object.fromEntries(DETERMINISTIC_METRICS.map((name) => [name, totalValue(families, name)]));
@@ -126,6 +131,7 @@ describe.each([
   test("a three-member cluster exposes the same metric families as etcd, with the same types, labels and buckets", async () => {
     const etcdFamilies = withoutFailureMetrics(await collectFamilies(reference, detail));
     const kvorumFamilies = withoutFailureMetrics(await collectFamilies(server, detail));
+    expect(featureGates(kvorumFamilies)).toEqual(expect.arrayContaining(featureGates(etcdFamilies)));
     const missing = [...etcdFamilies.keys()].filter((name) => !kvorumFamilies.has(name) && !isListed(ETCD_ONLY, name));
     const additional = [...kvorumFamilies.keys()].filter(
       (name) => !etcdFamilies.has(name) && !isListed(KVORUM_ONLY, name),
