@@ -1,8 +1,10 @@
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";
+import { MIN_VOTERS } from "../membership/replace-damaged.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
 import { canRestartWithoutDataLoss } from "./restart-outdated.ts";
@@ -97,6 +99,11 @@ function restartNext(observation: QuorateObservation, outdated: readonly Outdate
     return wait("RolloutBlocked", message, RETRY_MS.manualFix, rolling);
   }
   if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
+  if (voters(observation).length < MIN_VOTERS && memberDamage(observation, pod.ordinal))
+    return blockRestart(
+      observation,
+      `${pod.name} has damaged data and may not start again, and the cluster has no voter to spare`,
+    );
   const { node } = claimAt(observation, pod.ordinal) ?? {};
   if (node?.isCordoned) {
     const cause = `the volume of ${pod.name} is tied to the cordoned node ${node.name}, where a new pod cannot start`;

@@ -9,7 +9,7 @@ import { copyProof } from "./copy-proof.ts";
 import { moveLeader } from "./move-leader.ts";
 
 /** With fewer voters, the others have no quorum while the damaged member is replaced. */
-const MIN_VOTERS = 3;
+export const MIN_VOTERS = 3;
 
 /**
  * Applies `spec.autoReplace.damagedData`. Once every other voter has verified all its data, it deletes the damaged

@@ -49,6 +49,14 @@ test.each([
   expect(plan(next).step).toEqual({ kind: "DeletePod", name: "x-2", uid: "p2" });
 });
 
+test.each([
+  [1, "Wait"],
+  [3, "DeletePod"],
+])("in a cluster of %i, a rolling update that reaches a damaged member plans the step %s", (size, kind) => {
+  const outdated = { ...damagedPod(size - 1), upToDate: false };
+  expect(plan(damaged([outdated], { cluster: { replacesDamaged: false } }, size)).step.kind).toBe(kind);
+});
+
 test("a damaged leader transfers leadership first", () => {
   const leader = pod(2, { process: running(2, { damage: FINDINGS, isLeader: true, raftTerm: 3 }) });
   expect(plan(damaged([leader])).step).toMatchObject({ kind: "MoveLeader", from: { ordinal: 2 } });
