@@ -78,7 +78,8 @@ export class RateWait<Charge extends RateCharge> {
   #enqueue(): void {
     const { clock, memory } = this.#dependencies;
     const { limit, amount } = this.#charge;
-    if (limit.queueLength(amount) >= MAX_RATE_WAITERS || !memory.tryAdd(limit, this.#bytes)) return this.#finish("queue-full");
+    if (limit.queueLength(amount) >= MAX_RATE_WAITERS || !memory.tryAdd(limit, this.#bytes))
+      return this.#finish("queue-full");
     this.#queued = { amount, resume: this.#resume, sinceMs: clock.monotonicMs() };
     limit.enqueue(this.#queued);
   }

@@ -45,6 +45,12 @@ const rangeHandlers = { kv: { range: () => ({ count: 1n }) } };
 const rejectAsLearner = (): never => {
   throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
 };
+const cancel = (): never => {
+  throw new RpcError(Code.CANCELED, "Call cancelled");
+};
+const refuse = (): never => {
+  throw new RpcError(Code.UNAVAILABLE, `${faultStatus.impaired[1]} it hears from no leader`);
+};
 const unavailable = (): never => {
   throw new RpcError(Code.UNAVAILABLE, "etcdserver: request timed out");
 };
@@ -159,9 +165,6 @@ test("a stream that fails before it is read throws its error to the reader, and 
 });
 
 test("a read that a member cancels is repeated on the next endpoint, and one that its caller cancels is not", async () => {
-  const cancel = (): never => {
-    throw new RpcError(Code.CANCELED, "Call cancelled");
-  };
   const members = [await fakeEtcd({ kv: { range: cancel } }), await fakeEtcd(rangeHandlers)];
   const client = createClient({ endpoints: members.map(({ endpoint }) => endpoint) });
   await expect(client.kv.range({}, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: Code.CANCELED });
@@ -170,9 +173,6 @@ test("a read that a member cancels is repeated on the next endpoint, and one tha
 });
 
 test("a write that an impaired member has refused is repeated on the next endpoint", async () => {
-  const refuse = (): never => {
-    throw new RpcError(Code.UNAVAILABLE, `${faultStatus.impaired[1]} it hears from no leader`);
-  };
   const members = [await fakeEtcd({ kv: { put: refuse } }), await fakeEtcd({ kv: { put: () => ({}) } })];
   await createClient({ endpoints: members.map(({ endpoint }) => endpoint) }).kv.put({}, { timeoutMs: LONG_TIMEOUT_MS });
   expect(members.map(({ calls }) => calls)).toEqual([["Put"], ["Put"]]);
