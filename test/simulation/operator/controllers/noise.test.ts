@@ -45,7 +45,7 @@ test.each(SCENARIOS.map(({ name }) => name).filter((name) => !name.includes("del
   "%s: raises no unexpected warning and logs no warning or error",
   async (name) => {
     const { events, log } = await collectOutput(name);
-    const isOutage = ["disk is lost", "disks are lost", "restore in place fails", "full"].some((word) =>
+    const isOutage = ["disk is lost", "disks are lost", "is damaged", "restore in place fails", "full"].some((word) =>
       name.includes(word),
     );
     const warnings = events.filter(({ type }) => type === "Warning").map(({ reason, note }) => `${reason}: ${note}`);

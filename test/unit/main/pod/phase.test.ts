@@ -42,8 +42,13 @@ test.each<[string, Phase, object]>([
   ],
   [
     "a running member",
-    { kind: "running", member: PREVIOUS_MEMBER, node: {} as Node },
+    { kind: "running", member: PREVIOUS_MEMBER, node: { impairment: {} } as Node },
     { phase: "Running", volume: "Owned", memberId: "a", etcdClusterId: "c" },
+  ],
+  [
+    "an impaired member",
+    { kind: "running", member: PREVIOUS_MEMBER, node: { impairment: { cause: "wal-stalled" } } as Node },
+    { phase: "Running", volume: "Owned", memberId: "a", etcdClusterId: "c", impairment: "wal-stalled" },
   ],
 ])("reports the identity of %s", (_what, phase, expected) => {
   expect(identityResponse(TARGET_POD, phase)).toEqual({ ...POD, ...expected });
