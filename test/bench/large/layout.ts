@@ -1,5 +1,5 @@
 import type { TableLayout } from "../shared/table.ts";
-import { STEADY_LAYOUT } from "../steady/layout.ts";
+import { STEADY_LABELS } from "../steady/layout.ts";
 import { diskFigure, sampleSeconds } from "./disk-meter.ts";
 import type { Options } from "./options.ts";
 
@@ -17,7 +17,7 @@ export function largeLayout(options: Options): TableLayout {
       cpuSeconds: "server CPU, s",
       readMib: "MiB read from disk",
       diskMib: "disk afterwards, MiB",
-      ...STEADY_LAYOUT.labels,
+      ...STEADY_LABELS,
       largeUpdateMedianMs: "update of a large value, median ms",
       largeUpdateP99Ms: "update of a large value, p99 ms",
       peakMib: "peak anonymous memory, MiB",

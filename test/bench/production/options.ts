@@ -34,7 +34,7 @@ export function productionCommand(): Command {
     .addOption(shared.keysOption(100_000))
     .addOption(shared.valueBytesOption(1024))
     .addOption(countOption("--seconds <n>", "length of each timed step", 6))
-    .addOption(shared.roundsOption(1))
+    .addOption(shared.roundsOption(3))
     .addOption(
       shared
         .patternOption("only the steps that match, and the steps that they need; writes nothing without --out")

@@ -25,6 +25,7 @@ export const UPDATE = "Kubernetes update";
 export const WATCHED_PUT = "watched put";
 export const LIST = "namespace list";
 export const SNAPSHOT = "snapshot";
+export const DEFRAGMENTATION = "defragmentation";
 export const SLOW_PUT = "put with 5 ms syncs, 100 clients";
 const RESTART = "restart after kill -9";
 
@@ -40,7 +41,7 @@ export const STEPS: readonly Step[] = [
   stepAfterFill("compaction", measureMaintenance("compact")),
   stepAfterFill(SNAPSHOT, measureMaintenance("snapshot")),
   stepAfterFill("HashKV", measureMaintenance("hash")),
-  stepAfterFill("defragmentation", measureMaintenance("defragment"), measureMemory, measureDisk),
+  stepAfterFill(DEFRAGMENTATION, measureMaintenance("defragment"), measureMemory, measureDisk),
   stepAfterFill(RESTART, measureRestart, measureMemory),
   {
     name: "random get after the restart",

@@ -1,6 +1,6 @@
 import type { Workload } from "../shared/driver.ts";
 import type { Target } from "../shared/table.ts";
-import { FILL, LIST, RANDOM_GET, SLOW_PUT, SNAPSHOT, UPDATE, WATCHED_PUT } from "./steps.ts";
+import { DEFRAGMENTATION, FILL, LIST, RANDOM_GET, SLOW_PUT, SNAPSHOT, UPDATE, WATCHED_PUT } from "./steps.ts";
 
 /** The target ratios for 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
 type RatiosBySize = readonly [small: number, medium?: number, large?: number];
@@ -25,6 +25,7 @@ export function findTarget(step: string, figure: string, size: Omit<Workload, "s
 }
 
 function targetAt4Kib(step: string, figure: string): Target | undefined {
+  if (step === DEFRAGMENTATION && figure === "anonymousMib") return { bound: "at most", ratio: 1.5 };
   if (figure !== "warmPerSecond" || !(step in WARM_THROUGHPUT_TARGETS)) return undefined;
   return { bound: "at least", ratio: step === FILL ? 1 : 1.2 };
 }

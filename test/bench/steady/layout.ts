@@ -1,6 +1,7 @@
 import type { TableLayout } from "../shared/table.ts";
+import { stepName, type SteadyCase } from "./cases.ts";
 
-/** The highest ratios Kvorum ÷ etcd that meet the targets. */
+/** The highest ratios Kvorum ÷ etcd that meet the targets of all cases. */
 const MAX_RATIOS: Readonly<Record<string, number>> = {
   updateMedianMs: 1,
   updateP99Ms: 1,
@@ -11,27 +12,35 @@ const MAX_RATIOS: Readonly<Record<string, number>> = {
   anonymousMib: 2,
 };
 
-/** The rows and targets of the steady benchmark. */
-export const STEADY_LAYOUT: TableLayout = {
-  heading: "Case",
-  labels: {
-    perSecond: "updates per second, reached",
-    updateMedianMs: "update, median ms",
-    updateP99Ms: "update, p99 ms",
-    watchMedianMs: "watch delay, median ms",
-    watchP99Ms: "watch delay, p99 ms",
-    listMedianMs: "namespace list, median ms",
-    cpuPercent: "CPU of a member, % of a core",
-    writtenPerByte: "bytes that a member writes per byte of value",
-    anonymousMib: "anonymous memory of a member, MiB",
-    compactions: "compactions",
-    startDelayMedianMs: "client's start delay, median ms",
-    startDelayP99Ms: "client's start delay, p99 ms",
-    roundTripMedianMs: "relay's round trip, median ms",
-    roundTripP99Ms: "relay's round trip, p99 ms",
-  },
-  target: (_step, figure) => {
-    const ratio = MAX_RATIOS[figure];
-    return ratio === undefined ? undefined : { bound: "at most", ratio };
-  },
+/** The figures of the steady load with their labels, in the order of their table rows. */
+export const STEADY_LABELS = {
+  perSecond: "updates per second, reached",
+  updateMedianMs: "update, median ms",
+  updateP99Ms: "update, p99 ms",
+  getMedianMs: "its get, median ms",
+  writeMedianMs: "its write, median ms",
+  writeP99Ms: "its write, p99 ms",
+  watchMedianMs: "watch delay, median ms",
+  watchP99Ms: "watch delay, p99 ms",
+  listMedianMs: "namespace list, median ms",
+  cpuPercent: "CPU of a member, % of a core",
+  writtenPerByte: "bytes that a member writes per byte of value",
+  anonymousMib: "anonymous memory of a member, MiB",
+  compactions: "compactions",
+  startDelayMedianMs: "client's start delay, median ms",
+  startDelayP99Ms: "client's start delay, p99 ms",
+  roundTripMedianMs: "relay's round trip, median ms",
+  roundTripP99Ms: "relay's round trip, p99 ms",
 };
+
+/** Returns the rows and targets of the steady benchmark. */
+export function steadyLayout(cases: readonly SteadyCase[]): TableLayout {
+  return {
+    heading: "Case",
+    labels: STEADY_LABELS,
+    target: (step, figure) => {
+      const ratio = cases.find((each) => stepName(each) === step)?.maxRatios?.[figure] ?? MAX_RATIOS[figure];
+      return ratio === undefined ? undefined : { bound: "at most", ratio };
+    },
+  };
+}

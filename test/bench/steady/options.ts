@@ -6,10 +6,10 @@ import { CASES, type SteadyCase } from "./cases.ts";
 
 const DESCRIPTION = `Sends Kubernetes traffic at a fixed rate to etcd 3.7 and Kvorum in alternation, through etcd's Go client: updates, watches,
 lists and compactions. Latency counts from the time at which a request was due. The cases are:
-${CASES.map(({ name, title, rate }) => `  ${name.padEnd(8)}${title}; ${String(rate)} updates per second`).join("\n")}
+${CASES.map(({ name, title, rate }) => `  ${name.padEnd(9)}${title}; ${String(rate)} updates per second`).join("\n")}
 
 The stores are kept under TMPDIR. Disk writes are the count of its device, so the machine must be otherwise idle.
-A failed request or a lost watch event fails the run. The targets are in test/bench/steady/layout.ts.`;
+A failed request or a lost watch event fails the run. The targets are in test/bench/steady/layout.ts and cases.ts.`;
 
 const DISK_WRITES = new Option(
   "--disk-writes",

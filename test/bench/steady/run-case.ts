@@ -1,14 +1,11 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { TestCA } from "../../support/tls/certificates.ts";
 import type { ClientTls } from "../../support/clients/etcd-client.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, separateHttpPortFlags, startCluster, type Contender } from "../shared/contender.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
-import type { Histogram } from "../shared/histogram.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
-import type { SteadyCase } from "./cases.ts";
+import { stepName, type SteadyCase } from "./cases.ts";
 import type { Options } from "./options.ts";
 import { Relays } from "./relays.ts";
 import { UsageMeter } from "./usage-meter.ts";
@@ -36,7 +33,7 @@ export async function* runCase(
   server: Contender,
   driverProgram: string,
 ): AsyncGenerator<StepResult> {
-  const { title, rate, roundTripMs } = steadyCase;
+  const { rate, roundTripMs } = steadyCase;
   await using cleanUp = new AsyncDisposableStack();
   const scratch = scratchFolder(cleanUp);
   const tls = steadyCase.hasTls === true ? await issueCertificate(scratch) : undefined;
@@ -50,7 +47,6 @@ export async function* runCase(
   const serverFlags = tls ? [...separateHttpPortFlags(server.binary), ...server.flags] : server.flags;
   const { members, endpoints, folder } = await startCluster({ ...server, flags: serverFlags }, layout, cleanUp);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
-  const histogramFile = join(scratch, "histograms.json");
   const flags = {
     rate,
     "warm-up": `${String(options.warmUpSeconds)}s`,
@@ -58,7 +54,6 @@ export async function* runCase(
     // The Go client would otherwise hide a failed read by repeating it.
     attempts: 1,
     folder,
-    file: histogramFile,
     ...(tls && { "ca-file": tls.caFile, "cert-file": tls.certFile, "key-file": tls.keyFile }),
     ...(relays && { echo: relays.echoAddress }),
   };
@@ -77,9 +72,8 @@ export async function* runCase(
     driver(endpoints.join(","), "steady", API_SERVERS),
   );
   yield {
-    step: `${title}, ${String(rate)} updates per second`,
+    step: stepName(steadyCase),
     figures: { ...load, ...meter.figures(load["valueBytes"] ?? Number.NaN) },
-    histograms: JSON.parse(readFileSync(histogramFile, "utf8")) as Record<string, Histogram>,
   };
 }
 

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage, FIXED_BYTES } from "../shared/disk.ts";
-import { STEADY_LAYOUT } from "./layout.ts";
+import { steadyLayout } from "./layout.ts";
 import { readOptions } from "./options.ts";
 import { runCase, storeBytes } from "./run-case.ts";
 
@@ -21,9 +21,9 @@ export async function steady(command: Command, verdicts: Verdicts): Promise<void
     workload: [
       ["Store", `${pods.toLocaleString("en-US")} pods, compacted every ${String(compactEverySeconds)} s`],
       ["Load", `${String(seconds)} s after a warm-up of ${String(warmUpSeconds)} s`],
-      ["Method", "The p99 of updates and of watch delays pools all rounds. Other figures are medians of the rounds"],
+      ["Method", "Figures are medians of the rounds"],
     ],
-    layout: STEADY_LAYOUT,
+    layout: steadyLayout(cases),
     runs: cases.map((steadyCase) => ({
       name: steadyCase.title,
       run: (server, driverProgram) => runCase(steadyCase, options, server, driverProgram),

@@ -3,7 +3,8 @@ import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts"
 import { pooledPercentile, type Histogram } from "../../bench/shared/histogram.ts";
 import { checkMeasured, summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
 import { comparisonTable } from "../../bench/shared/table.ts";
-import { STEADY_LAYOUT } from "../../bench/steady/layout.ts";
+import { CASES, stepName } from "../../bench/steady/cases.ts";
+import { steadyLayout } from "../../bench/steady/layout.ts";
 
 function steadySample(server: string, round: number, updateMedianMs: number, histogram: Histogram): Sample {
   const figures = { updateMedianMs, updateP99Ms: pooledPercentile([histogram], 99) };
@@ -35,16 +36,28 @@ test("a stall in one round shows in the pooled p99, although the median of the r
 
 test("the steady table has the median of the rounds and the pooled p99, and marks a missed target", () => {
   const checkFigure = vi.fn();
-  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], STEADY_LAYOUT, { checkFigure }).split("\n")).toEqual([
-    "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
-    "| --- | --- | --- | --- | --- | --- |",
-    "| one member | update, median ms | 2 | 1.5 | 0.75 | at most 1.0 |",
-    "|  | update, p99 ms | 10 | 50 | 5.00 **missed** | at most 1.0 |",
-  ]);
+  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], steadyLayout(CASES), { checkFigure }).split("\n")).toEqual(
+    [
+      "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
+      "| --- | --- | --- | --- | --- | --- |",
+      "| one member | update, median ms | 2 | 1.5 | 0.75 | at most 1.0 |",
+      "|  | update, p99 ms | 10 | 50 | 5.00 **missed** | at most 1.0 |",
+    ],
+  );
   expect(checkFigure.mock.calls).toEqual([
     [true, "one member, update, median ms, Kvorum ÷ etcd: 0.75, at most 1"],
     [false, "one member, update, p99 ms, Kvorum ÷ etcd: 5.00, at most 1"],
   ]);
+});
+
+test.each([
+  ["writeMedianMs", { zones: 0.7 }],
+  ["listMedianMs", { one: 1 }],
+  ["updateMedianMs", { one: 1, three: 1, zones: 1, regions: 0.6 }],
+  ["updateP99Ms", { one: 1, three: 1, zones: 1, regions: 1 }],
+])("each steady case has its target for %s", (figure, expected) => {
+  const { target } = steadyLayout(CASES);
+  expect(Object.fromEntries(CASES.map((each) => [each.name, target(stepName(each), figure)?.ratio]))).toEqual(expected);
 });
 
 test("a step fails its check if it has no figures, or one that is not a number", () => {

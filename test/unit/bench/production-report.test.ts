@@ -48,3 +48,11 @@ test.each([
   const ratios = STEPS.flatMap(({ name }) => findTarget(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
   expect(ratios).toEqual(expected);
 });
+
+test("with values of 4 KiB, only the memory after maintenance has a target", () => {
+  const targets = STEPS.map(({ name }) => [
+    name,
+    findTarget(name, "anonymousMib", { keys: 100_000, valueBytes: 4096 }),
+  ]);
+  expect(Object.fromEntries(targets)).toEqual({ defragmentation: { bound: "at most", ratio: 1.5 } });
+});

@@ -106,13 +106,25 @@ func (s *store) steadyCount(ctx context.Context) (figures, error) {
 	return result, nil
 }
 
-// update reads an object, and puts it if its revision is unchanged. After a conflict it retries, as kube-apiserver does.
-func (r *resource) update(ctx context.Context, client *clientv3.Client, key string, due time.Time) error {
+// updateParts holds the times of the two parts of updates. Each counts from its own start.
+type updateParts struct{ gets, writes latencies }
+
+// update reads an object, and puts it if its revision is unchanged.
+func (r *resource) update(ctx context.Context, client *clientv3.Client, key string, due time.Time, parts *updateParts) error {
+	start := time.Now()
 	current, err := r.get(ctx, client, key)
 	if err != nil {
 		return err
 	}
-	revision := current.ModRevision
+	read := time.Now()
+	err = r.replace(ctx, client, key, current.ModRevision, due)
+	parts.writes.add(time.Since(read))
+	parts.gets.add(read.Sub(start))
+	return err
+}
+
+// replace puts an object that was read at a revision. After a conflict it retries, as kube-apiserver does.
+func (r *resource) replace(ctx context.Context, client *clientv3.Client, key string, revision int64, due time.Time) error {
 	for range maxConflicts {
 		response, err := r.putIfUnchanged(ctx, client, key, revision, due)
 		if err != nil || response.Succeeded {

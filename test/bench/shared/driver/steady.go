@@ -37,6 +37,7 @@ type steadyLoad struct {
 // period holds the samples of the warm-up, or of the measured time after it.
 type period struct {
 	updates, largeUpdates, watchDelays, lists, startDelays, roundTrips latencies
+	parts                                                              updateParts
 	valueBytes, compactions                                            atomic.Int64
 }
 
@@ -137,7 +138,7 @@ func (l *steadyLoad) updateOnce(ctx context.Context, number int, due time.Time) 
 	if r == l.objects.events {
 		err = r.create(ctx, client, r.key(int(l.createdEvents.Add(1))), due, l.eventLease)
 	} else {
-		err = r.update(ctx, client, r.key(rand.IntN(r.keys)), due)
+		err = r.update(ctx, client, r.key(rand.IntN(r.keys)), due, &samples.parts)
 	}
 	samples.updates.add(time.Since(due))
 	samples.valueBytes.Add(int64(r.valueBytes))
@@ -146,7 +147,7 @@ func (l *steadyLoad) updateOnce(ctx context.Context, number int, due time.Time) 
 
 func (l *steadyLoad) updateLargeOnce(ctx context.Context, number int, due time.Time) error {
 	samples, r := l.period.Load(), l.objects.large
-	err := r.update(ctx, l.connection(number), r.key(rand.IntN(r.keys)), due)
+	err := r.update(ctx, l.connection(number), r.key(rand.IntN(r.keys)), due, &updateParts{})
 	samples.largeUpdates.add(time.Since(due))
 	samples.valueBytes.Add(int64(r.valueBytes))
 	return err
@@ -194,6 +195,8 @@ func (p *period) figures(elapsed time.Duration) figures {
 		"compactions": float64(p.compactions.Load()),
 	}
 	p.updates.summarizeInto(result, "update")
+	p.parts.gets.summarizeInto(result, "get")
+	p.parts.writes.summarizeInto(result, "write")
 	p.largeUpdates.summarizeInto(result, "largeUpdate")
 	p.watchDelays.summarizeInto(result, "watch")
 	p.lists.summarizeInto(result, "list")
