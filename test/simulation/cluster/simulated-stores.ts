@@ -28,6 +28,7 @@ export interface StoreFaults {
 /** All stores on one member's disk. */
 export class SimulatedStores {
   readonly #stores = new Map<number, StoreData>();
+  #lastId = 0;
 
   /** Simulates a power cut, which keeps only a random prefix of the unsynced batches. */
   cutPower(random: Random): void {
@@ -59,7 +60,7 @@ export class SimulatedStores {
   }
 
   async #create(disk: Disk, folder: string, idPath: string): Promise<void> {
-    const id = this.#stores.size + 1;
+    const id = ++this.#lastId;
     await disk.makeFolder(folder);
     const tempPath = `${idPath}.new`;
     const file = await disk.open(tempPath, "write");

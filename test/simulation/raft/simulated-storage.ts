@@ -1,4 +1,4 @@
-import type { Snapshot } from "../../../server/proto/raft-message.ts";
+import type { HardState, Snapshot } from "../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 
 /**
@@ -21,8 +21,11 @@ export class SimulatedStorage extends MemoryStorage {
   /** Persists the application's state at this snapshot, so that a restart begins from it. */
   checkpoint({ metadata, data }: Snapshot): void {
     if (!this.createSnapshot(metadata.index, metadata.confState, data)) return;
-    const { hardState } = this.initialState();
-    // After a restart, the applied index must not be ahead of the commit index.
-    this.setHardState({ ...hardState, commit: Math.max(hardState.commit, metadata.index) });
+    this.setHardState(this.initialState().hardState);
+  }
+
+  /** After a restart, the applied index must not be ahead of the commit index, even if an older write ends later. */
+  override setHardState(hardState: HardState): void {
+    super.setHardState({ ...hardState, commit: Math.max(hardState.commit, this.durable.metadata.index) });
   }
 }
