@@ -31,7 +31,7 @@ import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
 import type { LogStats } from "./log-stats.ts";
 import { LogCompactor } from "./log-compactor.ts";
-import type { BacklogSpace } from "./log-backlog.ts";
+import type { BacklogSpace, LogBacklog } from "./log-backlog.ts";
 import type { LogRetention } from "./log-retention.ts";
 import { makeBacklog } from "./make-backlog.ts";
 import { makeRaft } from "./make-raft.ts";
@@ -98,9 +98,7 @@ export class Consensus implements Log {
       onStepped: this.#onStepped,
     });
     this.#retention = retention;
-    const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
-    const isCatchingUp = (id: NodeId, next: Index): boolean => retention.isCatchingUp(id, next);
-    this.#raft = makeRaft({ ...options, lacksJointConsensus, isCatchingUp }, this.#log, backlog);
+    this.#raft = this.#makeRaft(backlog);
     this.#members = new KnownMembers({
       current: members.map(({ id }) => id),
       removed: removedIds,
@@ -280,6 +278,14 @@ export class Consensus implements Log {
 
   get #mayCampaign(): boolean {
     return !this.#removalReports.blocksCampaign && !this.#electionHold.isActive && this.#olderCopyGuard.mayCampaign;
+  }
+
+  #makeRaft(backlog: LogBacklog): RawNode {
+    const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
+    const isCatchingUp = (id: NodeId, next: Index): boolean => this.#retention.isCatchingUp(id, next);
+    const isAcceptedBy = (id: NodeId): boolean => this.#network.acceptsAnnouncements(id);
+    const earlyCommit = { isAcceptedBy, isAllowedFor: this.#options.client.mayCommitEarly };
+    return makeRaft({ ...this.#options, lacksJointConsensus, isCatchingUp, earlyCommit }, this.#log, backlog);
   }
 
   #makeFirstElection(): FirstElection {

@@ -18,7 +18,7 @@ const MAX_UNSYNCED_APPLIED_BYTES = 8 * 1024 * 1024;
 
 /** Creates the Raft node with the settings that a member uses. */
 export function makeRaft(
-  options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus" | "isCatchingUp">,
+  options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus" | "isCatchingUp" | "earlyCommit">,
   log: MemoryStorage,
   backlog: LogBacklog,
 ): RawNode {
@@ -45,5 +45,6 @@ export function makeRaft(
     random,
     lacksJointConsensus,
     isCatchingUp,
+    earlyCommit: options.hasEarlyCommit ? options.earlyCommit : undefined,
   });
 }

@@ -36,6 +36,7 @@ export function nodeConfig(config: Config): NodeConfig {
     prefersRevocations: config.featureGates.PriorityRequest,
     hasFastElection: config.featureGates.FastElection,
     appliesBeforeSync: config.featureGates.ApplyBeforeSync,
+    hasEarlyCommit: config.featureGates.EarlyCommit,
     redirectsClients: config.featureGates.ClientRedirect,
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),

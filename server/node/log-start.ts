@@ -16,6 +16,7 @@ export function logStart(config: NodeConfig, recovered: Recovered, requestTimeou
     hasFastElection: config.hasFastElection,
     peerDialWindowMs,
     appliesBeforeSync: config.appliesBeforeSync,
+    hasEarlyCommit: config.hasEarlyCommit,
     redirectsClients: config.redirectsClients,
     members,
     removedIds,

@@ -52,6 +52,8 @@ export interface NodeConfig {
   readonly hasFastElection: boolean;
   /** Whether the feature gate ApplyBeforeSync is enabled. */
   readonly appliesBeforeSync: boolean;
+  /** Whether the feature gate EarlyCommit is enabled. */
+  readonly hasEarlyCommit: boolean;
   /** Whether the feature gate ClientRedirect is enabled. */
   readonly redirectsClients: boolean;
   readonly tickMs: number;

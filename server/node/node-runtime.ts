@@ -18,6 +18,7 @@ import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
 import { Impairment } from "../replica/impairment.ts";
 import { Leadership } from "../replica/leadership.ts";
 import { LeaseExpiry } from "../replica/lease-expiry.ts";
+import { mayCommitEarly } from "../replica/may-commit-early.ts";
 import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
@@ -98,6 +99,7 @@ export class NodeRuntime {
       hasFastKeepAlive: config.hasFastKeepAlive,
       hasCheckpoints: config.hasLeaseCheckpoints,
       commitIndex: () => this.#log.status.commit,
+      possibleCommitIndex: () => this.#log.status.possibleCommit,
       catchUp,
     });
     this.#corruptionCheck = new CorruptionCheck({
@@ -265,6 +267,7 @@ export class NodeRuntime {
     const { proposals, readBarrier } = this.#requests;
     return {
       proposals,
+      mayCommitEarly,
       onCommitted: (batch) => {
         this.#state.localSnapshotter.onCommitted(batch.entries);
         this.#applyQueue.push(batch);

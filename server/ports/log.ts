@@ -20,6 +20,8 @@ export interface LogStatus {
   readonly leader: NodeId;
   readonly term: Term;
   readonly commit: Index;
+  /** On the leader, the highest index that any member may have committed. Its entry may also never commit. */
+  readonly possibleCommit: Index;
 }
 
 /** The progress and connectivity of one member, which may be this one. */
@@ -137,6 +139,8 @@ export interface ProposalSource {
 /** The interface through which the log uses the state machine. */
 export interface LogClient {
   readonly proposals: ProposalSource;
+  /** Checks whether a follower may commit an entry with this data, and respond to its client, before the leader does. */
+  readonly mayCommitEarly: (data: Uint8Array) => boolean;
   /** Delivers committed entries to apply, in log order. The WAL may not hold them yet (see `Log.syncCommitted`). */
   onCommitted(batch: ApplyBatch): void;
   /** Delivers the result of `readIndex`. `index` covers every entry that was committed when the request was made. */
@@ -215,6 +219,8 @@ export interface LogStart {
   readonly hasFastElection: boolean;
   /** Whether the feature gate ApplyBeforeSync is enabled. */
   readonly appliesBeforeSync: boolean;
+  /** Whether the feature gate EarlyCommit is enabled. */
+  readonly hasEarlyCommit: boolean;
   /** Whether the feature gate ClientRedirect is enabled. */
   readonly redirectsClients: boolean;
   /** The time after a start within which every running peer will have dialed this member. */

@@ -59,6 +59,8 @@ export interface Network {
   isSeenSincePause(id: NodeId): boolean;
   /** Checks whether the peer has been identified as an etcd server. */
   isEtcd(id: NodeId): boolean;
+  /** Checks whether the peer has asked for announcements on its current connection. If not, `send` drops them. */
+  acceptsAnnouncements(id: NodeId): boolean;
   close(): Promise<void>;
 }
 

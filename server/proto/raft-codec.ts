@@ -212,7 +212,7 @@ function isEntryType(type: number): type is EntryType {
 }
 
 function isMessageType(type: number): type is MessageType {
-  return type <= MessageType.ForgetLeader;
+  return type <= MessageType.ForgetLeader || type === MessageType.Announce;
 }
 
 /** Encodes a raftpb.HardState. */

@@ -35,6 +35,8 @@ export const MessageType = {
   StorageApply: 21, // local
   StorageApplyResp: 22, // local
   ForgetLeader: 23,
+  /** Kvorum's own type (`raft/early-commit.ts`). Its number leaves a gap for future types of raftpb. */
+  Announce: 100,
 } as const;
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 

@@ -17,7 +17,7 @@ export function handleAppend(raft: RaftState, message: Message): void {
   const { from: to, index, logTerm, entries } = message;
   raft.leaderCommit = Math.max(raft.leaderCommit, message.commit);
   checkLogNotDiverged(raft, message);
-  if (index < raft.log.committed) {
+  if (index < raft.log.committed && !extendsEarlyCommit(raft, message)) {
     send(raft, { type: MessageType.AppResp, to, index: raft.log.committed });
   } else if (raft.log.maybeAppend({ index, term: logTerm }, entries, message.commit)) {
     send(raft, { type: MessageType.AppResp, to, index: index + entries.length });
@@ -26,6 +26,14 @@ export function handleAppend(raft: RaftState, message: Message): void {
     const hint = raft.log.findConflictByTerm(Math.min(index, raft.log.lastIndex), logTerm);
     send(raft, { type: MessageType.AppResp, to, index, reject: true, rejectHint: hint.index, logTerm: hint.term });
   }
+}
+
+/**
+ * Checks whether an append that begins below the commit index must be accepted. The leader cannot know of an early
+ * commit, and would send the entries after it again only with the next heartbeat.
+ */
+function extendsEarlyCommit({ log }: RaftState, { index, logTerm, entries }: Message): boolean {
+  return log.announced > index && index + entries.length > log.committed && log.matches({ index, term: logTerm });
 }
 
 /**

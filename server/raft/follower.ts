@@ -1,12 +1,14 @@
 import { NO_NODE } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
+import { commitAnnounced, handleAnnouncement } from "./early-commit.ts";
 import { campaign } from "./election.ts";
 import { handleAppend, handleHeartbeat, handleSnapshot } from "./follower-log.ts";
 import type { Handlers } from "./handler.ts";
 import { forward } from "./outbox.ts";
 import type { ProposalResult } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
+import { handleReadIndexResponse } from "./read-index.ts";
 
 /** Handles a message of the current term on a follower. */
 export function stepFollower(raft: RaftState, message: Message): ProposalResult {
@@ -19,7 +21,9 @@ const handlers: Handlers = {
   [MessageType.App]: (raft, message) => {
     recordLeaderContact(raft, message);
     handleAppend(raft, message);
+    commitAnnounced(raft);
   },
+  [MessageType.Announce]: handleAnnouncement,
   [MessageType.Heartbeat]: (raft, message) => {
     recordLeaderContact(raft, message);
     handleHeartbeat(raft, message);
@@ -52,9 +56,4 @@ function recordLeaderContact(raft: RaftState, { from }: Message): void {
   raft.electionElapsed = 0;
   raft.leader = from;
   raft.goneLeader = NO_NODE;
-}
-
-function handleReadIndexResponse(raft: RaftState, { index, entries }: Message): void {
-  const context = entries[0]?.data;
-  if (entries.length === 1 && context !== undefined) raft.readStates.push({ index, context });
 }

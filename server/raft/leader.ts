@@ -8,7 +8,7 @@ import { propose } from "./proposal.ts";
 import type { ProposalResult } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
 import { acknowledgeRead, handleReadIndex, releaseEarlyReads } from "./read-index.ts";
-import { broadcastAppend, broadcastHeartbeat, sendAppend } from "./replication.ts";
+import { broadcastHeartbeat, sendAppend, sendCommit } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import { continueTransfer, transferTo } from "./transfer.ts";
 
@@ -81,9 +81,9 @@ function handleAcknowledgment(raft: RaftState, message: Message, progress: Progr
   advanceState(raft, progress, index);
   if (commitByQuorum(raft)) {
     releaseEarlyReads(raft);
-    broadcastAppend(raft);
+    for (const id of raft.tracker.ids) if (id !== raft.id) sendCommit(raft, id);
   } else if (from !== raft.id && progress.canBumpCommit(raft.log.committed)) {
-    sendAppend(raft, from, { evenIfEmpty: true });
+    sendCommit(raft, from);
   }
   // The in-flight window may have free capacity again, so send as much as fits.
   if (from !== raft.id) while (sendAppend(raft, from, { evenIfEmpty: false }));

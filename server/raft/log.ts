@@ -24,6 +24,8 @@ const MIN_UNSTABLE_APPLY_SIZE = 1024;
 
 /** The replicated log: the entries in storage followed by the unstable ones, with the commit and applied indexes. */
 export class Log {
+  /** The highest index that the current term's leader has announced as synced (see `early-commit.ts`). */
+  announced: Index = 0;
   readonly #storage: Storage;
   readonly #unstable: Unstable;
   readonly #window: ApplyWindow;
@@ -49,6 +51,11 @@ export class Log {
 
   get committed(): Index {
     return this.#committed;
+  }
+
+  /** On the leader, the highest index that any member may have committed. */
+  get possibleCommit(): Index {
+    return Math.max(this.#committed, this.announced);
   }
 
   /** The last index that the application has applied. */

@@ -33,6 +33,8 @@ export class Progress {
    */
   isFlowPaused = false;
   isLearner: boolean;
+  /** The highest index that was announced since the state last changed. */
+  announced: Index = 0;
   readonly inflights: Inflights;
   /** Highest commit index that was sent. */
   #sentCommit: Index = 0;
@@ -54,6 +56,7 @@ export class Progress {
     copy.state = this.state;
     copy.pendingSnapshot = this.pendingSnapshot;
     copy.isFlowPaused = this.isFlowPaused;
+    copy.announced = this.announced;
     copy.#sentCommit = this.#sentCommit;
     return copy;
   }
@@ -155,6 +158,7 @@ export class Progress {
   #reset(state: ProgressState): void {
     this.isFlowPaused = false;
     this.pendingSnapshot = 0;
+    this.announced = 0;
     this.state = state;
     this.inflights.reset();
   }

@@ -4,6 +4,7 @@ import type { Entry } from "../proto/raft-message.ts";
 import { asConfChangeV2, confChangeOfEntry } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { isJoint } from "./configuration.ts";
+import { checkProposedEntries } from "./early-commit.ts";
 import { appendAsLeader, emptyEntry } from "./leader-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { broadcastAppend } from "./replication.ts";
@@ -20,6 +21,7 @@ export function propose(raft: RaftState, entries: readonly Entry[]): ProposalRes
   if (!isMember || raft.leadTransferee !== NO_NODE) return "dropped";
   const checked = entries.map((entry, i) => checkConfChange(raft, entry, raft.log.lastIndex + 1 + i));
   if (!appendAsLeader(raft, checked)) return "dropped";
+  checkProposedEntries(raft, checked);
   broadcastAppend(raft);
   return "accepted";
 }

@@ -8,6 +8,14 @@ import type { Storage } from "./storage.ts";
 /** How a linearizable read is confirmed: by a quorum, or by the leader's lease, which relies on bounded clock drift. */
 export type ReadOnlyOption = "safe" | "lease-based";
 
+/** Decides which peers and which entries take part in early commits (see `early-commit.ts`). */
+export interface EarlyCommitConfig {
+  /** Checks whether the peer has declared that it understands announcements. */
+  readonly isAcceptedBy: (id: NodeId) => boolean;
+  /** Checks whether a follower may commit an entry with this data before the leader does. */
+  readonly isAllowedFor: (data: Uint8Array) => boolean;
+}
+
 /** A member's Raft settings. Sizes are in bytes, and `Infinity` means no limit. */
 export interface RaftConfig {
   readonly id: NodeId;
@@ -61,6 +69,8 @@ export interface RaftConfig {
    * a follower with empty appends, and keeps fewer bytes in flight to it.
    */
   readonly isCatchingUp?: ((id: NodeId, next: number) => boolean) | undefined;
+  /** Enables early commits. */
+  readonly earlyCommit?: EarlyCommitConfig | undefined;
   readonly random: Random;
 }
 

@@ -6,7 +6,7 @@ import { Log } from "./log.ts";
 import { ProgressTracker } from "./progress-tracker.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import { ReadQueue } from "./read-queue.ts";
-import type { ReadState } from "./read-queue.ts";
+import type { PendingRead, ReadState } from "./read-queue.ts";
 import type { Role } from "./status.ts";
 
 /**
@@ -29,8 +29,17 @@ export interface RaftState {
   leader: NodeId;
   /** The leader whose process seems to be gone, until its lease would have expired. Otherwise NO_NODE. */
   goneLeader: NodeId;
-  /** The highest commit index that this term's leader has sent to this follower in an append. */
+  /** The highest commit index that this term's leader has sent to this follower in an append or an announcement. */
   leaderCommit: Index;
+  /**
+   * The last entry of the current term whose write this process has seen complete. Entries that were recovered from disk
+   * do not count, because a torn write may have stored them without the term that protects them from an older leader.
+   */
+  syncedInTerm: Index;
+  /** The index that the leader must commit before it announces further entries. */
+  leaderFirstIndex: Index;
+  /** Whether the leader has synced uncommitted entries since the last Ready. */
+  isAnnouncementDue: boolean;
   isLearner: boolean;
   /** Ticks since the last election timeout or, on a follower, since the last message from the leader. */
   electionElapsed: number;
@@ -50,6 +59,8 @@ export interface RaftState {
   reads: ReadQueue;
   /** Reads that arrived before the leader had committed an entry of its term. */
   earlyReads: Message[];
+  /** Confirmed reads whose index is announced but not yet committed. */
+  heldReads: PendingRead[];
   readStates: ReadState[];
   /** Messages that may be sent immediately. */
   messages: Message[];
@@ -74,6 +85,9 @@ export function newRaftState(config: RaftConfig): RaftState {
     leader: NO_NODE,
     goneLeader: NO_NODE,
     leaderCommit: 0,
+    syncedInTerm: 0,
+    leaderFirstIndex: 0,
+    isAnnouncementDue: false,
     isLearner: false,
     electionElapsed: 0,
     heartbeatElapsed: 0,
@@ -83,6 +97,7 @@ export function newRaftState(config: RaftConfig): RaftState {
     uncommittedSize: 0,
     reads: new ReadQueue(),
     earlyReads: [],
+    heldReads: [],
     readStates: [],
     messages: [],
     messagesAfterAppend: [],

@@ -7,6 +7,7 @@ import { entryOfConfChange } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { restoreMembers } from "./conf-restore.ts";
 import { areConfStatesEquivalent } from "./configuration.ts";
+import { sendAnnouncements } from "./early-commit.ts";
 import { forgetGoneLeader } from "./election.ts";
 import { isSnapshotKnownToLeader } from "./follower-log.ts";
 import { isLocalMessage, isLocalTarget, isResponseMessage } from "./local-target.ts";
@@ -18,6 +19,7 @@ import { resolveConfig } from "./raft-config.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import { newRaftState } from "./raft-state.ts";
 import type { RaftState } from "./raft-state.ts";
+import { releaseHeldReads } from "./read-index.ts";
 import type { Ready, SoftState } from "./ready.ts";
 import { becomeFollower } from "./roles.ts";
 import { progressStatus } from "./status.ts";
@@ -207,6 +209,7 @@ export class RawNode {
       raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
       raft.readStates.length > 0 ||
+      raft.isAnnouncementDue ||
       raft.log.hasNextUnstableEntries ||
       raft.log.hasNextCommittedEntries(!this.#isAsync) ||
       raft.log.nextUnstableSnapshot() !== undefined ||
@@ -219,6 +222,8 @@ export class RawNode {
   ready(): Ready {
     const raft = this.#raft;
     assert(this.#stepsOnAdvance.length === 0, "a Ready is advanced before the next one is taken");
+    sendAnnouncements(raft);
+    releaseHeldReads(raft);
     const hardState = isSameHardState(raft, this.#hardState) ? undefined : hardStateOf(raft);
     const entries = raft.log.nextUnstableEntries();
     const mustSync = entries.length > 0 || raft.vote !== this.#hardState.vote || raft.term !== this.#hardState.term;
@@ -247,7 +252,8 @@ export class RawNode {
   /** Returns the status without the configuration and progress. */
   basicStatus(): BasicStatus {
     const { id, term, vote, leader, role, log, leadTransferee } = this.#raft;
-    return { id, term, vote, leader, role, commit: log.committed, applied: log.applied, leadTransferee };
+    const { committed: commit, possibleCommit, applied } = log;
+    return { id, term, vote, leader, role, commit, possibleCommit, applied, leadTransferee };
   }
 
   get commit(): Index {

@@ -2,6 +2,7 @@ import { NO_NODE } from "../base/ids.ts";
 import type { Index, NodeId } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
+import { acceptsAnnouncements } from "./early-commit.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 import { MAX_PENDING_READS, readContextOf } from "./read-queue.ts";
@@ -35,16 +36,34 @@ export function acknowledgeRead(raft: RaftState, { from, context }: Message): vo
     respondToRead(raft, request, index);
 }
 
+/** Handles the leader's response on a follower. */
+export function handleReadIndexResponse(raft: RaftState, response: Message): void {
+  const { index, logTerm, entries } = response;
+  const context = entries[0]?.data;
+  if (entries.length !== 1 || context === undefined) return;
+  if (logTerm === 0) raft.readStates.push({ index, context });
+  else respondToRead(raft, { ...response, from: raft.id }, index);
+}
+
+/** Responds to the held reads whose index has been committed. */
+export function releaseHeldReads(raft: RaftState): void {
+  if (raft.heldReads.length === 0) return;
+  const reads = raft.heldReads;
+  raft.heldReads = [];
+  for (const { request, index } of reads) respondToRead(raft, request, index);
+}
+
 function hasCommittedInTerm(raft: RaftState): boolean {
   return raft.log.term(raft.log.committed) === raft.term;
 }
 
 function confirmRead(raft: RaftState, request: Message): void {
+  const index = raft.log.possibleCommit;
   if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || formsQuorumWithLeader(raft, request.from)) {
-    respondToRead(raft, request, raft.log.committed);
+    respondToRead(raft, request, index);
     return;
   }
-  raft.reads.add(raft.id, { request, index: raft.log.committed });
+  raft.reads.add(raft.id, { request, index });
   broadcastHeartbeat(raft);
 }
 
@@ -59,10 +78,18 @@ function formsQuorumWithLeader(raft: RaftState, requester: NodeId): boolean {
   return raft.tracker.ackResult(new Map<NodeId, boolean>().set(raft.id, true).set(requester, true)) === "won";
 }
 
+/**
+ * Responds to a confirmed read. An announced entry may never commit, and a reader would then wait for its index forever.
+ * The read is therefore held until the commit, and dropped if the term ends first. A peer that accepts announcements
+ * holds the read itself, because it may commit first. The response's `logTerm` tells it to.
+ */
 function respondToRead(raft: RaftState, request: Message, index: Index): void {
-  if (request.from === NO_NODE || request.from === raft.id) {
-    raft.readStates.push({ index, context: readContextOf(request) });
-    return;
-  }
-  send(raft, { type: MessageType.ReadIndexResp, to: request.from, index, entries: request.entries });
+  const { from: to, entries } = request;
+  const isLocal = to === NO_NODE || to === raft.id;
+  if (index <= raft.log.committed) {
+    if (isLocal) raft.readStates.push({ index, context: readContextOf(request) });
+    else send(raft, { type: MessageType.ReadIndexResp, to, index, entries });
+  } else if (!isLocal && acceptsAnnouncements(raft, to)) {
+    send(raft, { type: MessageType.ReadIndexResp, to, index, entries, logTerm: raft.term });
+  } else if (raft.heldReads.length < MAX_PENDING_READS) raft.heldReads.push({ request, index });
 }

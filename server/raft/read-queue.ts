@@ -13,7 +13,7 @@ export interface ReadState {
 /** A read that waits for a quorum to confirm the leader. */
 export interface PendingRead {
   readonly request: Message;
-  /** The commit index when the request arrived. The read must see all entries up to it. */
+  /** The highest possible commit index when the request arrived. The read must see all entries up to it. */
   readonly index: Index;
 }
 

@@ -3,6 +3,7 @@ import type { Index, NodeId } from "../base/ids.ts";
 import { EntryType, MessageType } from "../proto/raft-message.ts";
 import type { Entry } from "../proto/raft-message.ts";
 import { isJoint } from "./configuration.ts";
+import { acceptsAnnouncements } from "./early-commit.ts";
 import { payloadSize } from "./limit-entries.ts";
 import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
@@ -17,6 +18,13 @@ const CATCH_UP_WINDOW_BYTES = 8 * 1024 * 1024;
 /** Sends each follower its next entries, or just the commit index if there are none. */
 export function broadcastAppend(raft: RaftState): void {
   for (const id of raft.tracker.ids) if (id !== raft.id) sendAppend(raft, id, { evenIfEmpty: true });
+}
+
+/** Sends a follower its next entries and the commit index. `sendAnnouncements` reports the commit of announced entries. */
+export function sendCommit(raft: RaftState, to: NodeId): void {
+  const { announced } = must(raft.tracker.get(to), "the recipient of a commit index is a member");
+  const isAnnounced = announced >= raft.log.committed && acceptsAnnouncements(raft, to);
+  sendAppend(raft, to, { evenIfEmpty: !isAnnounced });
 }
 
 /** Sends a follower its next entries, or a snapshot if they are compacted. Returns false if nothing was sent. */

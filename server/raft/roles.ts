@@ -55,6 +55,9 @@ function reset(raft: RaftState, term: Term): void {
   }
   raft.leader = NO_NODE;
   raft.leaderCommit = 0;
+  raft.log.announced = 0;
+  raft.syncedInTerm = 0;
+  raft.leaderFirstIndex = 0;
   raft.electionElapsed = 0;
   raft.heartbeatElapsed = 0;
   raft.randomizedElectionTicks = undefined;
@@ -65,4 +68,5 @@ function reset(raft: RaftState, term: Term): void {
   raft.uncommittedSize = 0;
   raft.reads = new ReadQueue();
   raft.earlyReads = [];
+  raft.heldReads = [];
 }

@@ -13,6 +13,8 @@ export interface BasicStatus {
   readonly leader: NodeId;
   readonly role: Role;
   readonly commit: Index;
+  /** On the leader, the highest index that any member may have committed. Its entry may also never commit. */
+  readonly possibleCommit: Index;
   readonly applied: Index;
   /** The target of the leadership transfer in progress, or 0 if there is none. */
   readonly leadTransferee: NodeId;

@@ -4,6 +4,7 @@ import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { entriesApplied, snapshotApplied } from "./applied.ts";
 import { stepCandidate } from "./candidate.ts";
+import { recordSync } from "./early-commit.ts";
 import { campaign, endLease, handleVoteRequest, isInLease } from "./election.ts";
 import { stepFollower } from "./follower.ts";
 import { handleSnapshot, isSnapshotKnownToLeader } from "./follower-log.ts";
@@ -37,9 +38,11 @@ const handlers: Handlers = {
   [MessageType.Hup]: (raft) => campaign(raft, raft.config.preVote ? "pre-election" : "election"),
   [MessageType.Vote]: handleVoteRequest,
   [MessageType.PreVote]: handleVoteRequest,
-  [MessageType.StorageAppendResp]: (raft, { index, logTerm, snapshot }) => {
+  [MessageType.StorageAppendResp]: (raft, message) => {
+    const { index, logTerm, snapshot } = message;
     if (index !== 0) raft.log.stableTo({ index, term: logTerm });
     if (snapshot !== undefined) snapshotApplied(raft, snapshot);
+    recordSync(raft, message);
   },
   [MessageType.StorageApplyResp]: (raft, { entries }) => entriesApplied(raft, entries),
 };

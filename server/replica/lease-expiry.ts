@@ -50,6 +50,8 @@ export interface LeaseExpiryOptions {
   readonly applied: AppliedIndex;
   /** Returns this member's commit index. */
   readonly commitIndex: () => Index;
+  /** Returns the highest index that a follower of this leader may have committed. */
+  readonly possibleCommitIndex: () => Index;
   /** Resolves once this member has applied everything that the cluster had committed when it was called. */
   readonly catchUp: () => Promise<void>;
   readonly clock: Clock;
@@ -165,7 +167,7 @@ export class LeaseExpiry {
       if (context.isCancelled) throw new DomainError("canceled");
       const isFast =
         hasFastKeepAlive === true && leadership.isConfirmedLeader && replica.machine.lessor.lookup(id) !== undefined;
-      if (!isFast) await this.#waitUntilAuthoritative(id);
+      if (!isFast) await this.#waitUntilAuthoritative(id, this.#options.commitIndex);
       const renewal = replica.machine.lessor.renew(id, clock.monotonicMs());
       switch (renewal.kind) {
         case "renewed":
@@ -202,8 +204,9 @@ export class LeaseExpiry {
    * `timeout-wait-applied`.
    */
   async timeToLiveAsLeader(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
-    const { replica, clock, workQueue } = this.#options;
-    await this.#waitUntilAuthoritative(id);
+    const { replica, clock, workQueue, commitIndex, possibleCommitIndex } = this.#options;
+    // A follower may have attached or detached a key by an early commit.
+    await this.#waitUntilAuthoritative(id, withKeys ? possibleCommitIndex : commitIndex);
     if (withKeys) while (replica.machine.lessor.isChanging) await workQueue.next();
     const { lessor } = replica.machine;
     if (!lessor.isPrimary) throw new DomainError("not-primary-lessor");
@@ -220,14 +223,14 @@ export class LeaseExpiry {
 
   /**
    * Waits until this member can give an authoritative response about a lease. The member must be the confirmed leader
-   * and have applied all committed entries, so that it has every lease that was granted.
+   * and have applied all committed entries, so that it has seen every revocation.
    *
    * A client stops renewing a lease permanently when it receives lease-not-found, so that fault requires confirmation
    * by a quorum. Without it, a partitioned leader could miss leases that a new leader has granted, for up to an
-   * election timeout.
+   * election timeout. Any leader could also miss a grant that a follower has committed early.
    */
-  async #waitUntilAuthoritative(id: LeaseId): Promise<void> {
-    const { leadership, applied, commitIndex, catchUp, clock, replica } = this.#options;
+  async #waitUntilAuthoritative(id: LeaseId, commitIndex: () => Index): Promise<void> {
+    const { leadership, applied, catchUp, clock, replica } = this.#options;
     while (!leadership.isConfirmedLeader) {
       if (!leadership.isLeader) throw new DomainError("not-primary-lessor");
       await pause(clock, POLL_MS);

@@ -94,7 +94,8 @@ export class MsgAppEncoder {
 
   /** Returns the frame in parts. Do not modify them, because some may be shared with other streams. */
   encode(message: Message, entryCache: EncodedEntries): readonly Uint8Array[] {
-    assert(message.type === MessageType.App, "the msgappv2 stream carries appends only");
+    if (message.type === MessageType.Announce) return [this.#encodeWholeMessage(message)];
+    assert(message.type === MessageType.App, "the msgappv2 stream carries appends only, and their announcements");
     const { index, logTerm, term, entries, commit } = message;
     const isPredictable = index === this.#index && logTerm === this.#term && logTerm === term;
     if (!isPredictable) return [this.#encodeWholeMessage(message)];
@@ -110,6 +111,8 @@ export class MsgAppEncoder {
     frame.byte(WHOLE_MESSAGE);
     writeLength(frame, size);
     writeMessage(frame, message);
+    // An announcement leaves the next append predictable.
+    if (message.type === MessageType.Announce) return frame.buffer;
     this.#term = message.term;
     this.#index = message.entries.at(-1)?.index ?? message.index;
     return frame.buffer;
@@ -254,8 +257,10 @@ export class MsgAppDecoder {
     const body = readBody(buffer, start, start + 1);
     if (typeof body === "number") return { end: undefined, needed: body };
     const message = decodeMessage(body);
-    this.#term = message.term;
-    this.#index = message.entries.at(-1)?.index ?? message.index;
+    if (message.type !== MessageType.Announce) {
+      this.#term = message.term;
+      this.#index = message.entries.at(-1)?.index ?? message.index;
+    }
     return { end: start + 9 + body.length, message };
   }
 }

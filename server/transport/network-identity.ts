@@ -6,6 +6,9 @@ const MIN_CLUSTER_VERSION = "3.0.0";
 /** The version that is assumed for a peer without version headers. */
 const FALLBACK_VERSION = "2.0.0";
 
+/** The header with which a stream request asks for announcements (`raft/early-commit.ts`). */
+export const EARLY_COMMIT_HEADER = "X-Kvorum-Early-Commit";
+
 /** The identity that this member presents to its peers. */
 export interface NetworkIdentity {
   readonly selfId: NodeId;
@@ -13,6 +16,8 @@ export interface NetworkIdentity {
   readonly etcdVersion: string;
   /** This member's peer URLs. A peer needs them to respond if its member list does not include this member yet. */
   readonly localPeerUrls: readonly string[];
+  /** Whether this member asks its peers for announcements. */
+  readonly hasEarlyCommit?: boolean | undefined;
 }
 
 /** Returns the headers that every request to a Raft endpoint carries. */

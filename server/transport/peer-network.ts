@@ -69,7 +69,8 @@ export class PeerNetwork implements Network {
   constructor(options: PeerNetworkOptions) {
     const { handlers, clock, logger, tls, security, localAddress, selfId, clusterId, localPeerUrls } = options;
     this.#options = options;
-    this.identity = { selfId, clusterId, localPeerUrls, etcdVersion: options.etcdVersion };
+    const { etcdVersion, hasEarlyCommit } = options;
+    this.identity = { selfId, clusterId, localPeerUrls, etcdVersion, hasEarlyCommit };
     this.dataCheck = new PeerDataCheck({
       ...options,
       hasLeader: () => handlers.hasLeader(),
@@ -161,6 +162,10 @@ export class PeerNetwork implements Network {
 
   isSeenSincePause(id: NodeId): boolean {
     return this.#peers.get(id)?.isSeenSincePause ?? false;
+  }
+
+  acceptsAnnouncements(id: NodeId): boolean {
+    return this.#peers.get(id)?.acceptsAnnouncements ?? false;
   }
 
   isEtcd(id: NodeId): boolean {

@@ -8,7 +8,7 @@ import { MessageType, type Message } from "../proto/raft-message.ts";
 import { DialBackoff } from "./dial-backoff.ts";
 import { parseLivePeers, type LivePeers } from "./live-peers.ts";
 import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";
-import type { NetworkIdentity } from "./network-identity.ts";
+import { EARLY_COMMIT_HEADER, getHeader, type NetworkIdentity } from "./network-identity.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
@@ -65,6 +65,8 @@ export class Peer {
   #prober: Prober | undefined;
   #transfer: { readonly done: Promise<void>; readonly abort: AbortController } | undefined;
   #hasDroppedMessages = false;
+  /** Whether the request for the latest append stream asked for announcements. */
+  #hasRequestedAnnouncements = false;
   #lastPauseEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PeerOptions) {
@@ -143,6 +145,10 @@ export class Peer {
     return message.isAttached ? message.canSendNow : this.#pipeline.isIdle;
   }
 
+  get acceptsAnnouncements(): boolean {
+    return this.#hasRequestedAnnouncements && this.#writers.msgapp.isAttached;
+  }
+
   get pendingBytes(): number {
     return this.#writers.msgapp.pendingBytes + this.#writers.message.pendingBytes;
   }
@@ -211,6 +217,8 @@ export class Peer {
   attach(kind: StreamKind, response: ServerResponse): void {
     const address = sourceAddress(response.req.socket);
     this.link.onAttached(kind, address);
+    if (kind === "msgapp")
+      this.#hasRequestedAnnouncements = getHeader(response.req.headers, EARLY_COMMIT_HEADER) === "1";
     this.#writers[kind].attach(response);
     if (address !== undefined) this.learnAddress(address);
     this.#dialBackoff.retryNow();
@@ -230,6 +238,8 @@ export class Peer {
     if (isProposal) this.#withdrawal.onProposalSent();
     let isAccepted: boolean;
     if (isProposal && !this.canSendNow) isAccepted = false;
+    else if (message.type === MessageType.Announce)
+      isAccepted = this.acceptsAnnouncements && msgapp.push(message, entryCache);
     else if (message.type === MessageType.App && msgapp.isAttached) isAccepted = msgapp.push(message, entryCache);
     else if (messageWriter.isAttached) isAccepted = messageWriter.push(message, entryCache);
     else isAccepted = this.#pipeline.push(message);

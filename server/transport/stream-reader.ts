@@ -6,7 +6,7 @@ import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import type { DialBackoff } from "./dial-backoff.ts";
 import { MessageDecoder, MsgAppDecoder } from "./message-codec.ts";
-import { getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
+import { EARLY_COMMIT_HEADER, getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { readResponse, type PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
@@ -110,7 +110,12 @@ export class StreamReader {
         method: "GET",
         url,
         path: `/raft/stream/${kind}/${hexId(identity.selfId)}`,
-        headers: { ...raftHeaders(identity), ...dataCheck.headersFor(peerId), "X-Raft-To": hexId(peerId) },
+        headers: {
+          ...raftHeaders(identity),
+          ...dataCheck.headersFor(peerId),
+          "X-Raft-To": hexId(peerId),
+          ...(kind === "msgapp" && identity.hasEarlyCommit === true && { [EARLY_COMMIT_HEADER]: "1" }),
+        },
       });
     } catch (error) {
       // Retry, because certificates that cannot be read now may be available later.

@@ -34,6 +34,11 @@ export const FEATURE_GATES = {
     status: "ignored",
     help: "A separate thread for Raft. Kvorum runs Raft on its main thread. etcd does not have this gate.",
   },
+  EarlyCommit: {
+    default: true,
+    stage: "beta",
+    help: "With up to three voters, a write through a follower takes one round trip. etcd does not have this gate.",
+  },
   FastElection: {
     default: true,
     stage: "beta",

@@ -49,6 +49,11 @@ export class OlderCopyGuard implements LogComparison {
    */
   #mostAdvancedPeer: LogEnd | undefined;
   #leaderCommit: Index = 0;
+  /**
+   * The first announcement that this process received from the latest leader. An earlier process may have committed up
+   * to it without that leader's knowledge.
+   */
+  #firstAnnounced: EntryId = { index: 0, term: 0 };
 
   constructor(options: OlderCopyGuardOptions) {
     this.#options = options;
@@ -139,8 +144,9 @@ export class OlderCopyGuard implements LogComparison {
    * Checks whether a message must be dropped before it reaches Raft. While the guard is active, it drops vote requests
    * and votes that could elect a member without the newest log.
    */
-  shouldDrop({ type, from, index, logTerm, commit, reject }: Message): boolean {
+  shouldDrop({ type, from, term, index, logTerm, commit, reject }: Message): boolean {
     if (type === MessageType.App) this.#leaderCommit = commit;
+    if (type === MessageType.Announce && term > this.#firstAnnounced.term) this.#firstAnnounced = { index, term };
     if (!this.#isActive) return false;
     if (type === MessageType.Vote || type === MessageType.PreVote) {
       const end = { index, term: logTerm };
@@ -193,6 +199,7 @@ export class OlderCopyGuard implements LogComparison {
   #hasCaughtUp(): boolean {
     const { raft, log } = this.#options;
     const { leader, term, applied } = raft.basicStatus();
+    if (term === this.#firstAnnounced.term && applied < this.#firstAnnounced.index) return false;
     return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(this.#appliedIndex) === term;
   }
 

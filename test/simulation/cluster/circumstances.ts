@@ -13,6 +13,8 @@ export interface Circumstances {
   readonly diskFaultPercent: number;
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
+  /** The percentage of process starts with the feature gate EarlyCommit. */
+  readonly earlyCommitPercent: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   readonly walSegmentBytes: number;
@@ -34,5 +36,6 @@ export function randomCircumstances(random: Random): Circumstances {
     snapshotCatchUpEntries: pick([0, 5, 20]),
     walSegmentBytes: pick([4096, 16_384, 65_536]),
     savedIndexRecords: pick([5, 50, 500]),
+    earlyCommitPercent: pick([100, 100, 60]),
   };
 }

@@ -23,7 +23,7 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     },
   );
 
-  test("the runs exercise enough operations, faults, restarts, snapshots and joint configurations", () => {
+  test("the runs exercise enough operations, faults, restarts, early commits, snapshots and joint configurations", () => {
     const sum = (select: (stats: SimulationStats) => number): number =>
       runs.reduce((total, stats) => total + select(stats), 0);
     const seeds = runs.length;
@@ -33,6 +33,7 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
       starts: sum((run) => run.starts),
       snapshots: sum((run) => run.snapshots),
       joint: sum((run) => run.joint),
+      earlyCommits: sum((run) => run.details["early commit"] ?? 0),
       redirects: sum((run) => run.details["answered not-submitted"] ?? 0),
     };
     process.stdout.write(`cluster simulation: ${String(seeds)} seeds, ${JSON.stringify(totals)}\n`);
@@ -41,6 +42,7 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     expect(totals.starts).toBeGreaterThan(5 * seeds);
     expect(totals.snapshots).toBeGreaterThan(seeds);
     expect(totals.redirects).toBeGreaterThan(seeds);
+    expect(totals.earlyCommits).toBeGreaterThan(10 * seeds);
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 

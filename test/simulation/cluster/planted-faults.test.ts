@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
+import { ignoreAnnouncements } from "../raft/ignore-announcements.ts";
 import { ClusterSimulation } from "./cluster-simulation.ts";
 import { Violation } from "./history.ts";
 import type { PlantedFaults } from "./simulated-member.ts";
@@ -97,6 +98,19 @@ const skipLeaderConfirmation = (node: Node): Node => {
   return node;
 };
 
+/** Makes a leader that has applied all that it has committed assume that it knows every lease. */
+const trustOwnLeases = (node: Node): Node => {
+  const { leases, leadership } = node;
+  const renew = leases.renew.bind(leases);
+  leases.renew = (id, context) => {
+    const isCurrent = leadership.isConfirmedLeader && node.raftStatus.appliedIndex === node.raftStatus.commitIndex;
+    return isCurrent && !node.machine.lessor.lookup(id)
+      ? Promise.reject(new DomainError("lease-not-found"))
+      : renew(id, context);
+  };
+  return node;
+};
+
 describe("the simulation's checkers", () => {
   test("a write that is proposed after it has failed for its caller is detected", async () => {
     const expected = "was begun later";
@@ -125,6 +139,17 @@ describe("the simulation's checkers", () => {
   test("a linearizable read that skips the read barrier is detected", async () => {
     const expected = "not linearizable";
     expect(await findViolation({ injectBug: skipReadBarrier }, expected)).toContain(expected);
+  });
+
+  test("a read index that ignores an announcement is detected", async () => {
+    ignoreAnnouncements();
+    const expected = "not linearizable";
+    expect(await findViolation({}, expected, { members: 3 })).toContain(expected);
+  });
+
+  test("a leader that does not look for a lease that a follower has just granted is detected", async () => {
+    const expected = "was not found";
+    expect(await findViolation({ injectBug: trustOwnLeases }, expected, { members: 3 })).toContain(expected);
   });
 
   test("a member that returns a stale member list is detected", async () => {

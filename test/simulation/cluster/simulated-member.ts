@@ -213,7 +213,8 @@ export class SimulatedMember {
           random,
           clock: process,
           logger: this.#logger(process),
-          connect: (handlers, peers) => network.connect({ process, handlers, peerUrls }, peers),
+          connect: (handlers, peers) =>
+            network.connect({ process, handlers, peerUrls, hasEarlyCommit: start.hasEarlyCommit }, peers),
           onFailure,
         }),
       onFatal: onFailure,
@@ -250,6 +251,7 @@ export class SimulatedMember {
       prefersRevocations: false,
       hasFastElection: true,
       appliesBeforeSync: true,
+      hasEarlyCommit: this.#world.random.below(100) < this.#world.circumstances.earlyCommitPercent,
       redirectsClients: true,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,

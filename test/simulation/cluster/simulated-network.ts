@@ -3,7 +3,7 @@ import type { Random } from "../../../server/base/prng.ts";
 import type { Network, PeerAddress, PeerCalls, SnapshotBody } from "../../../server/ports/network.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerHandlers } from "../../../server/ports/peer-handlers.ts";
-import type { Message } from "../../../server/proto/raft-message.ts";
+import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
@@ -12,6 +12,7 @@ export interface Listener {
   readonly process: SimulatedProcess;
   readonly handlers: PeerHandlers;
   readonly peerUrls: readonly string[];
+  readonly hasEarlyCommit?: boolean;
 }
 
 interface ConnectedListener extends Listener {
@@ -43,6 +44,10 @@ export class SimulatedNetwork {
   /** The processes whose machine has lost power. They close no connection. */
   readonly #vanished = new WeakSet<SimulatedProcess>();
   readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
+  /** A one-way delay that every message and call gets, as between distant members. */
+  extraLatencyMs = 0;
+  /** Selects messages that are lost in addition to the random ones. */
+  isDropped: (message: Message) => boolean = () => false;
   sent = 0;
   lost = 0;
   snapshots = 0;
@@ -102,6 +107,7 @@ export class SimulatedNetwork {
       removePeer: (id) => void peers.delete(id),
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
       isEtcd: () => false,
+      acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
       isSeenSincePause: () => true,
       close: () => {
         this.#listeners.delete(listener.handlers.selfId);
@@ -190,7 +196,7 @@ export class SimulatedNetwork {
     if (!from.process.isAlive) return;
     this.sent++;
     const to = this.#listeners.get(message.to);
-    const isLost = this.#random.below(1000) < this.conditions.dropped;
+    const isLost = this.#random.below(1000) < this.conditions.dropped || this.isDropped(message);
     if (!to?.process.isAlive || this.#isCut(from.peerUrls, to.peerUrls) || isLost) {
       this.lost++;
       this.#time.after(LINK_LATENCY_MS, () => {
@@ -202,6 +208,7 @@ export class SimulatedNetwork {
       // Look up the target again. A member that has restarted in the meantime also receives the message, which may have
       // been delayed in the network.
       const target = this.#listeners.get(message.to);
+      if (message.type === MessageType.Announce && target?.hasEarlyCommit !== true) return;
       target?.process.run(() => this.#deliver(from, target, message));
     });
   }
@@ -280,7 +287,7 @@ export class SimulatedNetwork {
   #delayMs(): number {
     const { late, latestMs } = this.conditions;
     const extraMs = this.#random.below(1000) < late ? this.#random.below(latestMs) : 0;
-    return 1 + this.#random.below(LINK_LATENCY_MS) + extraMs;
+    return 1 + this.#random.below(LINK_LATENCY_MS) + extraMs + this.extraLatencyMs;
   }
 }
 

@@ -27,7 +27,12 @@ export class SmallCluster {
       random,
       network: this.network,
       planted: {},
-      circumstances: { ...randomCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
+      circumstances: {
+        ...randomCircumstances(random),
+        snapshotCount: 10_000,
+        earlyCommitPercent: 100,
+        walSegmentBytes: 1 << 20,
+      },
       config,
       onLog: () => undefined,
       onStarted: () => undefined,

@@ -201,6 +201,7 @@ export class Workload {
     const value = this.#newValue(call);
     await this.#write("put", call, { put: { key: bytes(key), value: bytes(value) } }, () => [{ key, value }]);
     this.#recentValues.set(key, value);
+    if (this.#options.random.below(3) === 0) this.#followUp(call, (next) => this.#range(next));
   }
 
   async #delete(call: Call): Promise<void> {
@@ -259,14 +260,26 @@ export class Workload {
     if (!call.canReceiveResponse()) return;
     this.#heldLeases.push(id);
     if (this.#heldLeases.length > 5) this.#heldLeases.shift();
-    // A client must be able to renew a lease immediately after the grant, regardless of which member granted it.
-    await this.#renewLease(call, id);
-    if (!call.canReceiveResponse()) return;
-    const key = leases.leaseKey(id);
+    // A client must be able to use a lease immediately after the grant, regardless of which member granted it.
+    this.#followUp(call, (next) => this.#renewLease(next, id));
+    this.#followUp(call, (next) => this.#useLease(next, id, next.node.leases.timeToLive(id, false, next.context)));
+    this.#followUp(call, (next) => this.#useLease(next, id, this.#attach(next, id)));
+  }
+
+  /** Starts a call on a random member at the moment at which `previous` has its response. */
+  #followUp(previous: Call, operation: (call: Call) => Promise<void>): void {
+    const member = this.#randomMember();
+    if (!member || !previous.canReceiveResponse()) return;
+    this.#call("next caller", member, operation).catch((error: unknown) => {
+      this.unexpectedError ??= error;
+    });
+  }
+
+  async #attach(call: Call, id: bigint): Promise<void> {
+    const key = this.#options.leases.leaseKey(id);
     const value = this.#newValue(call);
     const put = { key: bytes(key), value: bytes(value), lease: id };
-    const next = { ...call, calledAt: this.#options.history.nextTimestamp() };
-    await this.#write("attach", next, { put }, () => [{ key, value }]);
+    await this.#write("attach", call, { put }, () => [{ key, value }]);
   }
 
   async #renew(call: Call): Promise<void> {
@@ -275,17 +288,22 @@ export class Workload {
   }
 
   async #renewLease(call: Call, id: bigint): Promise<void> {
+    await this.#useLease(call, id, call.node.leases.renew(id, call.context));
+    if (!call.canReceiveResponse()) return;
+    this.#options.leases.recordRenewal(id, call.calledMs);
+    this.#count("renew");
+  }
+
+  /** Awaits a request that needs the lease, and checks that a lease that it does not find may have ended. */
+  async #useLease(call: Call, id: bigint, request: Promise<unknown>): Promise<void> {
     const { leases, time } = this.#options;
     try {
-      await call.node.leases.renew(id, call.context);
+      await request;
     } catch (error) {
       const isLeaseNotFound = error instanceof DomainError && error.fault === "lease-not-found";
       if (isLeaseNotFound && call.canReceiveResponse()) leases.recordNotFound(id, time.nowMs);
       throw error;
     }
-    if (!call.canReceiveResponse()) return;
-    leases.recordRenewal(id, call.calledMs);
-    this.#count("renew");
   }
 
   async #revoke(call: Call): Promise<void> {
@@ -305,9 +323,17 @@ export class Workload {
     changes: (outcome: Outcome) => readonly Change[],
   ): Promise<void> {
     const outcome = await call.node.propose(command, undefined, call.context);
+    if (this.#isAheadOfLeader(call.node)) this.#count("early commit");
     const response = await this.#resolveResponse(call, outcome);
     if (response === undefined || !call.canReceiveResponse()) return;
     this.#recordResponse(kind, call, outcome.revision, { changes: changes(outcome), saw: [], sawNot: [] });
+  }
+
+  #isAheadOfLeader({ raftStatus: { leader, term, commitIndex } }: Node): boolean {
+    const node = this.#options.members().find(({ id }) => id === leader)?.node;
+    return (
+      node?.leadership.isLeader === true && node.raftStatus.term === term && node.raftStatus.commitIndex < commitIndex
+    );
   }
 
   async #resolveResponse(call: Call, { fault, response }: Outcome): Promise<unknown> {

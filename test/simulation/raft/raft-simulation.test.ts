@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { ignoreAnnouncements } from "./ignore-announcements.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulationStats } from "./simulated-cluster.ts";
 
@@ -15,7 +16,7 @@ function runSeed(seed: number): SimulationStats {
 }
 
 describe("a simulated cluster with crashes, partitions and membership changes", () => {
-  const totals = { elections: 0, committed: 0, confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
+  const totals = { elections: 0, committed: 0, confChanges: 0, crashes: 0, reads: 0, earlyCommits: 0, snapshots: 0 };
   const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
   test.each(firstSeeds)(
@@ -28,8 +29,15 @@ describe("a simulated cluster with crashes, partitions and membership changes", 
     },
   );
 
-  test("the runs exercise enough elections, commits, configuration changes, crashes, reads and snapshots", () => {
+  test("the runs exercise enough elections, commits, early commits, configuration changes, crashes, reads and snapshots", () => {
     process.stdout.write(`raft simulation: ${TESTS * SEEDS_PER_TEST} seeds, ${JSON.stringify(totals)}\n`);
     for (const count of Object.values(totals)) expect(count).toBeGreaterThan(TESTS * SEEDS_PER_TEST);
   });
+});
+
+test("a read index that ignores an announcement is detected", () => {
+  ignoreAnnouncements();
+  expect(() => {
+    for (let seed = 1; seed <= TESTS * SEEDS_PER_TEST; seed++) new SimulatedCluster(seed).run(STEPS);
+  }).toThrow("linearizable reads");
 });

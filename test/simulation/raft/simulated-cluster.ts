@@ -21,6 +21,7 @@ export interface SimulationStats {
   readonly confChanges: number;
   readonly crashes: number;
   readonly reads: number;
+  readonly earlyCommits: number;
   readonly snapshots: number;
 }
 
@@ -30,6 +31,8 @@ export class SimulatedCluster {
   readonly #checker = new RaftChecker();
   readonly #members: readonly SimulatedMember[];
   readonly #mustRecover: boolean;
+  /** The steps per thousand that propose a membership change. Frequent changes leave little time for early commits. */
+  readonly #confChangeRolls: number;
   readonly #confChangeOptions: Parameters<typeof randomConfChange>[1];
   #messages: Message[] = [];
   #cutLinks = new Set<string>();
@@ -37,7 +40,7 @@ export class SimulatedCluster {
   #proposals = 0;
   /** The minimum index that each read must see, keyed by the number in the read's context. */
   readonly #reads = new Map<number, Index>();
-  #stats = { confChanges: 0, crashes: 0, reads: 0, snapshots: 0 };
+  #stats = { confChanges: 0, crashes: 0, reads: 0, earlyCommits: 0, snapshots: 0 };
 
   constructor(seed: number) {
     this.#random = seededRandom(seed);
@@ -46,15 +49,25 @@ export class SimulatedCluster {
       mode: this.#random.below(3) === 0 ? "rough" : "gentle",
       random: this.#random,
     };
+    this.#confChangeRolls = this.#pick([1, 8, 8]);
     const options = randomOptions(this.#random);
     this.#mustRecover = this.#confChangeOptions.mode === "gentle" && (options.checkQuorum || options.preVote);
     const world = {
       checker: this.#checker,
       random: this.#random,
+      onEarlyCommit: () => this.#count("earlyCommits"),
       send: (message: Message) => this.#send(message),
       onReadState: (context: Uint8Array, index: Index) => this.#checkReadState(context, index),
     };
-    this.#members = IDS.map((id) => new SimulatedMember(id, options, world, id <= 3n ? initialSnapshot : undefined));
+    const withEarlyCommit = new Set(IDS.filter(() => this.#random.below(5) > 0));
+    const earlyCommit = {
+      isAcceptedBy: (id: NodeId) => withEarlyCommit.has(id),
+      isAllowedFor: (data: Uint8Array) => data[0]! % 32 !== 31,
+    };
+    const optionsOf = (id: NodeId): MemberOptions => (withEarlyCommit.has(id) ? { ...options, earlyCommit } : options);
+    this.#members = IDS.map(
+      (id) => new SimulatedMember(id, optionsOf(id), world, id <= 3n ? initialSnapshot : undefined),
+    );
   }
 
   /** Runs with faults, then without any, and checks that the cluster recovers. */
@@ -76,7 +89,7 @@ export class SimulatedCluster {
     else if (roll < 860) member.processApply();
     else if (roll < 960) member.processInbox();
     else if (roll < 980) this.#propose(member);
-    else if (roll < 988) this.#proposeConfChange(member);
+    else if (roll < 980 + this.#confChangeRolls) this.#proposeConfChange(member);
     else if (roll < 994) this.#read(member);
     else if (this.#random.below(3) === 0) this.#injectFault(member, this.#random.below(100));
     member.check();
@@ -160,6 +173,10 @@ export class SimulatedCluster {
   #checkReadState(context: Uint8Array, index: Index): void {
     const minIndex = must(this.#reads.get(new DataView(context.buffer, context.byteOffset).getUint32(0, true)));
     assert(index >= minIndex, `linearizable reads: index ${index} although ${minIndex} was committed before`);
+    assert(
+      index <= Math.max(FIRST_INDEX, this.#checker.maxCommitted),
+      `a read waits for index ${index}, which may never commit`,
+    );
     this.#count("reads");
   }
 
@@ -218,7 +235,7 @@ export class SimulatedCluster {
     return !this.#propose(leader) ? false : isCaughtUp && leader.node.basicStatus().commit > FIRST_INDEX;
   }
 
-  #count(counter: "confChanges" | "crashes" | "reads" | "snapshots"): true {
+  #count(counter: "confChanges" | "crashes" | "reads" | "earlyCommits" | "snapshots"): true {
     this.#stats[counter]++;
     return true;
   }

@@ -18,6 +18,8 @@ export type MemberOptions = Omit<RaftConfig, "id" | "storage" | "applied" | "ran
 export interface MemberWorld {
   readonly checker: RaftChecker;
   readonly random: Random;
+  /** Called when a follower is the first to report a commit. */
+  readonly onEarlyCommit: () => void;
   readonly send: (message: Message) => void;
   readonly onReadState: (context: Uint8Array, index: Index) => void;
 }
@@ -105,8 +107,8 @@ export class SimulatedMember {
   processReady(shouldCrash: () => boolean): void {
     if (!this.node.hasReady()) return;
     const ready = this.node.ready();
-    for (const { context, index } of ready.readStates) this.#world.onReadState(context, index);
     this.#trackLog(ready);
+    for (const { context, index } of ready.readStates) this.#world.onReadState(context, index);
     if (this.#options.asyncStorageWrites) {
       for (const message of ready.messages) this.#route(message);
       return;
@@ -189,6 +191,8 @@ export class SimulatedMember {
   #checkCommitted(): void {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();
+    if (role !== "leader" && commit > Math.max(this.#checkedCommitIndex, this.#world.checker.maxCommitted))
+      this.#world.onEarlyCommit();
     if (role === "leader") this.#world.checker.checkLeaderCompleteness(this.id, term, log);
     for (; this.#checkedCommitIndex < commit; this.#checkedCommitIndex++) {
       const entryTerm = log.term(this.#checkedCommitIndex + 1);

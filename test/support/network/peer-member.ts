@@ -127,6 +127,7 @@ type EarlyRequest = [request: IncomingMessage, response: ServerResponse];
 export interface TestMemberOptions {
   readonly peers?: readonly PeerAddress[];
   readonly clock?: Clock;
+  readonly hasEarlyCommit?: boolean;
   /** The loopback address on which the member listens, and from which it connects. */
   readonly host?: string;
   readonly podAddresses?: PodAddresses | undefined;
@@ -165,6 +166,7 @@ export class TestMember {
       electionTimeoutMs: 1000,
       tls: options.tls?.client,
       localAddress: options.host,
+      hasEarlyCommit: options.hasEarlyCommit,
       podAddresses: options.podAddresses,
     });
     server.on("connection", (socket: Socket) => {

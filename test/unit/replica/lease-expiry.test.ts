@@ -55,6 +55,7 @@ function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOpt
     hasCheckpoints: false,
     applied: new AppliedIndex(0),
     commitIndex: () => 0,
+    possibleCommitIndex: () => 0,
     catchUp: () => Promise.resolve(),
     propose: async (command, caller) => {
       proposed.push(command);

@@ -78,6 +78,28 @@ test("messages on both streams arrive in order, with their entries", async () =>
   expect(member1.bugs).toEqual([]);
 });
 
+test("announcements go only to a process that has asked for them, in order with the appends", async () => {
+  const leader = await TestMember.start(N1);
+  const follower = await TestMember.start(N2, { peers: [leader.address], hasEarlyCommit: true });
+  const announcement = message({ type: MessageType.Announce, term: 2, index: 1 });
+  const batch = [append(0, [entry(1), entry(2)]), announcement, append(2, [entry(3)])];
+  leader.network.addPeer(follower.address);
+  // No stream is open yet, and the pipeline must not carry it.
+  leader.network.send([announcement]);
+  await waitUntilConnected(leader, follower);
+  leader.network.send(batch);
+  await expect.poll(() => follower.handlers.received.map(toComparable)).toEqual(batch.map(toComparable));
+
+  await follower.stop();
+  await expect.poll(() => leader.network.acceptsAnnouncements(N2)).toBe(false);
+  const replacement = await TestMember.start(N2, { peers: [leader.address] });
+  leader.network.updatePeer(replacement.address);
+  await waitUntilConnected(leader, replacement);
+  leader.network.send(batch);
+  const types = () => replacement.handlers.received.map(({ type }) => type);
+  await expect.poll(types).toEqual([MessageType.App, MessageType.App]);
+});
+
 test("followers that are sent the same entries each decode them intact", async () => {
   const [member1, member2] = await connectedPair();
   const member3 = await TestMember.start(N3, { peers: [member1.address] });

@@ -107,6 +107,20 @@ test("an older copy has not caught up while its leader has a higher commit index
   expect([reportedIndexAt(50), reportedIndexAt(4)]).toEqual([0, 4]);
 });
 
+test("an older copy has not caught up until it has what its earlier process may have committed early", () => {
+  const { group, guards } = groupWithOlderCopies([1n, 2n], [2n]);
+  const guard = guards.get(2n)!;
+  group.cutOff.clear();
+  const { term } = group.elect(1n).basicStatus();
+  for (const index of [5, 50]) guard.shouldDrop(makeMessage({ type: MessageType.Announce, to: 2n, term, index }));
+  guard.tick();
+  expect(guard.appliedIndexToReport()).toBe(0);
+  group.node(1n).propose([bytes("announced")]);
+  group.settle();
+  guard.tick();
+  expect(guard.appliedIndexToReport()).toBe(5);
+});
+
 test("a peer's log fingerprint conflicts with the local one only if it differs at the same index and term", () => {
   const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
   const end = guard.end();
