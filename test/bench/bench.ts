@@ -11,6 +11,8 @@ import { large } from "./large/large.ts";
 import { largeCommand } from "./large/options.ts";
 import { productionCommand } from "./production/options.ts";
 import { production } from "./production/production.ts";
+import { buildEarlierCommits } from "./shared/extra-contenders.ts";
+import type { ComparisonValues } from "./shared/options.ts";
 import { NO_FOLDER } from "./shared/result-files.ts";
 import { smallRequestsCommand } from "./small-requests/options.ts";
 import { smallRequests } from "./small-requests/small-requests.ts";
@@ -42,11 +44,14 @@ const program = new Command("npm run bench --")
   .addHelpText("afterAll", MISSED_TARGETS);
 for (const [command, run] of BENCHMARKS) {
   program.addCommand(command.copyInheritedSettings(program), { isDefault: command === DEFAULT_COMMAND });
-  command.action(async ({ out }: { readonly out: string }) => {
+  command.action(async ({ out, also = [] }: Pick<ComparisonValues, "out" | "also">) => {
     // If the folder cannot be created, fail before anything is measured.
     if (out !== NO_FOLDER) mkdirSync(out, { recursive: true });
     const verdicts = new Verdicts();
-    await verdicts.conclude(() => run(command, verdicts));
+    await verdicts.conclude(async () => {
+      await buildEarlierCommits(also);
+      await run(command, verdicts);
+    });
   });
 }
 await program.parseAsync();

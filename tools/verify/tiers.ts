@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
+import { BASELINE_COMMIT } from "./baseline-commit.ts";
 import type { Step } from "./steps.ts";
 import { suite, testFiles } from "./suites.ts";
 
@@ -152,7 +153,8 @@ const verify: readonly Step[] = [
   { name: "foreign-data-dir", command: testFiles("test/package/foreign-data-dir") },
   { name: "full-disk", command: suite("full-disk") },
   { name: "bench", command: bench() },
-  { name: "bench-production", command: bench("production") },
+  { name: "bench-production", command: bench("production", "--also", BASELINE_COMMIT) },
+  { name: "bench-steady", command: bench("steady", "--also", BASELINE_COMMIT) },
   { name: "bench-growth", command: bench("growth") },
   { name: "bench-faults", command: bench("faults") },
 ];

@@ -48,7 +48,8 @@ function cells(
     const values = rounds.flatMap(({ figures }) => figures[figure] ?? []);
     if (values.length === 0) return "";
     const text = formatFigure(median(values));
-    const target = server.binary.isKvorum ? fault.targets?.[client.name]?.[figure] : undefined;
+    const hasTargets = server.binary.isKvorum && server.isEarlierCommit !== true;
+    const target = hasTargets ? fault.targets?.[client.name]?.[figure] : undefined;
     if (target === undefined) return text;
     const [isMet, bound] = [median(values) <= target, `at most ${String(target)}`];
     verdicts.checkFigure(isMet, `${fault.name}, ${client.name}, ${server.label}, ${LABELS[figure]}: ${text}, ${bound}`);

@@ -17,7 +17,12 @@ const FIGURES = {
 
 /** Returns the rows and targets of the production benchmark. */
 export function productionLayout(workload: Workload): TableLayout {
-  return { heading: "Step", labels: FIGURES, target: (step, figure) => findTarget(step, figure, workload) };
+  return {
+    heading: "Step",
+    labels: FIGURES,
+    stableFigures: { warmPerSecond: "rate", cpuMicros: "cost", seconds: "cost" },
+    target: (step, figure) => findTarget(step, figure, workload),
+  };
 }
 
 /** Formats the main figure of a step for a progress line. */

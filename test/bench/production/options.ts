@@ -9,10 +9,12 @@ import { STEPS, type Step } from "./steps.ts";
 const DESCRIPTION = `Runs the workloads of a Kubernetes control plane against one member each of etcd 3.7 and Kvorum, through etcd's Go client. The steps, in order:
 ${STEPS.map(({ name }) => `  ${name}`).join("\n")}
 
-The stores are kept under TMPDIR. An error or a wrong result fails the run. The targets are in test/bench/production/targets.ts.`;
+The stores are kept under TMPDIR. An error or a wrong result fails the run. The targets are in test/bench/production/targets.ts.
+With --also COMMIT, the run also fails if a stable figure is more than a third worse than that commit's.`;
 
 interface Values extends Workload, shared.ComparisonValues {
   readonly rounds: number;
+  readonly maxRepeats: number;
   readonly only?: RegExp;
   readonly memoryLimit?: number;
   readonly apart?: true;
@@ -20,6 +22,7 @@ interface Values extends Workload, shared.ComparisonValues {
 
 export interface Options extends Workload, shared.ComparisonOptions {
   readonly rounds: number;
+  readonly maxRepeats: number;
   readonly steps: readonly Step[];
   readonly memoryLimitMib: number | undefined;
   /** Whether each server runs all its steps before the next server starts. */
@@ -35,6 +38,7 @@ export function productionCommand(): Command {
     .addOption(shared.valueBytesOption(1024))
     .addOption(countOption("--seconds <n>", "length of each timed step", 6))
     .addOption(shared.roundsOption(3))
+    .addOption(shared.MAX_REPEATS)
     .addOption(
       shared
         .patternOption("only the steps that match, and the steps that they need; writes nothing without --out")

@@ -1,6 +1,7 @@
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { startCluster, type Contender } from "../shared/contender.ts";
 import { quotaBytes } from "../shared/disk.ts";
+import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import type { Driver, Figures } from "../shared/driver.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
@@ -8,25 +9,45 @@ import type { Step } from "./steps.ts";
 import type { Sample } from "../shared/summary.ts";
 import { supervise } from "../shared/supervise.ts";
 
-/** Runs the steps on fresh members, and yields each result. The order of the servers is reversed in every second round. */
-export async function* runRound(options: Options, driver: Driver, round: number): AsyncGenerator<Sample> {
+/** The steps of a round that share a store. Each changes the store for the next, so they are repeated together. */
+export interface RoundPart {
+  readonly name: string;
+  readonly hasSlowSyncs: boolean;
+  readonly steps: readonly Step[];
+}
+
+/** Divides the steps by the store that they run on. */
+export function roundParts(steps: readonly Step[]): readonly RoundPart[] {
+  return Array.from(
+    Map.groupBy(steps, (step) => step.hasSlowSyncs === true),
+    ([hasSlowSyncs, partSteps]) => ({
+      name: hasSlowSyncs ? "with slow syncs" : "on the filled store",
+      hasSlowSyncs,
+      steps: partSteps,
+    }),
+  );
+}
+
+/** Runs a part on fresh members, and yields each result. The order of the servers is reversed in every second round. */
+export async function* runRoundPart(
+  { steps, hasSlowSyncs }: RoundPart,
+  options: Options,
+  driver: Driver,
+  round: number,
+): AsyncGenerator<Sample> {
   const ordered = round % 2 === 1 ? options.contenders : options.contenders.toReversed();
-  const singleServerGroups = ordered.map((contender) => [contender]);
-  const regularSteps = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs !== true);
-  const slowSyncSteps = options.steps.filter(({ hasSlowSyncs }) => hasSlowSyncs === true);
-  const groups = [
-    ...(options.isApart ? singleServerGroups : [ordered]).map((contenders) => ({ contenders, steps: regularSteps })),
-    ...singleServerGroups.map((contenders) => ({ contenders, steps: slowSyncSteps })),
-  ];
-  for (const { contenders, steps } of groups.filter((group) => group.steps.length > 0)) {
+  const groups = options.isApart || hasSlowSyncs ? ordered.map((contender) => [contender]) : [ordered];
+  for (const contenders of groups) {
     await using cleanUp = new AsyncDisposableStack();
     const members = new Map<string, ClusterMember>();
     for (const contender of contenders) {
-      members.set(contender.label, await startPaused(contender, options, steps === slowSyncSteps, cleanUp));
+      members.set(contender.label, await startPaused(contender, options, hasSlowSyncs, cleanUp));
     }
     for (const step of steps) {
       for (const [server, member] of members) {
-        yield { round, server, step: step.name, figures: await resumeAndRunStep(server, member, step, driver) };
+        using machine = new DisturbanceMeter();
+        const figures = await resumeAndRunStep(server, member, step, driver);
+        yield { round, server, step: step.name, figures, disturbance: machine.read() };
       }
     }
   }

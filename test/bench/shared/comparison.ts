@@ -1,12 +1,14 @@
 import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { comparisonTable } from "./comparison-table.ts";
 import type { Contender } from "./contender.ts";
 import { describeDevice } from "./device.ts";
 import { buildDriver } from "./driver.ts";
 import type { ComparisonOptions } from "./options.ts";
 import { writeResults } from "./result-files.ts";
+import { Rounds } from "./rounds.ts";
 import { describeSetup, type Setup } from "./setup.ts";
 import { checkMeasured, type Sample } from "./summary.ts";
-import { comparisonTable, formatNumber, markdownTable, type TableLayout } from "./table.ts";
+import { formatNumber, markdownTable, type TableLayout } from "./table.ts";
 
 /** The result of one step, before it is assigned to a server and a round. */
 export type StepResult = Omit<Sample, "round" | "server">;
@@ -21,36 +23,44 @@ export interface Comparison extends ComparisonOptions {
   readonly layout: TableLayout;
   readonly fileName: string;
   readonly rounds: number;
+  /** How often a disturbed round of one run is repeated. It applies to runs that report their disturbance. */
+  readonly maxRepeats?: number;
   readonly runs: readonly { readonly name: string; readonly run: ServerRun }[];
 }
 
 /** Runs the rounds, prints the report and saves it. The order of the servers is reversed in every second round. */
 export async function compare(verdicts: Verdicts, comparison: Comparison): Promise<void> {
-  const { contenders, rounds, runs, layout, out } = comparison;
+  const { contenders, runs, layout, out, maxRepeats = 0 } = comparison;
   const setup = describeSetup(contenders, [
     ...comparison.workload,
-    ["Rounds", String(rounds)],
+    ["Rounds", String(comparison.rounds)],
     ["Disk", describeDevice()],
   ]);
   const driverProgram = buildDriver();
-  const plan = Array.from({ length: rounds }, (_, index) => index + 1).flatMap((round) =>
-    runs.flatMap(({ name, run }) =>
-      (round % 2 === 1 ? contenders : contenders.toReversed()).map((server) => ({ round, name, run, server })),
-    ),
+  const plan = Array.from({ length: comparison.rounds }, (_, index) => index + 1).flatMap((round) =>
+    runs.map((run) => ({ round, ...run })),
   );
-  const samples: Sample[] = [];
-  for (const [index, { round, name, run, server }] of plan.entries()) {
-    console.log(`[${String(index + 1)}/${String(plan.length)}] round ${String(round)}, ${name}, ${server.label}`);
-    for await (const result of run(server, driverProgram)) {
-      samples.push({ round, server: server.label, ...result });
-      checkMeasured(verdicts, result.figures, progressLine(result, layout));
-    }
+  const rounds = new Rounds(maxRepeats);
+  for (const [index, { round, name, run }] of plan.entries()) {
+    await rounds.run(`Round ${String(round)}, ${name}`, async function* () {
+      for (const server of round % 2 === 1 ? contenders : contenders.toReversed()) {
+        console.log(`[${String(index + 1)}/${String(plan.length)}] round ${String(round)}, ${name}, ${server.label}`);
+        for await (const result of run(server, driverProgram)) {
+          checkMeasured(verdicts, result.figures, progressLine(result, layout));
+          yield { round, server: server.label, ...result };
+        }
+      }
+    });
   }
 
-  const servers = contenders.map(({ label }) => label);
-  const tables = [markdownTable(["", ""], setup), comparisonTable(samples, servers, layout, verdicts)];
+  const { samples } = rounds;
+  const parts = [
+    markdownTable(["", ""], setup),
+    comparisonTable(samples, contenders, layout, verdicts),
+    ...rounds.report(),
+  ];
   const hasEtcd = contenders.some(({ binary }) => !binary.isKvorum);
-  const text = `${[`# ${comparison.title}${hasEtcd ? ": Kvorum beside etcd 3.7" : ""}`, ...tables].join("\n\n")}\n`;
+  const text = `${[`# ${comparison.title}${hasEtcd ? ": Kvorum beside etcd 3.7" : ""}`, ...parts].join("\n\n")}\n`;
   console.log(`\n${text}`);
   console.log(writeResults(out, comparison.fileName, text, { setup: Object.fromEntries(setup), samples }));
 }

@@ -12,7 +12,12 @@ export interface Contender {
   readonly flags: readonly string[];
   /** The memory limit for each of the server's processes. */
   readonly memoryLimitMib: number | undefined;
+  /** Whether the server is an earlier commit, which Kvorum is compared with and which has no targets. */
+  readonly isEarlierCommit?: boolean;
 }
+
+/** The label of the server that --server selects. */
+export const KVORUM = "Kvorum";
 
 /** The folders to remove if the run is interrupted. The exit handler of `Cluster` has killed the members by then. */
 const folders = new Set<string>();
@@ -26,13 +31,15 @@ export function removeOnExit(folder: string): () => void {
   return () => void folders.delete(folder);
 }
 
-/**
- * Parses a server's name or path, followed by its flags. The name or path ends at the first flag, so a path may contain
- * spaces.
- */
-export function parseContender(label: string, text: string, memoryLimitMib?: number): Contender {
+/** Splits a server's name or path from its flags. It ends at the first flag, so a path may contain spaces. */
+export function splitFlags(text: string): { readonly name: string; readonly flags: readonly string[] } {
   const [name = ""] = text.trim().split(/ +(?=--)/);
-  const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
+  return { name, flags: text.trim().slice(name.length).split(" ").filter(Boolean) };
+}
+
+/** Parses a server's name or path, followed by its flags. */
+export function parseContender(label: string, text: string, memoryLimitMib?: number): Contender {
+  const { name, flags } = splitFlags(text);
   // If this machine cannot set the memory limit, fail before anything is measured.
   if (memoryLimitMib !== undefined) new MemoryCgroup(memoryLimitMib)[Symbol.dispose]();
   return { label, binary: serverBinary(name), flags, memoryLimitMib };

@@ -11,6 +11,11 @@ export function positiveInteger(text: string): number {
   throw new InvalidArgumentError("It must be a positive integer.");
 }
 
+export function nonNegativeInteger(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError("It must be 0 or a positive integer.");
+}
+
 export function positiveNumber(text: string): number {
   const value = Number(text);
   if (Number.isFinite(value) && value > 0) return value;

@@ -1,8 +1,10 @@
 import { InvalidArgumentError, Option } from "commander";
 import { serverOption } from "../../support/harness/suite-command.ts";
-import { parseContender, type Contender } from "./contender.ts";
-import { countOption, positiveInteger } from "./numbers.ts";
+import { KVORUM, parseContender, type Contender } from "./contender.ts";
+import { extraContenders } from "./extra-contenders.ts";
+import { countOption, nonNegativeInteger, positiveInteger } from "./numbers.ts";
 import { NO_FOLDER, RESULT_FOLDER } from "./result-files.ts";
+import { DEFAULT_MAX_REPEATS } from "./rounds.ts";
 
 /** The maximum value size. A transaction of 100 values of this size fits within the default --max-request-bytes. */
 const MAX_VALUE_BYTES = 15_000;
@@ -14,9 +16,15 @@ export const FLAGS = new Option(
 ).default("", "none");
 export const ALSO = new Option(
   "--also <server>",
-  "one more column: a name or path as for --server, followed by its own flags. Repeatable, as in " +
-    '--also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"',
+  "one more column: a name or path as for --server, or an earlier commit, followed by its own flags. Repeatable, as in " +
+    '--also HEAD~3 --also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"',
 ).argParser((text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text]);
+export const MAX_REPEATS = new Option(
+  "--max-repeats <n>",
+  "how often to repeat a round in which the machine was disturbed; 0 never repeats",
+)
+  .argParser(nonNegativeInteger)
+  .default(DEFAULT_MAX_REPEATS);
 export const OUT = new Option(
   "--out <folder>",
   `where to write Markdown and JSON; "${NO_FOLDER}" writes nothing. The default folder gets JSON only from steady, tenants and growth`,
@@ -38,10 +46,7 @@ export interface ComparisonOptions {
 
 /** Returns the server of --server and --flags, and then those of --also. */
 export function kvorumContenders({ server, flags, also = [] }: ComparisonValues, memoryLimitMib?: number): Contender[] {
-  return [
-    parseContender("Kvorum", `${server} ${flags}`, memoryLimitMib),
-    ...also.map((text, index) => parseContender(`Kvorum ${String(index + 2)}`, text, memoryLimitMib)),
-  ];
+  return [parseContender(KVORUM, `${server} ${flags}`, memoryLimitMib), ...extraContenders(also, memoryLimitMib)];
 }
 
 export function roundsOption(defaultValue: number): Option {

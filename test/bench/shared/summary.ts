@@ -1,4 +1,5 @@
 import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Disturbance } from "./disturbance.ts";
 import type { Figures } from "./driver.ts";
 import { pooledPercentile, type Histogram } from "./histogram.ts";
 
@@ -10,6 +11,8 @@ export interface Sample {
   readonly figures: Figures;
   /** The latencies behind each p99 that is pooled over the rounds, by the name of the figure. */
   readonly histograms?: Readonly<Record<string, Histogram>>;
+  /** The interference during the step, if the benchmark observes it. */
+  readonly disturbance?: Disturbance | undefined;
 }
 
 /** One measured value (a figure) of one server, summarized as the median over all rounds. */
@@ -20,6 +23,8 @@ export interface Summary {
    * example because the baseline was always zero.
    */
   readonly ratio: number | undefined;
+  /** The lowest and the highest of the per-round ratios, if there are several. */
+  readonly range?: readonly [lowest: number, highest: number];
 }
 
 /**
@@ -39,7 +44,11 @@ export function summarizeFigure(samples: readonly Sample[], figure: string, serv
   const ratios = serverSamples
     .map((sample) => figureValue(sample) / baselineValue(sample.round))
     .filter(Number.isFinite);
-  return { value: median(serverSamples.map(figureValue)), ratio: ratios.length > 0 ? median(ratios) : undefined };
+  return {
+    value: median(serverSamples.map(figureValue)),
+    ratio: ratios.length > 0 ? median(ratios) : undefined,
+    ...(ratios.length > 1 && { range: [Math.min(...ratios), Math.max(...ratios)] }),
+  };
 }
 
 /**

@@ -38,6 +38,15 @@ export function steadyLayout(cases: readonly SteadyCase[]): TableLayout {
   return {
     heading: "Case",
     labels: STEADY_LABELS,
+    stableFigures: {
+      updateMedianMs: "cost",
+      getMedianMs: "cost",
+      writeMedianMs: "cost",
+      watchMedianMs: "cost",
+      listMedianMs: "cost",
+      cpuPercent: "cost",
+      anonymousMib: "cost",
+    },
     target: (step, figure) => {
       const ratio = cases.find((each) => stepName(each) === step)?.maxRatios?.[figure] ?? MAX_RATIOS[figure];
       return ratio === undefined ? undefined : { bound: "at most", ratio };

@@ -9,7 +9,8 @@ lists and compactions. Latency counts from the time at which a request was due. 
 ${CASES.map(({ name, title, rate }) => `  ${name.padEnd(9)}${title}; ${String(rate)} updates per second`).join("\n")}
 
 The stores are kept under TMPDIR. Disk writes are the count of its device, so the machine must be otherwise idle.
-A failed request or a lost watch event fails the run. The targets are in test/bench/steady/layout.ts and cases.ts.`;
+A failed request or a lost watch event fails the run. The targets are in test/bench/steady/layout.ts and cases.ts.
+With --also COMMIT, the run also fails if a stable figure is more than a third worse than that commit's.`;
 
 const DISK_WRITES = new Option(
   "--disk-writes",
@@ -17,7 +18,7 @@ const DISK_WRITES = new Option(
     "--case one --rounds 1 --seconds 600, and has its own result files",
 ).implies({ rounds: 1, seconds: 600 });
 
-interface Values extends Pick<Options, "rounds" | "seconds" | "pods">, shared.ComparisonValues {
+interface Values extends Pick<Options, "rounds" | "maxRepeats" | "seconds" | "pods">, shared.ComparisonValues {
   readonly case?: readonly string[];
   readonly warmUp: number;
   readonly rate?: number;
@@ -28,6 +29,7 @@ interface Values extends Pick<Options, "rounds" | "seconds" | "pods">, shared.Co
 export interface Options extends shared.ComparisonOptions {
   readonly cases: readonly SteadyCase[];
   readonly rounds: number;
+  readonly maxRepeats: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
   readonly pods: number;
@@ -42,6 +44,7 @@ export function steadyCommand(): Command {
     .description(DESCRIPTION)
     .addOption(shared.caseOption("only this case", CASES))
     .addOption(shared.roundsOption(3))
+    .addOption(shared.MAX_REPEATS)
     .addOption(countOption("--seconds <n>", "measured time", 40))
     .addOption(countOption("--warm-up <n>", "seconds of load before the measured time", 15))
     .addOption(countOption("--rate <n>", "updates per second, instead of each case's own rate"))

@@ -2,6 +2,8 @@ import { TestCA } from "../../support/tls/certificates.ts";
 import type { ClientTls } from "../../support/clients/etcd-client.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, separateHttpPortFlags, startCluster, type Contender } from "../shared/contender.ts";
+import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
+import type { Disturbance } from "../shared/disturbance.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
@@ -58,9 +60,17 @@ export async function* runCase(
     ...(relays && { echo: relays.echoAddress }),
   };
   const meter = cleanUp.use(new UsageMeter(members));
+  let machine: DisturbanceMeter | undefined;
+  let disturbance: Disturbance | undefined;
   const onPhase = ({ measuring }: Figures): void => {
-    if (measuring === 1) meter.start();
-    if (measuring === 0) meter.stop();
+    if (measuring === 1) {
+      machine = cleanUp.use(new DisturbanceMeter());
+      meter.start();
+    }
+    if (measuring === 0) {
+      meter.stop();
+      disturbance = machine?.read();
+    }
   };
   const workload = { keys: options.pods, valueBytes: 0, seconds: options.seconds };
   const driver = driverFor(driverProgram, workload, { flags, signal, onPhase });
@@ -74,6 +84,7 @@ export async function* runCase(
   yield {
     step: stepName(steadyCase),
     figures: { ...load, ...meter.figures(load["valueBytes"] ?? Number.NaN) },
+    disturbance,
   };
 }
 

@@ -21,7 +21,7 @@ export async function steady(command: Command, verdicts: Verdicts): Promise<void
     workload: [
       ["Store", `${pods.toLocaleString("en-US")} pods, compacted every ${String(compactEverySeconds)} s`],
       ["Load", `${String(seconds)} s after a warm-up of ${String(warmUpSeconds)} s`],
-      ["Method", "Figures are medians of the rounds"],
+      ["Method", "Figures are medians of the rounds. The range of the rounds' ratios is in parentheses"],
     ],
     layout: steadyLayout(cases),
     runs: cases.map((steadyCase) => ({

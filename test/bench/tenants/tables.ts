@@ -56,7 +56,7 @@ export function costTable(samples: readonly Sample[], servers: readonly string[]
     const comparison = baseline
       ? [
           baseline,
-          ratioCell(verdicts, name, ratio, { bound: "at most", ratio: maxRatio }, 3),
+          ratioCell(verdicts, name, ratio, { bound: "at most", ratio: maxRatio }, ratio.toFixed(3)),
           `at most ${String(maxRatio)}`,
         ]
       : ["", "", ""];

@@ -6,17 +6,20 @@ import { withFileLock } from "../../../tools/kubernetes/file-lock.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Release } from "./releases.ts";
 
+/** A release, or another commit that is built in the same way. */
+export type BuildableCommit = Pick<Release, "name" | "commit" | "install">;
+
 /** Returns the folder of the release's sources, dependencies and `dist`, which `ensureReleaseBuilt` fills. */
-export function releaseFolder({ name }: Release): string {
+export function releaseFolder({ name }: BuildableCommit): string {
   return join(cacheFolder(), "releases", name);
 }
 
 /** Builds a release once. Test files run in parallel, so one of them builds it while the others wait. */
-export function ensureReleaseBuilt(release: Release): Promise<void> {
+export function ensureReleaseBuilt(release: BuildableCommit): Promise<void> {
   return withFileLock(`release-${release.name}`, async () => build(release, releaseFolder(release)));
 }
 
-function build({ name, commit, install }: Release, folder: string): void {
+function build({ name, commit, install }: BuildableCommit, folder: string): void {
   const builtMarker = join(folder, ".built");
   if (existsSync(builtMarker)) return;
   if (spawnSync("git", ["cat-file", "-e", commit], { cwd: repositoryRoot }).status !== 0) {

@@ -1,3 +1,5 @@
+import { must } from "../../../server/base/assert.ts";
+
 /** A released commit whose interfaces and data must keep working. */
 export interface Release {
   /** The abbreviated hash, which also names the release's files. */
@@ -45,4 +47,4 @@ export const RELEASES: readonly Release[] = [
 ];
 
 /** The newest release that supports only format 1 of the data directory. */
-export const LAST_FORMAT_1_RELEASE: Release = RELEASES.find(({ name }) => name === "99b85943");
+export const LAST_FORMAT_1_RELEASE: Release = must(RELEASES.find(({ name }) => name === "99b85943"));

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 
 /** The number of clock ticks per second, in which /proc reports CPU time. It is 100 on every Linux that we know of. */
-const TICKS_PER_SECOND = 100;
+export const TICKS_PER_SECOND = 100;
 
 /** A process's memory usage as the kernel reports it, in bytes. */
 export interface ProcessMemory {
@@ -20,11 +20,13 @@ export function processMemory(pid: number): ProcessMemory {
 
 /** Returns the CPU time that a process has used since it started, in seconds. */
 export function processCpuSeconds(pid: number): number {
-  const text = readFileSync(`/proc/${String(pid)}/stat`, "utf8");
-  // The process name may contain spaces, so split after its closing parenthesis. The first field there is the state
-  // (field 3).
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  const fields = statFields(readFileSync(`/proc/${String(pid)}/stat`, "utf8"));
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+/** Splits /proc/PID/stat after the process name, which may contain spaces. The first result is the state (field 3). */
+export function statFields(text: string): readonly string[] {
+  return text.slice(text.lastIndexOf(")") + 2).split(" ");
 }
 
 /** Formats bytes as MiB with one decimal place. */

@@ -2,9 +2,11 @@ import { expect, test, vi } from "vitest";
 import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts";
 import { pooledPercentile, type Histogram } from "../../bench/shared/histogram.ts";
 import { checkMeasured, summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
-import { comparisonTable } from "../../bench/shared/table.ts";
+import { comparisonTable } from "../../bench/shared/comparison-table.ts";
 import { CASES, stepName } from "../../bench/steady/cases.ts";
 import { steadyLayout } from "../../bench/steady/layout.ts";
+
+const SERVERS = [{ label: "etcd" }, { label: "Kvorum" }];
 
 function steadySample(server: string, round: number, updateMedianMs: number, histogram: Histogram): Sample {
   const figures = { updateMedianMs, updateP99Ms: pooledPercentile([histogram], 99) };
@@ -34,19 +36,18 @@ test("a stall in one round shows in the pooled p99, although the median of the r
   expect(summarizeFigure(STEADY_SAMPLES, "updateP99Ms", "Kvorum", "etcd")).toEqual({ value: 50, ratio: 5 });
 });
 
-test("the steady table has the median of the rounds and the pooled p99, and marks a missed target", () => {
+test("the steady table has the median of the rounds with their range, also for a p99", () => {
+  const samples = STEADY_SAMPLES.map(({ round, server, step, figures }) => ({ round, server, step, figures }));
   const checkFigure = vi.fn();
-  expect(comparisonTable(STEADY_SAMPLES, ["etcd", "Kvorum"], steadyLayout(CASES), { checkFigure }).split("\n")).toEqual(
-    [
-      "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
-      "| --- | --- | --- | --- | --- | --- |",
-      "| one member | update, median ms | 2 | 1.5 | 0.75 | at most 1.0 |",
-      "|  | update, p99 ms | 10 | 50 | 5.00 **missed** | at most 1.0 |",
-    ],
-  );
+  expect(comparisonTable(samples, SERVERS, steadyLayout(CASES), { check: vi.fn(), checkFigure }).split("\n")).toEqual([
+    "| Case | Figure | etcd | Kvorum | Kvorum ÷ etcd | Target |",
+    "| --- | --- | --- | --- | --- | --- |",
+    "| one member | update, median ms | 2 | 1.5 | 0.75 (0.50–2.00) | at most 1.0 |",
+    "|  | update, p99 ms | 10 | 1.5 | 0.15 (0.10–5.00) | at most 1.0 |",
+  ]);
   expect(checkFigure.mock.calls).toEqual([
-    [true, "one member, update, median ms, Kvorum ÷ etcd: 0.75, at most 1"],
-    [false, "one member, update, p99 ms, Kvorum ÷ etcd: 5.00, at most 1"],
+    [true, "one member, update, median ms, Kvorum ÷ etcd: 0.75 (0.50–2.00), at most 1"],
+    [true, "one member, update, p99 ms, Kvorum ÷ etcd: 0.15 (0.10–5.00), at most 1"],
   ]);
 });
 
@@ -58,6 +59,13 @@ test.each([
 ])("each steady case has its target for %s", (figure, expected) => {
   const { target } = steadyLayout(CASES);
   expect(Object.fromEntries(CASES.map((each) => [each.name, target(stepName(each), figure)?.ratio]))).toEqual(expected);
+});
+
+test("the table marks a step with a disturbed round", () => {
+  const disturbance = { stealPercent: 50, otherCpuPercent: 0, stallMs: 0 };
+  const samples = [...STEADY_SAMPLES, { ...steadySample("etcd", 4, 2, { 2: 1 }), disturbance }];
+  const table = comparisonTable(samples, SERVERS, steadyLayout(CASES), { check: vi.fn(), checkFigure: vi.fn() });
+  expect(table).toContain("| one member **disturbed** |");
 });
 
 test("a step fails its check if it has no figures, or one that is not a number", () => {
@@ -81,7 +89,7 @@ test("the cold table has a target for each rate", () => {
     { round: 1, server: "Kvorum", step, figures: { [figure]: 15 } },
   ]);
   expect(
-    comparisonTable(samples, ["etcd", "Kvorum"], COLD_LAYOUT, { checkFigure: vi.fn() }).split("\n").slice(2),
+    comparisonTable(samples, SERVERS, COLD_LAYOUT, { check: vi.fn(), checkFigure: vi.fn() }).split("\n").slice(2),
   ).toEqual([
     `| ${FILL} | MB of values per second | 10 | 15 | 1.50 | at least 1.0 |`,
     `| ${RANDOM_GET} | per second | 10 | 15 | 1.50 | at least 1.2 |`,

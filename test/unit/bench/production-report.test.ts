@@ -1,8 +1,9 @@
 import { expect, test, vi } from "vitest";
 import { productionLayout } from "../../bench/production/layout.ts";
+import { roundParts } from "../../bench/production/round.ts";
 import { STEPS } from "../../bench/production/steps.ts";
 import { summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
-import { comparisonTable } from "../../bench/shared/table.ts";
+import { comparisonTable } from "../../bench/shared/comparison-table.ts";
 import { findTarget } from "../../bench/production/targets.ts";
 
 const SMALL_WORKLOAD = { keys: 100_000, valueBytes: 1024, seconds: 6 };
@@ -16,7 +17,7 @@ function samplesForRounds(step: string, figure: string, byServer: Record<string,
 
 test("a ratio is the median of each round's ratio, not the ratio of the medians", () => {
   const samples = samplesForRounds(GET_STEP, "p99Ms", { etcd: [10, 20, 40], Kvorum: [30, 10, 80] });
-  expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2 });
+  expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2, range: [0.5, 3] });
 });
 
 test("there is no ratio if the baseline is zero", () => {
@@ -29,13 +30,18 @@ test("the table marks a rate below its target and a time above its target", () =
     ...samplesForRounds(GET_STEP, "warmPerSecond", { etcd: [1000], A: [1500], B: [1400] }),
     ...samplesForRounds("snapshot", "seconds", { etcd: [2], A: [2.5], B: [1] }),
   ];
+  const servers = ["etcd", "A", "B"].map((label) => ({ label }));
   const layout = productionLayout(SMALL_WORKLOAD);
-  expect(comparisonTable(samples, ["etcd", "A", "B"], layout, { checkFigure: vi.fn() }).split("\n")).toEqual([
+  expect(comparisonTable(samples, servers, layout, { check: vi.fn(), checkFigure: vi.fn() }).split("\n")).toEqual([
     "| Step | Figure | etcd | A | B | A ÷ etcd | B ÷ etcd | Target |",
     "| --- | --- | --- | --- | --- | --- | --- | --- |",
     `| ${GET_STEP} | per second, warm | 1,000 | 1,500 | 1,400 | 1.50 | 1.40 **missed** | at least 1.5 |`,
     "| snapshot | time, s | 2 | 2.5 | 1 | 1.25 **missed** | 0.50 | at most 1.2 |",
   ]);
+});
+
+test("the step with slow syncs is repeated apart from the steps that share the filled store", () => {
+  expect(roundParts(STEPS).map(({ steps }) => steps)).toEqual([STEPS.slice(0, -1), STEPS.slice(-1)]);
 });
 
 test.each([

@@ -1,0 +1,43 @@
+/** The interference with one measurement. None of it is derived from the servers' results. */
+export interface Disturbance {
+  /** The time for which the hypervisor withheld the cores, as a percentage of all cores' time. */
+  readonly stealPercent: number;
+  /** The CPU time of other programs, as a percentage of all cores' time. */
+  readonly otherCpuPercent: number;
+  /** The longest delay of a timer while the harness was idle. */
+  readonly stallMs: number;
+}
+
+/** A measurement is disturbed if it exceeds one of these. A busy virtual machine has some steal time in every run. */
+const MAX_STEAL_PERCENT = 20;
+const MAX_OTHER_CPU_PERCENT = 20;
+const MAX_STALL_MS = 400;
+
+/** A shorter measurement counts as this long, so that a daemon's brief work does not repeat a whole round. */
+const MIN_WINDOW_SECONDS = 5;
+
+const SIGNALS = [
+  { key: "stealPercent", label: "steal time", unit: "%", max: MAX_STEAL_PERCENT },
+  { key: "otherCpuPercent", label: "other programs' CPU", unit: "%", max: MAX_OTHER_CPU_PERCENT },
+  { key: "stallMs", label: "longest stall", unit: " ms", max: MAX_STALL_MS },
+] as const;
+
+/** Converts CPU time into a percentage of all cores' time during a measurement. */
+export function machinePercent(cpuSeconds: number, windowSeconds: number, cores: number): number {
+  return (100 * Math.max(0, cpuSeconds)) / (Math.max(windowSeconds, MIN_WINDOW_SECONDS) * cores);
+}
+
+/** Describes each signal that exceeds its threshold. There is none if the measurement was undisturbed or unobserved. */
+export function disturbanceReasons(disturbance: Disturbance | undefined): readonly string[] {
+  if (!disturbance) return [];
+  return SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
+    ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
+  );
+}
+
+/** Describes the highest value of each signal. */
+export function describeDisturbances(disturbances: readonly Disturbance[]): string {
+  return SIGNALS.map(
+    ({ key, label, unit }) => `${label} ${Math.max(...disturbances.map((each) => each[key])).toFixed(1)}${unit}`,
+  ).join(", ");
+}
