@@ -3,6 +3,7 @@ import { ROOT } from "../auth/access-rights.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
 import { NO_NODE, type Index, type LeaseId } from "../base/ids.ts";
+import { Outages } from "../lease/outages.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
@@ -75,6 +76,7 @@ export class LeaseExpiry {
   readonly #timer: Timer;
   /** The time at which this member last became the primary lessor, which reset the TTLs of all leases. */
   #promotedMs = 0;
+  readonly #outages = new Outages();
   readonly #stats: NodeStats;
   #onExpiry: ExpiryListener | undefined;
   /** The applied index at the last tick, if committed entries were waiting to be applied then. */
@@ -136,7 +138,7 @@ export class LeaseExpiry {
   /** Postpones lease expiry by the time since `sinceMs`, during which the leader could not receive renewals. */
   postpone(sinceMs: number): void {
     const { replica, clock } = this.#options;
-    replica.machine.lessor.postpone(clock.monotonicMs() - Math.max(sinceMs, this.#promotedMs));
+    replica.machine.lessor.postpone(this.#outages.add(Math.max(sinceMs, this.#promotedMs), clock.monotonicMs()));
   }
 
   /**

@@ -236,7 +236,10 @@ test("a leader revokes nothing after a process pause until it is confirmed, and 
   setup.clock.advance(20_000);
   expect(setup.proposed).toEqual([]);
   pauseDetector.isLeaderConfirmed = true;
+  // An impairment during the pause does not count twice, whichever ends first.
+  setup.expiry.postpone(pauseStartMs + 4000);
   setup.expiry.postpone(pauseStartMs);
+  setup.expiry.postpone(pauseStartMs + 8000);
   setup.clock.advance(5000);
   expect(setup.proposed).toEqual([]);
   setup.clock.advance(1500);
