@@ -5,20 +5,25 @@ const VISIT_BYTES = 256 * 1024;
 /** The mean size from which the rows of a batch count as large. */
 const LARGE_ROW_BYTES = 2048;
 
+export interface ReadAheadOptions {
+  /** The size of the batch that follows a batch of large rows, which cost little time per byte. */
+  readonly largeBatchBytes?: number;
+  /** Returns the row limit of the next batch. */
+  readonly nextRowLimit?: (() => number) | undefined;
+}
+
 /**
  * Yields the remaining rows of a scan in batches. The store reads the next batch while the caller processes the current
  * one. No read is in progress once the caller's loop has finished. The caller must close the scan.
- *
- * After a batch of large rows, the next batch has `largeBatchBytes`, because such rows cost little time per byte.
  */
 export async function* readAhead(
   scan: StoreScan,
   batchBytes: number,
-  largeBatchBytes = batchBytes,
+  { largeBatchBytes = batchBytes, nextRowLimit }: ReadAheadOptions = {},
 ): AsyncGenerator<readonly StoreRow[]> {
-  for (let rows = await scan.next(batchBytes); rows.length > 0;) {
+  for (let rows = await scan.next(batchBytes, nextRowLimit?.()); rows.length > 0;) {
     const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0);
-    const next = scan.next(bytes >= rows.length * LARGE_ROW_BYTES ? largeBatchBytes : batchBytes);
+    const next = scan.next(bytes >= rows.length * LARGE_ROW_BYTES ? largeBatchBytes : batchBytes, nextRowLimit?.());
     // If this read fails, the error is thrown only when the caller requests that batch.
     const settled = next.catch(() => undefined);
     try {

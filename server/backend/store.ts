@@ -5,6 +5,8 @@ import type { VerifyRange, VerifyStep } from "./verification.ts";
 export interface StoreOperation {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  /** For a delete, an upper bound on the size of the deleted value, if the caller knows one. */
+  readonly deletedBytes?: number | undefined;
 }
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];
@@ -24,8 +26,10 @@ export interface StoreScan {
   /**
    * Returns the next rows, up to about `byteLimit` bytes of them. An empty array means that the range has ended. Copy a
    * value before keeping it, because it may be a view of a much larger buffer.
+   *
+   * `rowLimit` also limits the rows that the store reads ahead. Each row takes time on the event loop, however small.
    */
-  next(byteLimit: number): Promise<readonly StoreRow[]>;
+  next(byteLimit: number, rowLimit?: number): Promise<readonly StoreRow[]>;
   /**
    * Moves the scan to a key in the range, or to the first row if `from` is omitted. The scan still sees the data as it
    * was when it was opened.

@@ -18,9 +18,9 @@ export class ValueScan implements StoreScan {
     this.#onClosed = onClosed;
   }
 
-  async next(byteLimit: number): Promise<readonly StoreRow[]> {
-    if (!this.#reader) return this.#rows.next(byteLimit);
-    if (this.#position === this.#batch.length) this.#setBatch(await this.#rows.next(byteLimit));
+  async next(byteLimit: number, rowLimit?: number): Promise<readonly StoreRow[]> {
+    if (!this.#reader) return this.#rows.next(byteLimit, rowLimit);
+    if (this.#position === this.#batch.length) this.#setBatch(await this.#rows.next(byteLimit, rowLimit));
     const rows = takeRows(this.#batch, this.#position, byteLimit);
     this.#position += rows.length;
     if (this.#position === this.#batch.length) this.#setBatch([]);

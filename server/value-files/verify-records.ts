@@ -9,6 +9,9 @@ import type { Damage } from "../ports/damage-error.ts";
 import type { StoreComponents } from "./record-mover.ts";
 import { resolvedBytes, takeRows } from "./value-scan.ts";
 
+/** A pointer is so small that the byte limit alone would read a thousand rows for each step, and use only a few. */
+const STEP_ROWS = 64;
+
 /**
  * Verifies the records that rows point to, in the order of their revisions. Value files hold no checksums, so only the
  * rows can tell what is in them. Each step has a scan of its own, because a long scan would delay garbage collection.
@@ -37,7 +40,7 @@ function verifyNextRows(
     const scan = rowStore.scan(range);
     const unpin = lookupPins.pin();
     try {
-      const rows = takeRows(await scan.next(VERIFY_STEP_BYTES), 0, VERIFY_STEP_BYTES);
+      const rows = takeRows(await scan.next(VERIFY_STEP_BYTES, STEP_ROWS), 0, VERIFY_STEP_BYTES);
       return { rows, damage: await reader.verify(rows.filter(([key, value]) => isPointerRow(key, value))) };
     } finally {
       unpin();

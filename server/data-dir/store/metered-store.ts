@@ -19,8 +19,8 @@ export function meteredStore(store: Store, meter: StoreMeter): Store {
 
 function meteredScan(scan: StoreScan, meter: StoreMeter): StoreScan {
   return {
-    async next(byteLimit) {
-      const rows = await scan.next(byteLimit);
+    async next(...limits) {
+      const rows = await scan.next(...limits);
       const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0);
       meter("scan", bytes);
       return rows;

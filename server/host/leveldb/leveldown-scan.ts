@@ -16,7 +16,7 @@ const SLICE_ROWS = 1000;
 export interface ScanOptions {
   readonly folder: string;
   readonly range: StoreRange;
-  readonly open: (span: KeySpan) => LevelDownIterator;
+  readonly open: (span: KeySpan, rowLimit?: number) => LevelDownIterator;
   /** The write that was in progress when the scan was opened. The scan's view includes it. */
   readonly pendingWrite: Promise<void> | undefined;
   /** Runs a read once a slot in libuv's thread pool is available and the database is open. */
@@ -64,22 +64,22 @@ export class LeveldownScan implements StoreScan {
     return this.#closed.promise;
   }
 
-  async next(byteLimit: number): Promise<readonly StoreRow[]> {
+  async next(byteLimit: number, rowLimit?: number): Promise<readonly StoreRow[]> {
     await this.#options.pendingWrite;
     // The rows of the previous slices are no longer referenced, so they can be garbage collected.
-    collectYoungAfter(byteLimit);
+    collectYoungAfter(byteLimit * Math.min(1, (rowLimit ?? SLICE_ROWS) / SLICE_ROWS));
     for (;;) {
       const from = this.#position;
       if (from === undefined) return [];
-      const { rows, next } = await this.#options.read(() => this.#readSlice(from, byteLimit));
+      const { rows, next } = await this.#options.read(() => this.#readSlice(from, byteLimit, rowLimit));
       this.#position = next === this.history.span.to ? undefined : next;
       if (rows.length > 0) return rows;
     }
   }
 
-  async #readSlice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+  async #readSlice(from: ByteString, byteLimit: number, rowLimit: number | undefined): Promise<ScanSlice> {
     this.#throwIfAborted();
-    const current = await this.#readCurrentRows(from, byteLimit);
+    const current = await this.#readCurrentRows(from, byteLimit, rowLimit);
     this.#throwIfAborted();
     const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
     // The iterator has read further than the scan has returned, so it cannot be reused.
@@ -88,23 +88,25 @@ export class LeveldownScan implements StoreScan {
   }
 
   /** Reads the current rows, except for the records that were appended after the scan was opened. */
-  async #readCurrentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+  async #readCurrentRows(from: ByteString, byteLimit: number, rowLimit: number | undefined): Promise<ScanSlice> {
     const { span, appendedFrom } = this.history;
     if (this.history.isAppended(from)) {
       void this.release();
       return { rows: [], next: minKey(RECORD_RANGE.to, span.to) };
     }
     const to = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
-    const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }), to });
+    // leveldown limits rows only for a whole iterator, so a slice with a row limit has an iterator of its own.
+    if (rowLimit !== undefined) void this.release();
+    const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }, rowLimit), to });
     const reading = callLeveldown<ReadResult>("scan", this.#options.folder, (done) =>
       readRows(cursor.iterator, [], byteLimit, done),
     );
     this.#reading = reading.catch(() => undefined);
     const { rows, isComplete } = await reading.catch(this.#options.onUnreadable);
     const last = rows.at(-1);
-    if (!isComplete && last) return { rows, next: `${byteString(last[0])}\0` };
-    void this.release();
-    return { rows, next: cursor.to };
+    if (isComplete || rowLimit !== undefined) void this.release();
+    const hasMore = last && (!isComplete || rows.length === rowLimit);
+    return { rows, next: hasMore ? `${byteString(last[0])}\0` : cursor.to };
   }
 
   #throwIfAborted(): void {
@@ -151,7 +153,7 @@ function minKey(key: ByteString, other: ByteString | undefined): ByteString {
 
 interface ReadResult {
   readonly rows: readonly StoreRow[];
-  /** Whether the iterator has reached the end of its range. */
+  /** Whether the iterator has reached the end of its range, or its row limit. */
   readonly isComplete: boolean;
 }
 

@@ -254,12 +254,12 @@ class LeveldownStore implements RowStore {
     const scan = new LeveldownScan({
       range,
       folder: this.#folder,
-      open: ({ from, to }) => {
+      open: ({ from, to }, limit = -1) => {
         if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
         const damageError = this.#verifier.scanError({ first: bounds.gte, last: bounds.lt ?? LAST_KEY });
         if (damageError) this.#reportUnreadable(damageError);
-        return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
+        return this.#database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
       pendingWrite: this.#pendingWrite,
       read: (read) => this.#read(read),

@@ -151,7 +151,7 @@ export class SnapshotSource {
     { from, largeSliceBytes }: { readonly from?: Uint8Array | undefined; readonly largeSliceBytes?: number } = {},
   ): RowBatches {
     scan.rewind(from);
-    for await (const rows of readAhead(scan, SLICE_BYTES, largeSliceBytes)) {
+    for await (const rows of readAhead(scan, SLICE_BYTES, { largeBatchBytes: largeSliceBytes })) {
       if (!isWanted()) throw new DomainError("canceled");
       yield rows.map(snapshotRow);
     }

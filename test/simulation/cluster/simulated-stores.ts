@@ -114,9 +114,9 @@ class SimulatedStore implements RowStore {
     if (this.#isClosed) throw new Error(`${this.#folder}: scan of a closed store`);
     const scan = this.#memory.scan(range);
     return {
-      next: async (byteLimit) => {
+      next: async (...limits) => {
         await this.#beforeIo("scan");
-        return scan.next(byteLimit);
+        return scan.next(...limits);
       },
       rewind: (from) => {
         scan.rewind(from);

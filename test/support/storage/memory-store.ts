@@ -27,9 +27,10 @@ export class MemoryStore implements Store {
     this.#rows.scan(byteString(range.from), to, Infinity, (key, value) => rows.push([bytesOf(key), value]));
     let position = 0;
     return {
-      next: (byteLimit) => {
+      next: (byteLimit, rowLimit = Infinity) => {
         const from = position;
-        for (let bytes = 0; position < rows.length && bytes < byteLimit; position++) bytes += rowBytes(rows[position]);
+        for (let bytes = 0; position < Math.min(rows.length, from + rowLimit) && bytes < byteLimit; position++)
+          bytes += rowBytes(rows[position]);
         return Promise.resolve(rows.slice(from, position));
       },
       rewind: (from) => {

@@ -50,7 +50,10 @@ test("a scan keeps a consistent view during arbitrary writes and after a rewind"
   const value = fc.option(fc.uint8Array({ maxLength: 8 }), { nil: undefined, freq: 2 });
   const batch = fc.array(fc.record({ key, value }), { maxLength: 6 });
   const range = fc.oneof(fc.constant(ALL), fc.record({ from: key, to: fc.option(key, { nil: undefined }) }));
-  const steps = fc.array(fc.record({ batch, byteLimit: fc.integer({ min: 1, max: 20 }), isOverlapping: fc.boolean() }));
+  const rowLimit = fc.option(fc.integer({ min: 1, max: 4 }), { nil: undefined, freq: 2 });
+  const steps = fc.array(
+    fc.record({ batch, byteLimit: fc.integer({ min: 1, max: 20 }), rowLimit, isOverlapping: fc.boolean() }),
+  );
   const write = async (operations: readonly StoreOperation[]): Promise<unknown> =>
     Promise.all([store.write(operations, UNSYNCED), model.write(operations)]);
   await fc.assert(
@@ -61,7 +64,7 @@ test("a scan keeps a consistent view during arbitrary writes and after a rewind"
       for (const step of history) {
         const writing = write(step.batch);
         if (!step.isOverlapping) await writing;
-        rows.push(...(await scan.next(step.byteLimit)));
+        rows.push(...(await scan.next(step.byteLimit, step.rowLimit)));
         await writing;
       }
       expect([...rows, ...(await readRemaining(scan, 5))]).toEqual(expected);
@@ -110,5 +113,18 @@ test("aborts a scan that would have to retain more than 128 MiB of old values", 
   await store.write([{ key: Buffer.from("a"), value }], UNSYNCED);
   await expect(scan.next(1)).rejects.toThrow(ScanAbortedError);
   expect(scan.history.bytes).toBe(0);
+  await store.close();
+});
+
+test("a row limit ends a slice but not the scan", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write(
+    Array.from({ length: 20 }, (_, index) => ({ key: Buffer.of(1, index), value: Buffer.of(1) })),
+    UNSYNCED,
+  );
+  const scan = store.scan(ALL);
+  const lengths = [];
+  for (const rowLimit of [1, 9, 10, 10]) lengths.push((await scan.next(1000, rowLimit)).length);
+  expect(lengths).toEqual([1, 9, 10, 0]);
   await store.close();
 });
