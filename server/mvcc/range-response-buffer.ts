@@ -1,12 +1,12 @@
 import { assert } from "../base/assert.ts";
-import { borrowBuffer, releaseBuffer, MAX_POOLED_BYTES, narrowBorrowedBuffer } from "../base/buffer-pool.ts";
+import { borrowBuffer, releaseBuffer, narrowBorrowedBuffer } from "../base/buffer-pool.ts";
 import type { Slices } from "../base/slices.ts";
 import { REVISION_BYTES } from "../backend/revision.ts";
 import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-response.ts";
 
-/** Enough space for a response's header, or for its `more` and `count` fields. */
+/** The space before and after the records. It holds a response's header, or its `more` and `count` fields. */
 const MARGIN_BYTES = 64;
 
 /**
@@ -18,37 +18,26 @@ const MARGIN_BYTES = 64;
 export class RangeResponseBuffer {
   readonly length: number;
   readonly #tag: number;
-  /** Bytes before and after the records, for the other fields of the message. */
-  readonly #margin: number;
   #writer: WireWriter | undefined;
 
   /** Allocates space for the records of these versions, each as a field with the given tag. */
   constructor(tag: number, versions: readonly KeyVersion[]) {
     this.#tag = tag;
     this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
-    this.#margin = this.length > MAX_POOLED_BYTES ? MARGIN_BYTES : 0;
-    this.#writer = new WireWriter(borrowBuffer(this.length + 2 * this.#margin));
-    this.#writer.raw(new Uint8Array(this.#margin));
+    this.#writer = new WireWriter(borrowBuffer(this.length + 2 * MARGIN_BYTES));
+    this.#writer.raw(new Uint8Array(MARGIN_BYTES));
   }
 
   /**
-   * Whether `completeInPlace` can be used. Only buffers that are too large for the pool have margins. Smaller buffers
-   * are copied instead.
-   */
-  get canCompleteInPlace(): boolean {
-    return this.#margin > 0;
-  }
-
-  /**
-   * Writes the other fields into the margins and returns the complete message, so that the largest responses need no
+   * Writes the other fields into the margins and returns the complete message, so that the response needs no
    * second copy.
    */
   completeInPlace(leadingFields: Uint8Array, trailingFields: Uint8Array): Uint8Array {
     assert(
-      Math.max(leadingFields.length, trailingFields.length) <= this.#margin,
+      Math.max(leadingFields.length, trailingFields.length) <= MARGIN_BYTES,
       "the other fields fit into the margins",
     );
-    const [start, end] = [this.#margin - leadingFields.length, this.#margin + this.#recordBytes().length];
+    const [start, end] = [MARGIN_BYTES - leadingFields.length, MARGIN_BYTES + this.#recordBytes().length];
     const { buffer } = this.#requireWriter();
     buffer.set(leadingFields, start);
     buffer.set(trailingFields, end);
@@ -89,8 +78,8 @@ export class RangeResponseBuffer {
    */
   #recordBytes(): Uint8Array {
     const { buffer, position } = this.#requireWriter();
-    assert(position === this.#margin + this.length, "records are as long as the index says");
-    return buffer.subarray(this.#margin, position);
+    assert(position === MARGIN_BYTES + this.length, "records are as long as the index says");
+    return buffer.subarray(MARGIN_BYTES, position);
   }
 
   #requireWriter(): WireWriter {

@@ -27,7 +27,7 @@ const SLICE_RECORDS = 2000;
  * The minimum number of records for which a response buffer is used, unless the response is too large for the buffer
  * pool. Fewer records are garbage collected before they reach V8's old generation, so they need no buffer.
  */
-const MIN_BUFFERED_RECORDS = 256;
+const MIN_BUFFERED_RECORDS = 32;
 /**
  * The number of records from which a response buffer is used even if all of them are cached. An object per record would
  * lengthen garbage collection pauses.
@@ -84,7 +84,7 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
   }
 
   protected override encodeInPlace(): Uint8Array | undefined {
-    if (!this.#responseBuffer?.canCompleteInPlace) return undefined;
+    if (!this.#responseBuffer) return undefined;
     const writer = new WireWriter(new Uint8Array(this.#size() - this.#responseBuffer.length));
     if (this.header) writeHeaderField(writer, this.header);
     const headerEnd = writer.position;

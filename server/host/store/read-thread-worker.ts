@@ -16,6 +16,12 @@ const COPIED_BYTES_PER_MS = 500_000;
  */
 const MAX_SLOW_SHARE = 1 / 8;
 
+/**
+ * On a busy machine, cached reads are slow too. The worker therefore continues while the kernel counts no disk reads for
+ * this process. Some file systems count none, so it does that only for this long.
+ */
+const MAX_UNCOUNTED_MS = 5;
+
 const port = must(parentPort ?? undefined, "this file is run as a worker");
 
 port.on("message", (job: ReadJob) => {
@@ -29,8 +35,15 @@ function readRanges(job: ReadJob): ReadResult {
   let totalBytes = 0;
   for (let index = 0; index < ranges; index++) totalBytes += job[3 * index + 2] as number;
   const target = Buffer.allocUnsafeSlow(totalBytes);
+  const deadlineMs = performance.now() + MAX_UNCOUNTED_MS;
+  let diskReads: number | undefined;
+  const mayWaitForDisk = (): boolean => {
+    const { fsRead } = process.resourceUsage();
+    return fsRead > (diskReads ??= fsRead) || performance.now() > deadlineMs;
+  };
   let count = 0;
-  for (let offset = 0, slowReads = 0; count < ranges && slowReads <= 1 + count * MAX_SLOW_SHARE; count++) {
+  for (let offset = 0, slowReads = 0; count < ranges; count++) {
+    if (slowReads > 1 + count * MAX_SLOW_SHARE && mayWaitForDisk()) break;
     const length = job[3 * count + 2] as number;
     const startMs = performance.now();
     if (!tryRead(job[3 * count] as number, job[3 * count + 1] as number, target, offset, length)) break;
