@@ -9,9 +9,12 @@ import { GCProfiler } from "node:v8";
  */
 export class MajorMarking {
   readonly #observer = new PerformanceObserver((list) => this.#processEntries(list.getEntries()));
+  readonly #onCollected: (() => void) | undefined;
   #isMarking = false;
 
-  constructor() {
+  /** `onCollected` is called shortly after each minor collection. */
+  constructor(onCollected?: () => void) {
+    this.#onCollected = onCollected;
     this.#observer.observe({ entryTypes: ["gc"] });
   }
 
@@ -34,6 +37,7 @@ export class MajorMarking {
       const kind = gcKind(entry);
       if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#isMarking = true;
       else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#isMarking = false;
+      else if (kind === constants.NODE_PERFORMANCE_GC_MINOR) this.#onCollected?.();
     }
   }
 }

@@ -17,15 +17,18 @@ const BUFFER_THRESHOLD_BYTES = 64 * 1024 * 1024;
 /** The fraction of the buffer memory above the threshold that is added to the allowed growth. */
 const BUFFER_GROWTH_SHARE = 1 / 8;
 const POLL_INTERVAL_MS = 2000;
-/** Two full collections within this time mean that a bulk load is running. */
-const BULK_GAP_MS = 500;
 /**
- * How long the allowed growth stays raised after a bulk load is detected. During that time, the process may allocate an
- * additional `BULK_MEMORY_SHARE` of its memory, up to `MAX_BULK_BYTES`, between two full collections.
+ * Two full collections within this time mean that the member is busy. Each slows requests for about 50 ms, so more
+ * frequent ones would determine the p99.
  */
-const BULK_DURATION_MS = 10_000;
-const BULK_MEMORY_SHARE = 1 / 16;
-const MAX_BULK_BYTES = 64 * 1024 * 1024;
+const BUSY_GAP_MS = 5000;
+/**
+ * How long the allowed growth stays raised after that. During that time, the process may allocate an
+ * additional `BUSY_MEMORY_SHARE` of its memory, up to `MAX_BUSY_BYTES`, between two full collections.
+ */
+const BUSY_DURATION_MS = 60_000;
+const BUSY_MEMORY_SHARE = 1 / 16;
+const MAX_BUSY_BYTES = 96 * 1024 * 1024;
 
 /**
  * Tunes V8's garbage collector for a server, including the threads that start afterwards. Call it once the program is
@@ -54,11 +57,11 @@ export function tuneCollector(): void {
  *
  * V8 counts new buffers against this allowance, but does not include existing buffers when it computes the allowance.
  * The key index and the Raft log are stored in buffers, so a member with a small heap and a gigabyte of buffers would
- * collect seven times a second. A member that receives tens of megabytes a second has the same problem, so `bulkBytes`
- * raises the allowance during a bulk load.
+ * collect seven times a second. A member that receives megabytes a second has the same problem, so `busyBytes`
+ * raises the allowance while the member is busy.
  */
-export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes = 0): number {
-  const extraBytes = Math.max(bulkBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH_SHARE);
+export function growingPercent(heapBytes: number, bufferBytes: number, busyBytes = 0): number {
+  const extraBytes = Math.max(busyBytes, (bufferBytes - BUFFER_THRESHOLD_BYTES) * BUFFER_GROWTH_SHARE);
   const factor = 1 + (100 * extraBytes) / heapBytes / HEAP_GROWING_PERCENT;
   // Round to a few distinct values, because Node keeps a separate compile cache for worker threads for each value of
   // the flag.
@@ -67,18 +70,18 @@ export function growingPercent(heapBytes: number, bufferBytes: number, bulkBytes
 
 /** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
 function startAdjustingHeapGrowth(): void {
-  const bulkBytes = Math.min(machineMemoryBytes() * BULK_MEMORY_SHARE, MAX_BULK_BYTES);
-  let [currentPercent, lastMajorMs, bulkUntilMs] = [0, -Infinity, 0];
+  const busyBytes = Math.min(machineMemoryBytes() * BUSY_MEMORY_SHARE, MAX_BUSY_BYTES);
+  let [currentPercent, lastMajorMs, busyUntilMs] = [0, -Infinity, 0];
   const adjust = (): void => {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
-    const percent = growingPercent(heapBytes, bufferBytes, performance.now() < bulkUntilMs ? bulkBytes : 0);
+    const percent = growingPercent(heapBytes, bufferBytes, performance.now() < busyUntilMs ? busyBytes : 0);
     if (percent !== currentPercent) setFlagsFromString(`--heap-growing-percent=${String(percent)}`);
     currentPercent = percent;
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       if (gcKind(entry) !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
-      if (entry.startTime - lastMajorMs < BULK_GAP_MS) bulkUntilMs = entry.startTime + BULK_DURATION_MS;
+      if (entry.startTime - lastMajorMs < BUSY_GAP_MS) busyUntilMs = entry.startTime + BUSY_DURATION_MS;
       lastMajorMs = entry.startTime;
       adjust();
     }

@@ -26,13 +26,13 @@ let marking: MajorMarking | undefined;
 export function collectYoungAfter(bytes: number): void {
   const { gc } = globalThis;
   if (!gc) return;
-  marking ??= new MajorMarking();
+  marking ??= new MajorMarking(() => (bytesSinceCollection = 0));
   bytesSinceCollection += bytes;
   if (bytesSinceCollection < COLLECT_AFTER_BYTES || isScheduled) return;
   isScheduled = true;
   marking.check((isMarking) => {
     isScheduled = false;
+    if (!isMarking && bytesSinceCollection >= COLLECT_AFTER_BYTES) gc({ type: "minor" });
     bytesSinceCollection = 0;
-    if (!isMarking) gc({ type: "minor" });
   });
 }

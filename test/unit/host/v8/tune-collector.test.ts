@@ -33,6 +33,6 @@ test.each([
   },
 );
 
-test("a bulk load may allocate more between two collections", () => {
+test("a busy member may allocate more between two collections", () => {
   expect(growingPercent(20 * 2 ** 20, 10 * 2 ** 20, 32 * 2 ** 20)).toBe(240);
 });

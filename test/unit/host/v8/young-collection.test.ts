@@ -5,10 +5,16 @@ import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { collectYoungAfter } from "../../../../server/host/v8/young-collection.ts";
 
+const v8 = vi.hoisted(() => ({ onCollected: () => undefined }));
+
 // This module is mocked because V8 may start the marking phase of a full collection in this process at any time. The
 // last test runs the real module in a separate process.
 vi.mock("../../../../server/host/v8/major-marking.ts", () => ({
   MajorMarking: class {
+    constructor(onCollected) {
+      v8.onCollected = onCollected;
+    }
+
     check(callback: (isUnderWay: boolean) => void): void {
       setImmediate(callback, false);
     }
@@ -29,6 +35,17 @@ test("collects the young generation once for every 2 MiB that callers report", a
     await nextIteration();
   }
   expect(collect.mock.calls).toEqual(Array.from({ length: 4 }, () => [{ type: "minor" }]));
+});
+
+test("requests no collection while V8 collects often enough by itself", async () => {
+  const collect = vi.fn();
+  vi.stubGlobal("gc", collect);
+  for (let step = 0; step < 4; step++) {
+    collectYoungAfter(MEBIBYTE);
+    await nextIteration();
+    v8.onCollected();
+  }
+  expect(collect).not.toHaveBeenCalled();
 });
 
 test("does nothing without --expose-gc", () => {
