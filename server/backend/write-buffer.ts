@@ -26,12 +26,14 @@ export interface AppliedPosition {
 /** The rows of one atomic batch. */
 class Generation {
   readonly revisions = new RevisionRows();
-  /** The rows of all buckets except `key`, and the deletions in the bucket `key`, indexed by store key. */
+  /** The deletions in the bucket `key`. */
+  readonly deletions: StoreOperation[] = [];
+  /** The rows of all other buckets, indexed by store key. */
   readonly otherRows = new LargeMap<Uint8Array | "deleted">();
   otherBytes = 0;
 
-  get isEmpty(): boolean {
-    return this.revisions.count === 0 && this.otherRows.size === 0;
+  get rows(): number {
+    return this.revisions.count + this.deletions.length + this.otherRows.size;
   }
 
   get bytes(): number {
@@ -89,8 +91,10 @@ export class WriteBuffer {
    * Deletes a record. A record that is still in the active generation is dropped from it. For any other record, a
    * deletion is buffered.
    */
-  deleteRevision(main: Revision, sub: number, storeKey: Uint8Array): void {
-    if (!this.#active.revisions.remove(main, sub)) this.#active.set(storeKey, "deleted");
+  deleteRevision(main: Revision, sub: number, storeKey: Uint8Array, deletedBytes?: number): void {
+    if (this.#active.revisions.remove(main, sub)) return;
+    this.#active.deletions.push({ key: storeKey, value: undefined, deletedBytes });
+    this.#active.otherBytes += storeKey.length;
   }
 
   /**
@@ -110,12 +114,12 @@ export class WriteBuffer {
 
   /** The number of rows that the next batch will hold. */
   get activeRows(): number {
-    return this.#active.revisions.count + this.#active.otherRows.size;
+    return this.#active.rows;
   }
 
   /** Whether neither generation has rows to write. The applied log position may have advanced even so. */
   get isEmpty(): boolean {
-    return this.#active.isEmpty && this.#sealed === undefined;
+    return this.#active.rows === 0 && this.#sealed === undefined;
   }
 
   /**
@@ -137,7 +141,7 @@ export class WriteBuffer {
 }
 
 function* buildBatch(
-  { revisions, otherRows }: Generation,
+  { revisions, deletions, otherRows }: Generation,
   position: AppliedPosition,
 ): Slices<readonly StoreOperation[]> {
   const operations = yield* revisions.operations();
@@ -145,6 +149,7 @@ function* buildBatch(
     const count = operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
     if (count % SLICE_ROWS === 0) yield;
   }
+  for (const deletion of deletions) if (operations.push(deletion) % SLICE_ROWS === 0) yield;
   operations.push(...positionRows(position));
   return operations;
 }

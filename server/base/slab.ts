@@ -1,6 +1,7 @@
 const SLAB_BYTES = 64 * 1024;
 /** Larger arrays get their own allocation, because they would leave too much of a slab unused. */
-const MAX_SLAB_ALLOCATION_BYTES = SLAB_BYTES / 8;
+const MAX_ALLOCATION_SHARE = 1 / 8;
+const MAX_SLAB_ALLOCATION_BYTES = SLAB_BYTES * MAX_ALLOCATION_SHARE;
 
 /**
  * Allocates small arrays from large buffers, which is several times cheaper than allocating each one. Use it for many
@@ -10,15 +11,17 @@ export class Slab {
   #buffer = new ArrayBuffer(0);
   #used = 0;
   readonly #slabBytes: number;
+  readonly #maxAllocationBytes: number;
 
   /** `totalBytes` is the total size of the arrays that will be allocated, if it is known. */
-  constructor(totalBytes = Infinity) {
-    this.#slabBytes = Math.min(totalBytes, SLAB_BYTES);
+  constructor(totalBytes = Infinity, slabBytes = SLAB_BYTES) {
+    this.#slabBytes = Math.min(totalBytes, slabBytes);
+    this.#maxAllocationBytes = slabBytes * MAX_ALLOCATION_SHARE;
   }
 
   /** Returns a zeroed array of this length. */
   take(length: number): Uint8Array {
-    if (length > MAX_SLAB_ALLOCATION_BYTES) return new Uint8Array(length);
+    if (length > this.#maxAllocationBytes) return new Uint8Array(length);
     if (this.#used + length > this.#buffer.byteLength) {
       this.#buffer = new ArrayBuffer(this.#slabBytes);
       this.#used = 0;

@@ -6,6 +6,7 @@ import { resolveAddress } from "../host/resolve-address.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
 import { memberStoreOpener } from "../host/store/open-store.ts";
 import { memberClock, nodeClock } from "../host/node-clock.ts";
+import { collectDropped } from "../host/v8/major-collection.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { watchFolders } from "../host/disk/folder-watch.ts";
@@ -106,6 +107,7 @@ export async function startMember({
       stats,
       folder,
       clock,
+      collectDropped,
       clientClock: nodeClock,
       logger,
       onFatal,

@@ -23,13 +23,10 @@ import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type KeyObserver, type WriteTargets } from "./write-txn.ts";
 
-/** The number of keys visited per time slice in `buildKeepSet`. */
+/** The number of keys visited per time slice. */
 const SLICE_KEYS = 1000;
-/**
- * The limit on keys visited and rows dropped per time slice of a compaction. Those rows are deleted from memory in the
- * same event-loop iteration.
- */
-const COMPACTION_SLICE_KEYS = 1000;
+/** A compaction visits this many keys in the time that it needs to drop one row. */
+const KEYS_PER_DROPPED_ROW = 4;
 
 /**
  * A scheduled compaction. Reads below its revision already fail, but the index and the rows still have to be cleaned
@@ -134,6 +131,13 @@ export class Mvcc implements RangeView, RecordCache {
 
   get cacheBytes(): number {
     return this.#cache.bytes;
+  }
+
+  /** Empties the value cache, and returns the size that it had. */
+  clearCache(): number {
+    const { bytes } = this.#cache;
+    this.#cache.clear();
+    return bytes;
   }
 
   /** Returns a loader for the rows of the bucket `key`. Use it only on a new instance, before the first write. */
@@ -271,15 +275,16 @@ export class Mvcc implements RangeView, RecordCache {
   /**
    * Compacts the index in time slices. Each slice yields the rows that it has dropped. The caller passes them to
    * `deleteRows` once no read in progress can still need them. Start it only after computing the compaction's hash,
-   * which needs those rows.
+   * which needs those rows. `nextRows` returns the number of dropped rows at which a slice ends.
    */
-  *compactionSlices(job: CompactionJob): Generator<readonly KeyVersion[], void> {
+  *compactionSlices(job: CompactionJob, nextRows = (): number => SLICE_KEYS): Generator<readonly KeyVersion[], void> {
     assert(job === this.#jobs[0], "compactions run in order");
     this.#cleanedRevision = job.revision;
     let from: string | undefined = "";
     while (from !== undefined) {
       const dropped: KeyVersion[] = [];
-      from = this.index.compact(from, job.revision, COMPACTION_SLICE_KEYS, dropped);
+      const rows = nextRows();
+      from = this.index.compact(from, job.revision, Math.min(SLICE_KEYS, rows * KEYS_PER_DROPPED_ROW), dropped, rows);
       yield dropped;
     }
   }
@@ -287,7 +292,7 @@ export class Mvcc implements RangeView, RecordCache {
   /** Deletes rows from the write buffer and the store, after a compaction has dropped them from the index. */
   deleteRows(rows: readonly KeyVersion[]): void {
     for (const row of rows) {
-      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row));
+      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row), row.rowBytes);
       this.#sizes.removeRow(row.rowBytes);
     }
   }

@@ -124,10 +124,16 @@ export class TreeIndex implements HistoryIndex {
   }
 
   /**
-   * Compacts keys, starting at `from`, until it has visited `limit` keys or dropped at least `limit` versions. Appends
-   * the dropped versions to `dropped`. Returns the key to resume from, or undefined at the end.
+   * Compacts keys, starting at `from`, until it has visited `limit` keys or dropped at least `maxDropped` versions.
+   * Appends the dropped versions to `dropped`. Returns the key to resume from, or undefined at the end.
    */
-  compact(from: ByteString, revision: Revision, limit: number, dropped: KeyVersion[]): ByteString | undefined {
+  compact(
+    from: ByteString,
+    revision: Revision,
+    limit: number,
+    dropped: KeyVersion[],
+    maxDropped = limit,
+  ): ByteString | undefined {
     let block = this.#blockFor(from);
     const history = new KeyIndex(block, 0);
     let position = block.lowerBound(from);
@@ -135,7 +141,7 @@ export class TreeIndex implements HistoryIndex {
     for (;;) {
       const { next, count } = block;
       const emptiedSlots = new Set<number>();
-      for (; position < count && remaining > 0 && dropped.length < limit; position++) {
+      for (; position < count && remaining > 0 && dropped.length < maxDropped; position++) {
         const slot = block.slotAt(position);
         remaining -= keyUnits(block.keyLength(slot));
         if (!history.moveTo(block, slot).compact(revision, dropped)) emptiedSlots.add(slot);

@@ -14,6 +14,12 @@ const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
 const UNREAD_SIZE_FRACTION = 1 / 4;
 /** The fraction of the cache's growth that remains after a generation without misses. */
 const GROWTH_DECAY = 7 / 8;
+/**
+ * A generation that has copied more than `MAX_SMALL_SLABS_BYTES` continues in slabs of this size. glibc maps such a
+ * block separately, so the kernel gets it back when it is freed. Small slabs would stay with the process.
+ */
+const LARGE_SLAB_BYTES = 32 * 1024 * 1024;
+const MAX_SMALL_SLABS_BYTES = 16 * 1024 * 1024;
 
 /**
  * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
@@ -79,6 +85,14 @@ export class ValueCache {
     if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, record);
   }
 
+  /** Drops all records, and returns to the initial size. */
+  clear(): void {
+    this.#growthBytes = 0;
+    this.#recentGrowthBytes = 0;
+    this.#young = new Generation(this.#maxGenerationBytes);
+    this.#old = new Generation(0);
+  }
+
   #grow(bytes: number): void {
     this.#growthBytes += bytes;
     this.#recentGrowthBytes += bytes;
@@ -89,7 +103,7 @@ export class ValueCache {
    * a few shared buffers, because V8 blocks the event loop to free each buffer.
    */
   #addCopy(main: Revision, sub: number, record: Uint8Array): void {
-    if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, this.#young.copies.copyOf(record));
+    if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, this.#young.copyOf(record));
   }
 
   /**
@@ -123,11 +137,18 @@ export class ValueCache {
 }
 
 class Generation {
-  readonly copies = new Slab();
   readonly records: RecordTable;
   bytes = 0;
+  readonly #smallSlab = new Slab();
+  readonly #largeSlab = new Slab(Infinity, LARGE_SLAB_BYTES);
+  #copiedBytes = 0;
 
   constructor(maxBytes: number) {
     this.records = new RecordTable(maxBytes);
+  }
+
+  copyOf(record: Uint8Array): Uint8Array {
+    this.#copiedBytes += record.length;
+    return (this.#copiedBytes > MAX_SMALL_SLABS_BYTES ? this.#largeSlab : this.#smallSlab).copyOf(record);
   }
 }

@@ -128,6 +128,8 @@ export interface NodeDependencies {
   readonly beforeParticipating?: ((member: MemberIdentity) => Promise<void>) | undefined;
   /** Starts consensus for the recovered member and connects it to its peers. */
   readonly openLog: (start: LogStart, components: LogComponents) => Log;
+  /** Reports that long-lived buffers of this total size have become garbage. */
+  readonly collectDropped?: ((bytes: number) => void) | undefined;
   /** Exits the process after a disk failure or a bug. It must not return to the caller. */
   readonly onFatal: (error: unknown) => void;
   /**

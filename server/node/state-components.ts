@@ -58,7 +58,7 @@ export function makeStateComponents(
   /** Tracks the snapshots and hashes that are scanning the store. */
   const scanPins = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const { stats = new NodeStats() } = dependencies;
+  const { stats = new NodeStats(), collectDropped } = dependencies;
   const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, () => log().syncCommitted());
   const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
@@ -90,9 +90,7 @@ export function makeStateComponents(
       ...config,
     }),
     indexSaver: new IndexSaver({
-      replica,
-      flusher,
-      workQueue,
+      ...reads,
       clock,
       logger,
       onFailure,
@@ -112,6 +110,6 @@ export function makeStateComponents(
       onFailure,
     }),
     backlogSpace: { disk, folder: folder.snapshots, hasFreeSpace: (bytes) => replica.store.hasFreeSpace(bytes) },
-    defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats }),
+    defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats, collectDropped }),
   };
 }

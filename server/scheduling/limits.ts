@@ -53,6 +53,16 @@ export const CONNECTION_INPUT_MS = 3;
 /** The time slice for applying committed entries. A longer slice would delay heartbeats and responses. */
 export const APPLY_SLICE_MS = 4;
 
+/** The bounds of a background job's slices (see `BackgroundPace`). The smallest takes about half a millisecond. */
+export const MIN_BACKGROUND_ROWS = 100;
+export const MAX_BACKGROUND_ROWS = 1000;
+/** The rate that the job maintains within those bounds. It is several times a saturated member's rate of updates. */
+export const BACKGROUND_ROWS_PER_MS = 30;
+/** The pause between two slices while requests arrive. Most requests finish within it. */
+export const BACKGROUND_PAUSE_MS = 2;
+/** After this time without a request, the job uses its largest slices. */
+export const BACKGROUND_IDLE_MS = 100;
+
 /** A rate limit saves up its unused amount for at most this long, which allows a burst. */
 export const RATE_BURST_SECONDS = 1;
 /**

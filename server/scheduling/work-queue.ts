@@ -1,6 +1,7 @@
 import { Fifo } from "../base/fifo.ts";
 import type { Slices } from "../base/slices.ts";
 import type { LoopClock } from "../ports/clock.ts";
+import type { BackgroundPace } from "./background-pace.ts";
 import { MAX_CANCELLED_WAITERS, type QueueLimits } from "./limits.ts";
 
 /** The request or connection that owns a waiting task. */
@@ -42,10 +43,10 @@ export class WorkQueue {
     });
   }
 
-  /** Runs sliced work to completion, and waits in this queue between slices. */
-  async run<T>(slices: Slices<T>): Promise<T> {
+  /** Runs sliced work to completion, and waits in this queue between slices, unless `pace` pauses it. */
+  async run<T>(slices: Slices<T>, pace?: BackgroundPace): Promise<T> {
     let step = slices.next();
-    for (; step.done !== true; step = slices.next()) await this.next();
+    for (; step.done !== true; step = slices.next()) await (pace?.pause() ?? this.next());
     return step.value;
   }
 

@@ -139,10 +139,18 @@ export class BatchWriter {
     this.#pointerCache.onWritten(batch);
   }
 
-  /** Returns the pointers in the rows that a batch deletes. A row that is deleted twice counts once. */
+  /**
+   * Returns the pointers in the rows that a batch deletes. A row that is deleted twice counts once. Small records have no
+   * pointers, and looking them up would also make LevelDB compact the tables that it searches.
+   */
   async #findDeletedPointers(operations: readonly StoreOperation[]): Promise<Iterable<ValuePointer>> {
     if (this.#table.isEmpty) return [];
-    const keys = operations.filter(({ key, value }) => !value && key[0] === KEY_PREFIX).map(({ key }) => key);
+    const { minValueBytes } = this.#options.limits;
+    const keys = operations
+      .filter(
+        ({ key, value, deletedBytes = Infinity }) => !value && key[0] === KEY_PREFIX && deletedBytes >= minValueBytes,
+      )
+      .map(({ key }) => key);
     const byLocation = new Map<string, ValuePointer>();
     for (let from = 0; from < keys.length; from += LOOKUP_ROWS) {
       const found = await lookUpRows(this.#rows, this.#pointerCache, keys.slice(from, from + LOOKUP_ROWS));

@@ -7,7 +7,10 @@ const MIB = 1024 * 1024;
 
 /** The sizes that govern value files. None of them is part of the format. Simulations use much smaller ones. */
 export interface ValueFileLimits {
-  /** Records of at least this size go to a value file. Smaller ones are cheaper to read from their rows. */
+  /**
+   * Records of at least this size go to a value file. Smaller ones are cheaper to read from their rows. If it is ever
+   * raised, a deleted record below the new size counts as live until a collection takes its file.
+   */
   readonly minValueBytes: number;
   /** The bounds of the size at which a file is sealed. Between them, the size grows with the store. */
   readonly minFileBytes: number;

@@ -12,13 +12,11 @@ import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
 import { readAhead } from "../../backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
+import type { BackgroundPace } from "../../scheduling/background-pace.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** The bytes hashed in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
-
-/** Receives the number of rows in a slice. The next slice waits for the promise that it returns. */
-type AfterSlice = (rows: number) => Promise<void> | undefined;
 
 export interface HashingOptions {
   readonly replica: Replica;
@@ -94,8 +92,8 @@ export class Hashing {
    * Computes the hash of a compaction like `hashKv`, but from the checksums in the pointers to value files. Its cost
    * therefore depends on the number of rows. It finds members that have diverged, but not damaged value files.
    */
-  compactionHash(point: HashPoint, afterSlice?: AfterSlice): Promise<HashKvResult | undefined> {
-    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, afterSlice);
+  compactionHash(point: HashPoint, pace?: BackgroundPace): Promise<HashKvResult | undefined> {
+    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, pace);
   }
 
   /**
@@ -106,11 +104,11 @@ export class Hashing {
     point: HashPoint,
     context: RequestContext,
     options: ScanOptions,
-    afterSlice?: AfterSlice,
+    pace?: BackgroundPace,
   ): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
-    const keep = await workQueue.run(machine.mvcc.buildKeepSet(point));
+    const keep = await workQueue.run(machine.mvcc.buildKeepSet(point), pace);
     await flusher.flush();
     const { from } = bucketRange("key");
     const to = bucketRange("key", encodeRevision(point.revision + 1, 0, false)).from;
@@ -122,7 +120,7 @@ export class Hashing {
         if (options.keepsPointers && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
         else hash.row(key, value);
       };
-      await this.#scanRows(replica.store.scan({ from, to }, options), context, onRow, afterSlice);
+      await this.#scanRows(replica.store.scan({ from, to }, options), context, onRow, pace);
       return hash.result();
     });
   }
@@ -149,14 +147,14 @@ export class Hashing {
     scan: StoreScan,
     context: RequestContext,
     onRow: (storeKey: Uint8Array, value: Uint8Array) => void,
-    afterSlice?: AfterSlice,
+    pace?: BackgroundPace,
   ): Promise<void> {
     const unpin = this.#options.scanPins.pin();
     try {
-      for await (const rows of readAhead(scan, SLICE_BYTES)) {
+      for await (const rows of readAhead(scan, SLICE_BYTES, { nextRowLimit: pace?.nextRows })) {
         if (context.isCancelled) throw new DomainError("canceled");
         for (const [key, value] of rows) onRow(key, value);
-        await afterSlice?.(rows.length);
+        await pace?.pause();
       }
     } finally {
       await scan.close();

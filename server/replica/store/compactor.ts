@@ -10,14 +10,8 @@ import { ScanBudget } from "../../backend/scan-budget.ts";
 import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
+import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
-
-/**
- * A slice of the hash with this many rows takes milliseconds, so the compaction pauses after it. A request needs several
- * event-loop iterations, and would otherwise wait for a slice in each of them.
- */
-const LONG_SLICE_ROWS = 500;
-const HASH_PAUSE_MS = 10;
 
 export interface CompactorOptions {
   readonly replica: Replica;
@@ -111,9 +105,9 @@ export class Compactor {
     }
   }
 
-  #pauseAfterHashing(rows: number): Promise<void> | undefined {
-    return rows >= LONG_SLICE_ROWS ? pause(this.#options.clock, HASH_PAUSE_MS) : undefined;
-  }
+  /** A compaction is urgent if a caller waits for it, or if it has fallen so far behind that the next one is queued. */
+  readonly #isUrgent = (): boolean =>
+    this.#waiters.length > 0 || this.#options.replica.machine.mvcc.compactionJobs.length > 1;
 
   async #compact(job: CompactionJob): Promise<void> {
     const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
@@ -127,16 +121,15 @@ export class Compactor {
     // Once this hash is stored, HashKV at exactly this revision returns it. The hash is computed with the previous
     // compaction's revision.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
-    const hash = job.isResumed
-      ? undefined
-      : await this.#options.hashing.compactionHash(point, (rows) => this.#pauseAfterHashing(rows));
+    const pace = paceBesideRequests(this.#options, this.#isUrgent);
+    const hash = job.isResumed ? undefined : await this.#options.hashing.compactionHash(point, pace);
     if (replica.machine === machine && hash) machine.mvcc.storeCompactionHash(hash);
     this.#options.hashing.onCompactionHashed();
     let deletedRows = 0;
     let rowsSincePause = 0;
     const { compaction } = this.#stats;
     let sliceStartMs = clock.monotonicMs();
-    for (const rows of machine.mvcc.compactionSlices(job)) {
+    for (const rows of machine.mvcc.compactionSlices(job, pace.nextRows)) {
       compaction.indexPauseMs.observe(clock.monotonicMs() - sliceStartMs);
       const scansEnded = this.#scanBudget.charge(recordBytes(rows));
       if (scansEnded) await scansEnded;
@@ -148,7 +141,7 @@ export class Compactor {
       rowsSincePause += rows.length;
       this.#options.flusher.onApplied();
       if (rowsSincePause < batchLimit) {
-        await workQueue.next();
+        await (pace.pause() ?? workQueue.next());
         sliceStartMs = clock.monotonicMs();
         continue;
       }

@@ -12,7 +12,8 @@ const FAILURE_REPORTED_MS = 600_000;
 
 /**
  * Defragments the store by running a full LevelDB compaction. That returns the space of deleted rows to the file
- * system, and lowers the database size that counts against the quota.
+ * system, and lowers the database size that counts against the quota. It also empties the value cache, which
+ * returns the memory that a burst of reads has taken.
  */
 export class Defragmenter {
   readonly #replica: Replica;
@@ -20,6 +21,7 @@ export class Defragmenter {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #stats: NodeStats;
+  readonly #collectDropped: ((bytes: number) => void) | undefined;
   #failedMs = -Infinity;
 
   constructor(options: {
@@ -28,7 +30,9 @@ export class Defragmenter {
     readonly clock: Clock;
     readonly logger: Logger;
     readonly stats?: NodeStats | undefined;
+    readonly collectDropped?: ((bytes: number) => void) | undefined;
   }) {
+    this.#collectDropped = options.collectDropped;
     this.#replica = options.replica;
     this.#flusher = options.flusher;
     this.#clock = options.clock;
@@ -58,6 +62,8 @@ export class Defragmenter {
     const startMs = this.#clock.monotonicMs();
     const { machine, store } = this.#replica;
     const sizeBefore = machine.sizes.dbSize;
+    const droppedBytes = machine.mvcc.clearCache();
+    this.#collectDropped?.(droppedBytes);
     await this.#flusher.flush();
     await store.compact(ALL_BUCKETS).catch((error: unknown) => {
       // A snapshot has replaced this store with an unfragmented one, and closed it.

@@ -17,6 +17,8 @@ import {
   readSavedIndexHeader,
   type SavedIndexHeader,
 } from "../../data-dir/store/saved-index.ts";
+import type { NodeStats } from "../node-stats.ts";
+import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
@@ -46,6 +48,7 @@ export interface IndexSaverOptions {
   readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly stats?: NodeStats | undefined;
   /**
    * The minimum number of records for which the index is saved. With fewer records, startup is fast without a saved
    * index. Appending to the saved index requires at least a quarter of this number of new records.
@@ -128,11 +131,12 @@ export class IndexSaver {
     const isAppend = previous !== undefined && canAppendTo(previous, { compactRevision, unsavedRecords, records });
     const base = isAppend ? previous : emptyHead(previous, compactRevision);
     let { pages } = base;
+    const pace = paceBesideRequests(this.#options);
     for (const page of buildPages(mvcc.index, lessor, base.revision, revision)) {
       if (page) {
         if (!(await store.hasFreeSpace(page.length))) return "aborted";
         await store.write([{ key: pageKey(base.place, pages++), value: page }], { sync: true });
-      } else await workQueue.next();
+      } else await (pace.pause() ?? workQueue.next());
       if (isInvalid()) return "aborted";
     }
     // The pages hold each key's current lease, which may be newer than `revision`. Flush first, so that the store is at

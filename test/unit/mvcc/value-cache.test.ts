@@ -126,3 +126,11 @@ test("works with a limit far beyond the available memory", () => {
   cache.set(1, 0, Uint8Array.of(7));
   expect(cache.get(1, 0)).toEqual(Uint8Array.of(7));
 });
+
+test("a cache that has grown keeps its copies in slabs that the allocator returns to the kernel", () => {
+  const cache = new ValueCache(2 ** 29);
+  expect(cache.get(1, 0)).toBeUndefined();
+  for (let main = 1; main <= 200; main++) cache.setFetched(main, 0, new Uint8Array(100_000).fill(main));
+  expect([1, 200].map((main) => cache.get(main, 0).buffer.byteLength)).toEqual([100_000, 32 * 2 ** 20]);
+  expect([199, 200].map((main) => new Set(cache.get(main, 0)))).toEqual([new Set([199]), new Set([200])]);
+});

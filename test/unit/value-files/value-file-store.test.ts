@@ -371,3 +371,18 @@ test("a start cuts off what no batch has committed, and continues the last file"
   expect(machine.valueFiles()).toEqual(new Map([[FIRST_FILE, 600]]));
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
 });
+
+test("a deletion reads its row only if the record may be in a value file", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open({ onFailure: undefined });
+  await put(store, [1]);
+  await put(store, [2, 3, 4], 50);
+  const countCalls = async (revision, deletedBytes) => {
+    let calls = 0;
+    machine.beforeIo = () => void calls++;
+    await store.write([{ key: recordKey(revision), value: undefined, deletedBytes }], { sync: true });
+    return calls;
+  };
+  const withoutLookup = await countCalls(2, 99);
+  expect([await countCalls(3, 100), await countCalls(4, undefined)]).toEqual([withoutLookup + 1, withoutLookup + 1]);
+});

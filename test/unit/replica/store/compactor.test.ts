@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
@@ -128,4 +128,23 @@ test.each([
   unpin();
   await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
+});
+
+test.each([
+  ["in small slices", () => undefined, 100],
+  ["at full speed if a caller waits for it", ({ compactor }) => void compactor.waitUntilFinished(601), 300],
+  ["at full speed if the next one is queued", ({ replica }) => replica.machine.mvcc.scheduleCompaction(602), 300],
+])("a compaction drops its rows %s", async (_, act, largestSlice) => {
+  const setup = setUp();
+  const testMachine = new TestMachine();
+  for (let at = 0; at <= 600; at++) testMachine.put(`key${String(at % 300)}`, "v");
+  setup.replica.machine = testMachine.machine;
+  const { mvcc } = testMachine.machine;
+  const deleteRows = vi.spyOn(mvcc, "deleteRows");
+  mvcc.scheduleCompaction(601);
+  act(setup);
+  setup.compactor.start();
+  await setup.runIterations();
+  expect(mvcc.compactionJobs).toHaveLength(0);
+  expect(Math.max(...deleteRows.mock.calls.map(([rows]) => rows.length))).toBe(largestSlice);
 });

@@ -50,3 +50,14 @@ test("a failure is reported for ten minutes, or until a defragmentation succeeds
   await defragmenter.run();
   expect(defragmenter.hasFailedRecently).toBe(false);
 });
+
+test("a defragmentation empties the value cache, and reports its size as garbage", async () => {
+  const { machine } = new TestMachine();
+  machine.mvcc.cacheFetched({ main: 2, sub: 0, isTombstone: false }, new Uint8Array(4));
+  const replica = { machine, store: { compact: () => Promise.resolve() } };
+  const flusher = { flush: () => Promise.resolve(), flushForRequest: () => Promise.resolve() };
+  const dropped = [];
+  const collectDropped = (bytes) => dropped.push(bytes);
+  await new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger, collectDropped }).run();
+  expect([machine.mvcc.cacheBytes, dropped]).toEqual([0, [100]]);
+});

@@ -1,0 +1,19 @@
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
+
+test("an idle process frees old buffers once it reports that it has dropped them", () => {
+  // Without the memory reducer, nothing else starts a collection.
+  const program = `
+    require("./server/host/v8/tune-collector.ts").tuneCollector();
+    const { collectDropped } = require("./server/host/v8/major-collection.ts");
+    let buffer = new ArrayBuffer(2 ** 27);
+    globalThis.registry = new FinalizationRegistry(() => (console.log("freed"), process.exit()));
+    registry.register(buffer, 0);
+    gc();
+    gc();
+    setImmediate(() => ((buffer = undefined), collectDropped(2 ** 27)));
+    setTimeout(() => console.log("kept"), 10_000);`;
+  const flags = [...NODE_FLAGS, "--no-memory-reducer", "--eval", program];
+  expect(execFileSync(process.execPath, flags, { encoding: "utf8" })).toBe("freed\n");
+});
