@@ -85,8 +85,14 @@ function isAnyPairQuorum({ id, tracker }: RaftState): boolean {
   return length > 1 && length <= MAX_VOTERS && !isJoint(tracker.configuration) && tracker.isVoter(id);
 }
 
-/** An index that was announced before a suspension stays valid, because it precedes the entry that caused it. */
-function announceableIndex({ log, pendingConfIndex, leaderFirstIndex, syncedInTerm }: RaftState): Index {
-  const isSuspended = pendingConfIndex > log.applied || leaderFirstIndex > log.committed;
+/**
+ * An index that was announced before a suspension stays valid, because it precedes the entry that caused it.
+ *
+ * Reads wait for announced entries. While a follower is out of reach, a stall of the other one's disk would therefore
+ * stop them, so announcements are suspended then too.
+ */
+function announceableIndex({ log, tracker, pendingConfIndex, leaderFirstIndex, syncedInTerm }: RaftState): Index {
+  const isDegraded = tracker.voters.some((id) => tracker.get(id)?.state !== "replicate");
+  const isSuspended = isDegraded || pendingConfIndex > log.applied || leaderFirstIndex > log.committed;
   return isSuspended ? log.announced : syncedInTerm;
 }

@@ -66,6 +66,16 @@ test.each(["a membership change", "an entry that may not commit early"])("%s sus
   expect(recipients(Announce)).toEqual([2n, 3n]);
 });
 
+test("an unreachable follower suspends announcements until it replicates again", () => {
+  const { leader, write, heal, recipients } = setUp();
+  leader.reportUnreachable(3n);
+  write("a");
+  expect(recipients(Announce)).toEqual([]);
+  heal();
+  write("b");
+  expect(new Set(recipients(Announce))).toEqual(new Set([2n, 3n]));
+});
+
 test("the leader announces only what it has synced", () => {
   const { leader } = setUp();
   leader.propose([bytes("a")]);
