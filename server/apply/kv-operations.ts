@@ -1,4 +1,5 @@
 import { must } from "../base/assert.ts";
+import { copyIfView } from "../base/slab.ts";
 import { byteString } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Pace } from "../base/pace.ts";
@@ -56,7 +57,8 @@ export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutR
   const previous = request.ignoreValue ? liveVersion(txn, request.key) : undefined;
   if (!previous) return request.value;
   const record = txn.record(previous) ?? (yield* fetchRecords(records, [previous]))[0];
-  return recordValue(must(record, "an existing key has a record"));
+  // The value may wait in a watcher's queue, where a view would keep a whole slab of the value cache in memory.
+  return copyIfView(recordValue(must(record, "an existing key has a record")));
 }
 
 /** Executes a put that has passed `checkPut`. */

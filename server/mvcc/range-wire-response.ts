@@ -1,6 +1,6 @@
 import { assert, must } from "../base/assert.ts";
 import { borrowBuffer, MAX_POOLED_BYTES } from "../base/buffer-pool.ts";
-import { Slab } from "../base/slab.ts";
+import { copyIfView, Slab } from "../base/slab.ts";
 import type { Slices } from "../base/slices.ts";
 import {
   BATCH_BYTES,
@@ -121,6 +121,8 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
 
   #decodeRecords(): KeyValue[] {
     const { strip } = this.#frame;
+    // A lock's waiter keeps its response for hours, and a view would keep a whole slab of the value cache in memory.
+    this.#records = this.#records.map(copyIfView);
     return (this.#responseBuffer?.records() ?? this.#records).map((record) =>
       decodeRecord(strip ? strip(record) : record),
     );

@@ -1,6 +1,8 @@
 import { toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { runToCompletion } from "../../../server/base/slices.ts";
+import { RangeResponseBuffer } from "../../../server/mvcc/range-response-buffer.ts";
 import { RangeWireResponse } from "../../../server/mvcc/range-wire-response.ts";
 import { decodeRecord, encodeRecord, withoutValue } from "../../../server/mvcc/record-codec.ts";
 import { wireResponseEncoder } from "../../../server/mvcc/wire-response.ts";
@@ -39,6 +41,31 @@ const frame = fc
   );
 
 describe("a range response", () => {
+  test("decoded records keep no larger buffer in memory", () => {
+    fc.assert(
+      fc.property(frame, record, (rangeFrame, bytes) => {
+        const [{ key }] = new RangeWireResponse({ ...rangeFrame, strip: undefined }, [bytes]).kvs;
+        expect(key.buffer.byteLength).toBe(bytes.length);
+      }),
+    );
+  });
+
+  test("a response that is completed in its buffer has the same bytes as a copied one", () => {
+    fc.assert(
+      fc.property(frame, fc.array(record), (anyFrame, records) => {
+        const rangeFrame = { ...anyFrame, strip: undefined };
+        const buffer = new RangeResponseBuffer(
+          0x12,
+          records.map(({ length }) => ({ rowBytes: 17 + length })),
+        );
+        runToCompletion(buffer.add(records));
+        const response = new RangeWireResponse(rangeFrame, buffer);
+        runToCompletion(response.encode(true));
+        expect(encode(response)).toEqual(encode(new RangeWireResponse(rangeFrame, records)));
+      }),
+    );
+  });
+
   test("a range response encodes to the same bytes as with the generated codec", () => {
     fc.assert(
       fc.property(frame, fc.array(record, { maxLength: 30 }), (rangeFrame, records) => {
