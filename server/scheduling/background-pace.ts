@@ -27,6 +27,7 @@ export class BackgroundPace {
   readonly #options: BackgroundPaceOptions;
   #requests: number;
   #lastRequestMs: number;
+  #isPauseDue = false;
   #lastSliceMs: number | undefined;
   #intervalMs = 0;
 
@@ -43,20 +44,27 @@ export class BackgroundPace {
     const intervalMs = Math.min(nowMs - (this.#lastSliceMs ?? nowMs), MAX_BACKGROUND_ROWS / BACKGROUND_ROWS_PER_MS);
     this.#lastSliceMs = nowMs;
     this.#intervalMs += (intervalMs - this.#intervalMs) * LATEST_WEIGHT;
+    this.#noticeRequests();
     if (isUrgent() || nowMs - this.#lastRequestMs > BACKGROUND_IDLE_MS) return MAX_BACKGROUND_ROWS;
     return Math.max(MIN_BACKGROUND_ROWS, Math.round(this.#intervalMs * BACKGROUND_ROWS_PER_MS));
   };
 
-  /** Pauses if the member has served a request since the last call. Call it after each slice. */
+  /** Pauses if the member has served a request since the last pause. Call it after each slice. */
   pause(): Promise<void> | undefined {
-    const { clock, countRequests, isUrgent } = this.#options;
-    const requests = countRequests();
-    if (requests === this.#requests) return undefined;
-    this.#requests = requests;
-    this.#lastRequestMs = clock.monotonicMs();
-    if (isUrgent()) return undefined;
+    const { clock, isUrgent } = this.#options;
+    this.#noticeRequests();
+    if (!this.#isPauseDue || isUrgent()) return undefined;
+    this.#isPauseDue = false;
     return new Promise((resolve) => {
       clock.after(BACKGROUND_PAUSE_MS, resolve);
     });
+  }
+
+  #noticeRequests(): void {
+    const requests = this.#options.countRequests();
+    if (requests === this.#requests) return;
+    this.#requests = requests;
+    this.#lastRequestMs = this.#options.clock.monotonicMs();
+    this.#isPauseDue = true;
   }
 }

@@ -76,6 +76,11 @@ export class Hashing {
     for (const wake of this.#compactionHashWaiters.splice(0)) wake();
   }
 
+  /** Whether a `hashKv` call waits for the hash of a compaction. */
+  get hasWaiters(): boolean {
+    return this.#compactionHashWaiters.length > 0;
+  }
+
   #isCompactionHashPending(revision: Revision): boolean {
     const { mvcc } = this.#options.replica.machine;
     const isPending = mvcc.compactionJobs.some((job) => job.revision === revision && !job.isResumed);

@@ -107,7 +107,9 @@ export class Compactor {
 
   /** A compaction is urgent if a caller waits for it, or if it has fallen so far behind that the next one is queued. */
   readonly #isUrgent = (): boolean =>
-    this.#waiters.length > 0 || this.#options.replica.machine.mvcc.compactionJobs.length > 1;
+    this.#waiters.length > 0 ||
+    this.#options.hashing.hasWaiters ||
+    this.#options.replica.machine.mvcc.compactionJobs.length > 1;
 
   async #compact(job: CompactionJob): Promise<void> {
     const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;

@@ -10,7 +10,7 @@ function lastSlice(intervalsMs, { hasRequests = true, isUrgent = false } = {}) {
   const slices = intervalsMs.map((intervalMs) => {
     clock.advance(intervalMs);
     if (hasRequests) requests++;
-    return { pauses: pace.pause() !== undefined, rows: pace.nextRows() };
+    return { rows: pace.nextRows(), pauses: pace.pause() !== undefined };
   });
   return slices.at(-1);
 }
