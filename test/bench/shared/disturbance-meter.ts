@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { TICKS_PER_SECOND } from "../../support/processes/process-stats.ts";
 import { machinePercent, type Disturbance } from "./disturbance.ts";
 import { otherProgramsCpuSeconds, readProcesses } from "./other-programs.ts";
+import { SpeedProbe } from "./speed-probe.ts";
 
 const TIMER_EVERY_MS = 100;
 
@@ -13,12 +14,13 @@ export interface MachineCounters {
   readonly otherCpuSeconds: number;
 }
 
-/** Observes the machine from its construction on. It reads /proc only at both ends, so that it adds no load. */
+/** Observes the machine from its construction on. It reads /proc only at both ends, so that it adds little load. */
 export class DisturbanceMeter implements Disposable {
   readonly #readCounters: () => MachineCounters;
   readonly #readIdleMs: () => number;
   readonly #start: MachineCounters;
   readonly #timer: NodeJS.Timeout;
+  readonly #probe = new SpeedProbe();
   #idleMs: number;
   #stallMs = 0;
 
@@ -27,7 +29,10 @@ export class DisturbanceMeter implements Disposable {
     this.#readIdleMs = readIdleMs;
     this.#start = readCounters();
     this.#idleMs = readIdleMs();
-    this.#timer = setInterval(() => this.#recordStall(), TIMER_EVERY_MS);
+    this.#timer = setInterval(() => {
+      this.#recordStall();
+      this.#probe.run();
+    }, TIMER_EVERY_MS);
   }
 
   /** Returns the disturbance so far. */
@@ -39,6 +44,7 @@ export class DisturbanceMeter implements Disposable {
       stealPercent: machinePercent(end.stealSeconds - this.#start.stealSeconds, seconds, end.cores),
       otherCpuPercent: machinePercent(end.otherCpuSeconds - this.#start.otherCpuSeconds, seconds, end.cores),
       stallMs: this.#stallMs,
+      probeMicros: this.#probe.medianMicros,
     };
   }
 

@@ -6,12 +6,23 @@ export interface Disturbance {
   readonly otherCpuPercent: number;
   /** The longest delay of a timer while the harness was idle. */
   readonly stallMs: number;
+  /** The median time of a fixed computation. It is undefined if the measurement was too short to have a stable median. */
+  readonly probeMicros?: number | undefined;
+}
+
+/** A measurement of one server in one step. */
+interface Observed {
+  readonly step: string;
+  readonly server: string;
+  readonly disturbance?: Disturbance | undefined;
 }
 
 /** A measurement is disturbed if it exceeds one of these. A busy virtual machine has some steal time in every run. */
 const MAX_STEAL_PERCENT = 20;
 const MAX_OTHER_CPU_PERCENT = 20;
 const MAX_STALL_MS = 400;
+/** How much slower the machine may be for one server than for another. A third could pass for a regression. */
+const MAX_SLOWDOWN_PERCENT = 25;
 
 /** A shorter measurement counts as this long, so that a daemon's brief work does not repeat a whole round. */
 const MIN_WINDOW_SECONDS = 5;
@@ -27,17 +38,30 @@ export function machinePercent(cpuSeconds: number, windowSeconds: number, cores:
   return (100 * Math.max(0, cpuSeconds)) / (Math.max(windowSeconds, MIN_WINDOW_SECONDS) * cores);
 }
 
-/** Describes each signal that exceeds its threshold. There is none if the measurement was undisturbed or unobserved. */
-export function disturbanceReasons(disturbance: Disturbance | undefined): readonly string[] {
-  if (!disturbance) return [];
-  return SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
-    ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
-  );
+/** Describes each signal that exceeds its threshold in the measurements of one round. */
+export function disturbanceReasons(round: readonly Observed[]): readonly string[] {
+  return round.flatMap(({ step, server, disturbance }) => {
+    if (!disturbance) return [];
+    const exceeded = SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
+      ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
+    );
+    const fastest = Math.min(...probeTimes(round.flatMap((each) => (each.step === step && each.disturbance) || [])));
+    const slowdown = 100 * ((disturbance.probeMicros ?? 0) / fastest - 1);
+    if (slowdown > MAX_SLOWDOWN_PERCENT)
+      exceeded.push(`machine ${slowdown.toFixed(1)}% slower, above ${String(MAX_SLOWDOWN_PERCENT)}%`);
+    return exceeded.map((reason) => `${reason} (${step}, ${server})`);
+  });
 }
 
 /** Describes the highest value of each signal. */
 export function describeDisturbances(disturbances: readonly Disturbance[]): string {
-  return SIGNALS.map(
+  const highest = SIGNALS.map(
     ({ key, label, unit }) => `${label} ${Math.max(...disturbances.map((each) => each[key])).toFixed(1)}${unit}`,
-  ).join(", ");
+  );
+  const times = probeTimes(disturbances);
+  return [...highest, ...(times.length > 0 ? [`speed probe ${Math.max(...times).toFixed(0)} µs`] : [])].join(", ");
+}
+
+function probeTimes(disturbances: readonly Disturbance[]): readonly number[] {
+  return disturbances.flatMap(({ probeMicros }) => probeMicros ?? []);
 }

@@ -29,9 +29,7 @@ export class Rounds {
     for (let repeat = 1; ; repeat++) {
       const mayRepeat = repeat <= this.#maxRepeats;
       const samples = await this.#attempt(measure(), mayRepeat);
-      const reasons = samples.flatMap(({ step, server, disturbance }) =>
-        disturbanceReasons(disturbance).map((reason) => `${reason} (${step}, ${server})`),
-      );
+      const reasons = disturbanceReasons(samples);
       if (reasons.length > 0) {
         const outcome = mayRepeat
           ? `repeated (${String(repeat)} of at most ${String(this.#maxRepeats)})`
@@ -64,7 +62,7 @@ export class Rounds {
     for await (const sample of measurements) {
       samples.push(sample);
       if (sample.disturbance) this.#log(`     ${describeDisturbances([sample.disturbance])}`);
-      if (stopsIfDisturbed && disturbanceReasons(sample.disturbance).length > 0) break;
+      if (stopsIfDisturbed && disturbanceReasons(samples).length > 0) break;
     }
     return samples;
   }

@@ -34,6 +34,19 @@ test("a disturbance of one server repeats all servers, and the report gives the 
   });
 });
 
+test("a round is repeated if the machine's speed has changed between the servers", async () => {
+  const rounds = new Rounds(2, vi.fn());
+  const probes = [200, 400, 400, 410];
+  await rounds.run("Round 1", async function* () {
+    for (const server of ["etcd", "Kvorum"]) {
+      const disturbance = { stealPercent: 0, otherCpuPercent: 0, stallMs: 0, probeMicros: probes.shift() };
+      yield { round: 1, server, step: "load", figures: {}, disturbance };
+    }
+  });
+  expect(rounds.samples.map(({ disturbance }) => disturbance.probeMicros)).toEqual([400, 410]);
+  expect(rounds.report()[1]).toContain("machine 100.0% slower");
+});
+
 test("a disturbed attempt stops early, but the last one is completed, kept and marked", async () => {
   const { measured, kept, report } = await runRound(2, ["etcd 1", "etcd 2", "etcd 3"]);
   expect(measured).toEqual(["etcd 1", "etcd 2", "etcd 3", "Kvorum 3"]);
