@@ -8,8 +8,8 @@ const LARGE_ROW_BYTES = 2048;
 export interface ReadAheadOptions {
   /** The size of the batch that follows a batch of large rows, which cost little time per byte. */
   readonly largeBatchBytes?: number | undefined;
-  /** Returns the row limit of the next batch. */
-  readonly nextRowLimit?: (() => number) | undefined;
+  /** Returns the row limit of the next batch, if it has one. */
+  readonly nextRowLimit?: (() => number | undefined) | undefined;
 }
 
 /**

@@ -8,7 +8,7 @@ export function nextIteration(clock: Clock): Promise<void> {
 }
 
 /** Resolves after `delayMs` on the given clock. */
-export function pause(clock: Clock, delayMs: number): Promise<void> {
+export function pause(clock: Pick<Clock, "after">, delayMs: number): Promise<void> {
   return new Promise((resolve) => {
     clock.after(delayMs, resolve);
   });

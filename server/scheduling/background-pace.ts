@@ -1,4 +1,5 @@
 import type { Clock } from "../ports/clock.ts";
+import { pause } from "../ports/pause.ts";
 import {
   BACKGROUND_IDLE_MS,
   BACKGROUND_PAUSE_MS,
@@ -49,15 +50,19 @@ export class BackgroundPace {
     return Math.max(MIN_BACKGROUND_ROWS, Math.round(this.#intervalMs * BACKGROUND_ROWS_PER_MS));
   };
 
+  /** Like `nextRows`, for a scan. A limit costs an iterator for each slice, so there is none at full speed. */
+  readonly nextRowLimit = (): number | undefined => {
+    const rows = this.nextRows();
+    return rows < MAX_BACKGROUND_ROWS ? rows : undefined;
+  };
+
   /** Pauses if the member has served a request since the last pause. Call it after each slice. */
   pause(): Promise<void> | undefined {
     const { clock, isUrgent } = this.#options;
     this.#noticeRequests();
     if (!this.#isPauseDue || isUrgent()) return undefined;
     this.#isPauseDue = false;
-    return new Promise((resolve) => {
-      clock.after(BACKGROUND_PAUSE_MS, resolve);
-    });
+    return pause(clock, BACKGROUND_PAUSE_MS);
   }
 
   #noticeRequests(): void {

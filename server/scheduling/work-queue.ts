@@ -43,10 +43,15 @@ export class WorkQueue {
     });
   }
 
-  /** Runs sliced work to completion, and waits in this queue between slices, unless `pace` pauses it. */
+  /** Like `next`, but first takes the pause that `pace` calls for. */
+  nextAtPace(pace: BackgroundPace | undefined): Promise<void> {
+    return pace?.pause()?.then(() => this.next()) ?? this.next();
+  }
+
+  /** Runs sliced work to completion, and waits in this queue between slices. */
   async run<T>(slices: Slices<T>, pace?: BackgroundPace): Promise<T> {
     let step = slices.next();
-    for (; step.done !== true; step = slices.next()) await (pace?.pause() ?? this.next());
+    for (; step.done !== true; step = slices.next()) await this.nextAtPace(pace);
     return step.value;
   }
 

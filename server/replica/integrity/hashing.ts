@@ -156,7 +156,7 @@ export class Hashing {
   ): Promise<void> {
     const unpin = this.#options.scanPins.pin();
     try {
-      for await (const rows of readAhead(scan, SLICE_BYTES, { nextRowLimit: pace?.nextRows })) {
+      for await (const rows of readAhead(scan, SLICE_BYTES, { nextRowLimit: pace?.nextRowLimit })) {
         if (context.isCancelled) throw new DomainError("canceled");
         for (const [key, value] of rows) onRow(key, value);
         await pace?.pause();

@@ -143,7 +143,7 @@ export class Compactor {
       rowsSincePause += rows.length;
       this.#options.flusher.onApplied();
       if (rowsSincePause < batchLimit) {
-        await (pace.pause() ?? workQueue.next());
+        await workQueue.nextAtPace(pace);
         sliceStartMs = clock.monotonicMs();
         continue;
       }

@@ -136,7 +136,7 @@ export class IndexSaver {
       if (page) {
         if (!(await store.hasFreeSpace(page.length))) return "aborted";
         await store.write([{ key: pageKey(base.place, pages++), value: page }], { sync: true });
-      } else await (pace.pause() ?? workQueue.next());
+      } else await workQueue.nextAtPace(pace);
       if (isInvalid()) return "aborted";
     }
     // The pages hold each key's current lease, which may be newer than `revision`. Flush first, so that the store is at

@@ -39,3 +39,11 @@ test.each([
 ])("a job %s runs at full speed", (_, options) => {
   expect(lastSlice(every(1), options)).toEqual({ rows: 1000, pauses: false });
 });
+
+test.each([
+  [100, false],
+  [undefined, true],
+])("a scan gets the row limit %s if urgency is %s", (limit, isUrgent) => {
+  const pace = new BackgroundPace({ clock: new ManualClock(), countRequests: () => 0, isUrgent: () => isUrgent });
+  expect(pace.nextRowLimit()).toBe(limit);
+});

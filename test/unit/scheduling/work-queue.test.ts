@@ -90,3 +90,10 @@ test("the shared request queue runs on Node's event loop, after callbacks that a
   await requestWork.next();
   expect(order).toEqual(["due"]);
 });
+
+test("a paced job waits in the queue after its pause, so an iteration still runs one slice", async () => {
+  const { queue, resumed, enqueue, drain } = queueWith(SLICED_WORK);
+  enqueue("other");
+  void queue.nextAtPace({ pause: () => Promise.resolve() }).then(() => resumed.push("paced"));
+  expect(await drain()).toEqual([["other"], ["paced"]]);
+});
