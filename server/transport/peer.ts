@@ -14,11 +14,11 @@ import type { PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PeerLink } from "./peer-link.ts";
 import { PeerStatus } from "./peer-status.ts";
-import { isRemovalReport, Pipeline, describeRejection } from "./pipeline.ts";
+import { Pipeline } from "./pipeline.ts";
 import { sourceAddress, type PodAddresses } from "./pod-addresses.ts";
 import { Prober } from "./prober.ts";
 import { ProposalWithdrawal } from "./proposal-withdrawal.ts";
-import { sendSnapshot } from "./snapshot-sender.ts";
+import { SnapshotChannel } from "./snapshot-channel.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { StreamWriter, type StreamKind } from "./stream-writer.ts";
 import { UrlPicker } from "./url-picker.ts";
@@ -60,10 +60,10 @@ export class Peer {
   readonly #writers: Readonly<Record<StreamKind, StreamWriter>>;
   readonly #pipeline: Pipeline;
   readonly #withdrawal: ProposalWithdrawal;
-  readonly #closing = new AbortController();
+  readonly #snapshots: SnapshotChannel;
+  #isClosed = false;
   #readers: readonly StreamReader[] = [];
   #prober: Prober | undefined;
-  #transfer: { readonly done: Promise<void>; readonly abort: AbortController } | undefined;
   #hasDroppedMessages = false;
   /** Whether the request for the latest append stream asked for announcements. */
   #hasRequestedAnnouncements = false;
@@ -94,6 +94,7 @@ export class Peer {
         this.#writers.message.close();
       },
     });
+    this.#snapshots = new SnapshotChannel({ ...options, peerId: address.id, urls: this.#urls, status: this.#status });
     this.#pipeline = new Pipeline({
       identity,
       dataCheck,
@@ -270,15 +271,7 @@ export class Peer {
 
   /** Streams a snapshot. A transfer to the same peer that is still in progress is aborted first. */
   sendSnapshot(message: Message, body: SnapshotBody): void {
-    const previous = this.#transfer;
-    previous?.abort.abort();
-    const abort = new AbortController();
-    const signal = AbortSignal.any([abort.signal, this.#closing.signal]);
-    const done = (async () => {
-      await previous?.done;
-      await this.#transferSnapshot(message, body, signal);
-    })();
-    this.#transfer = { done, abort };
+    this.#snapshots.send(message, body);
   }
 
   /**
@@ -302,14 +295,15 @@ export class Peer {
 
   /** Closes all channels, and resolves when no snapshot transfer is in progress. */
   async close(): Promise<void> {
-    this.#closing.abort();
+    this.#isClosed = true;
+    const snapshotsClosed = this.#snapshots.close();
     this.#withdrawal.cancel();
     this.#prober?.close();
     this.#dialBackoff.close();
     for (const reader of this.#readers) reader.close();
     for (const writer of Object.values(this.#writers)) writer.close();
     this.#pipeline.close();
-    await this.#transfer?.done;
+    await snapshotsClosed;
   }
 
   #hasReceivedSince(ms: number): boolean {
@@ -325,7 +319,7 @@ export class Peer {
         metrics.sentBytes(this.id, bytes);
       },
       onLost: (hadQueue) => {
-        if (this.#closing.signal.aborted) return;
+        if (this.#isClosed) return;
         logger.warn("lost TCP streaming connection with remote peer", {
           "stream-writer-type": kind,
           "remote-peer-id": hexId(this.id),
@@ -336,66 +330,8 @@ export class Peer {
   }
 
   #reportSendFailure(): void {
-    if (this.#closing.signal.aborted) return;
+    if (this.#isClosed) return;
     this.#options.metrics.sendFailed(this.id);
     this.#options.onUnreachable();
-  }
-
-  async #transferSnapshot(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
-    const { logger, clock, metrics } = this.#options;
-    const startMs = clock.monotonicMs();
-    const fields = {
-      "remote-peer-id": hexId(this.id),
-      "snapshot-index": message.snapshot?.metadata.index,
-      "snapshot-size": body.sizeBytes,
-    };
-    let isDelivered = false;
-    const endInFlight = metrics.sendingSnapshot(this.id);
-    try {
-      logger.info("sending database snapshot", fields);
-      await this.#postSnapshot(message, body, signal);
-      isDelivered = true;
-      logger.info("sent database snapshot", fields);
-    } catch (error) {
-      logger.warn("failed to send database snapshot", { ...fields, error: (error as Error).message });
-    }
-    try {
-      await body.release();
-    } catch (error) {
-      logger.warn("failed to release database snapshot", { ...fields, error: (error as Error).message });
-    }
-    endInFlight();
-    metrics.snapshotSent(this.id, isDelivered, (clock.monotonicMs() - startMs) / 1000);
-    this.#options.onSnapshotSent(isDelivered);
-  }
-
-  async #postSnapshot(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
-    const { identity, dataCheck, client, clock, metrics, onRemoved } = this.#options;
-    const url = this.#urls.pick();
-    const onSent = (bytes: number): void => {
-      metrics.sentBytes(this.id, bytes);
-    };
-    const isPeerActive = (): boolean => this.activeSinceMs !== undefined;
-    try {
-      const response = await sendSnapshot({
-        url,
-        message,
-        body,
-        identity,
-        dataCheck,
-        client,
-        clock,
-        signal,
-        isPeerActive,
-        onSent,
-      });
-      if (isRemovalReport(response, message, identity)) onRemoved();
-      if (response.status !== 204) throw new Error(describeRejection(response));
-      this.#status.markActive();
-    } catch (error) {
-      this.#urls.markUnreachable(url);
-      this.#status.recordFailure((error as Error).message);
-      throw error;
-    }
   }
 }
