@@ -15,11 +15,12 @@ const UNREAD_SIZE_FRACTION = 1 / 4;
 /** The fraction of the cache's growth that remains after a generation without misses. */
 const GROWTH_DECAY = 7 / 8;
 /**
- * A generation that has copied more than `MAX_SMALL_SLABS_BYTES` continues in slabs of this size. glibc maps such a
- * block separately, so the kernel gets it back when it is freed. Small slabs would stay with the process.
+ * A generation that holds more than `MAX_SMALL_BUFFERS_BYTES` copies all further records into slabs of this size. glibc
+ * maps such a block separately unless its heap has that much free space, and then returns it to the kernel when it is
+ * freed. Small buffers would enlarge that heap, which seldom shrinks.
  */
 const LARGE_SLAB_BYTES = 32 * 1024 * 1024;
-const MAX_SMALL_SLABS_BYTES = 16 * 1024 * 1024;
+const MAX_SMALL_BUFFERS_BYTES = 16 * 1024 * 1024;
 
 /**
  * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
@@ -82,7 +83,8 @@ export class ValueCache {
   set(main: Revision, sub: number, record: Uint8Array): void {
     if (this.#recentGrowthBytes > 0)
       this.#grow(-Math.min(record.length + ENTRY_OVERHEAD_BYTES, this.#recentGrowthBytes));
-    if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, record);
+    if (!this.#reserve(main, sub, record)) return;
+    this.#young.records.add(main, sub, this.#young.isLarge ? this.#young.copyOf(record) : record);
   }
 
   /** Drops all records, and returns to the initial size. */
@@ -141,14 +143,16 @@ class Generation {
   bytes = 0;
   readonly #smallSlab = new Slab();
   readonly #largeSlab = new Slab(Infinity, LARGE_SLAB_BYTES);
-  #copiedBytes = 0;
 
   constructor(maxBytes: number) {
     this.records = new RecordTable(maxBytes);
   }
 
+  get isLarge(): boolean {
+    return this.bytes > MAX_SMALL_BUFFERS_BYTES;
+  }
+
   copyOf(record: Uint8Array): Uint8Array {
-    this.#copiedBytes += record.length;
-    return (this.#copiedBytes > MAX_SMALL_SLABS_BYTES ? this.#largeSlab : this.#smallSlab).copyOf(record);
+    return (this.isLarge ? this.#largeSlab : this.#smallSlab).copyOf(record);
   }
 }

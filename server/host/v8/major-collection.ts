@@ -1,11 +1,27 @@
+import { constants, PerformanceObserver } from "node:perf_hooks";
+import { gcKind } from "./major-marking.ts";
+
 /** V8 starts a major collection once buffers have grown by this much since the last one. */
 const TRIGGER_BYTES = 64 * 1024 * 1024;
 
 /**
- * Starts an incremental major collection if the caller has dropped many bytes of old buffers. An idle process would
- * otherwise keep them. `gc` would block the event loop for the whole collection, so this function allocates a buffer
- * that passes V8's trigger instead. The buffer's pages are never touched, so they take no memory.
+ * Has V8 collect old buffers if the caller has dropped many bytes of them. An idle process would otherwise keep them.
+ * A collection that is under way may already have marked those buffers, so a second one follows the first.
  */
 export function collectDropped(bytes: number): void {
-  if (bytes >= TRIGGER_BYTES) Buffer.allocUnsafeSlow(TRIGGER_BYTES + 1024 * 1024);
+  if (bytes < TRIGGER_BYTES) return;
+  new PerformanceObserver((list, observer) => {
+    if (!list.getEntries().some((entry) => gcKind(entry) === constants.NODE_PERFORMANCE_GC_MAJOR)) return;
+    observer.disconnect();
+    startCollection();
+  }).observe({ entryTypes: ["gc"] });
+  startCollection();
+}
+
+/**
+ * Starts an incremental major collection. `gc` would block the event loop for the whole collection, so this function
+ * allocates a buffer that passes V8's trigger instead. The buffer's pages are never touched, so they take no memory.
+ */
+function startCollection(): void {
+  Buffer.allocUnsafeSlow(TRIGGER_BYTES + 1024 * 1024);
 }

@@ -13,7 +13,7 @@ const FAILURE_REPORTED_MS = 600_000;
 /**
  * Defragments the store by running a full LevelDB compaction. That returns the space of deleted rows to the file
  * system, and lowers the database size that counts against the quota. It also empties the value cache, which
- * returns the memory that a burst of reads has taken.
+ * returns most of the memory that a burst of reads has taken.
  */
 export class Defragmenter {
   readonly #replica: Replica;

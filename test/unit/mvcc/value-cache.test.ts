@@ -127,10 +127,22 @@ test("works with a limit far beyond the available memory", () => {
   expect(cache.get(1, 0)).toEqual(Uint8Array.of(7));
 });
 
+const largeRecord = (main) => new Uint8Array(2 ** 16).fill(main);
+
 test("a cache that has grown keeps its copies in slabs that the allocator returns to the kernel", () => {
   const cache = new ValueCache(2 ** 29);
   expect(cache.get(1, 0)).toBeUndefined();
   for (let main = 1; main <= 200; main++) cache.setFetched(main, 0, new Uint8Array(100_000).fill(main));
   expect([1, 200].map((main) => cache.get(main, 0).buffer.byteLength)).toEqual([100_000, 32 * 2 ** 20]);
   expect([199, 200].map((main) => new Set(cache.get(main, 0)))).toEqual([new Set([199]), new Set([200])]);
+});
+
+test("a cache that has grown keeps written records in a few large buffers, which the kernel gets back", () => {
+  const cache = new ValueCache(2 ** 30);
+  expect(cache.get(1, 0)).toBeUndefined();
+  for (let main = 1; main <= 400; main++) cache.setFetched(main, 0, largeRecord(main));
+  const written = [401, 402, 403];
+  for (const main of written) cache.set(main, 0, largeRecord(main));
+  expect(written.map((main) => cache.get(main, 0).at(-1))).toEqual(written.map((main) => main % 256));
+  expect(new Set(written.map((main) => cache.get(main, 0).buffer)).size).toBe(1);
 });

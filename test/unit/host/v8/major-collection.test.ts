@@ -2,7 +2,13 @@ import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 
-test("an idle process frees old buffers once it reports that it has dropped them", () => {
+test.each([
+  ["", ""],
+  [
+    ", even if a collection has marked them",
+    "Buffer.allocUnsafeSlow(2 ** 26 + 2 ** 20); globalThis.held = buffer; held = 0;",
+  ],
+])("an idle process frees old buffers once it reports that it has dropped them%s", (_, beforeDrop) => {
   // Without the memory reducer, nothing else starts a collection.
   const program = `
     require("./server/host/v8/tune-collector.ts").tuneCollector();
@@ -12,7 +18,11 @@ test("an idle process frees old buffers once it reports that it has dropped them
     registry.register(buffer, 0);
     gc();
     gc();
-    setImmediate(() => ((buffer = undefined), collectDropped(2 ** 27)));
+    setImmediate(() => {
+      ${beforeDrop}
+      buffer = undefined;
+      collectDropped(2 ** 27);
+    });
     setTimeout(() => console.log("kept"), 10_000);`;
   const flags = [...NODE_FLAGS, "--no-memory-reducer", "--eval", program];
   expect(execFileSync(process.execPath, flags, { encoding: "utf8" })).toBe("freed\n");
