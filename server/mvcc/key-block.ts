@@ -7,7 +7,7 @@ import { freeNow } from "../base/free-now.ts";
 import { toSmallInteger } from "../base/small-integer.ts";
 import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
-import { compareSuffix, copyPrefix, sharedLength, commonPrefixLength } from "./key-prefix.ts";
+import { compareSuffix, copyPrefix, hasPrefix, sharedLength, commonPrefixLength } from "./key-prefix.ts";
 import { keyVersion } from "./key-version.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { FIXED_PAST_BYTES, PastVersions } from "./past-versions.ts";
@@ -183,7 +183,7 @@ export class KeyBlock {
    */
   find(key: ByteString): number {
     const prefix = this.#prefix;
-    if (!key.startsWith(prefix)) return key < prefix ? ~0 : ~this.#count;
+    if (!hasPrefix(key, prefix)) return key < prefix ? ~0 : ~this.#count;
     const bytes = this.#suffixBytes;
     const { order, words } = this.#page;
     const blockOffset = this.#blockOffset;
@@ -221,7 +221,7 @@ export class KeyBlock {
   insert(position: number, key: ByteString, version: KeyVersion): void {
     assert(!this.isFull, "a full block is split before a key is added");
     const hasCapacity =
-      key.startsWith(this.#prefix) && this.#usedBytes() + key.length - this.#prefix.length <= this.#suffixBytes.length;
+      hasPrefix(key, this.#prefix) && this.#usedBytes() + key.length - this.#prefix.length <= this.#suffixBytes.length;
     if (!hasCapacity) this.#reallocateFor(key, position === this.#count && !this.#isFromMiddleSplit);
     const slot = this.#count;
     let offset = this.#usedBytes();

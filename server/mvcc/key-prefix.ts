@@ -5,6 +5,12 @@ export function copyPrefix(key: ByteString, length: number): ByteString {
   return byteString(bytesOf(key.slice(0, length)));
 }
 
+/** Like `startsWith`, which V8 compiles into a slow loop that takes half the time of a lookup in the index. */
+export function hasPrefix(key: ByteString, prefix: ByteString): boolean {
+  // oxlint-disable-next-line typescript/prefer-string-starts-ends-with -- see above
+  return key.slice(0, prefix.length) === prefix;
+}
+
 /** Returns the length of the common prefix of two keys. */
 export function commonPrefixLength(a: ByteString, b: ByteString): number {
   const length = Math.min(a.length, b.length);
