@@ -1,4 +1,4 @@
-import { describeDisturbances, disturbanceReasons } from "./disturbance.ts";
+import { describeDisturbances, disturbanceReasons, slowdownReasons } from "./disturbance.ts";
 import type { Sample } from "./summary.ts";
 
 /** How often a disturbed round is repeated unless --max-repeats sets another number. */
@@ -29,7 +29,10 @@ export class Rounds {
     for (let repeat = 1; ; repeat++) {
       const mayRepeat = repeat <= this.#maxRepeats;
       const samples = await this.#attempt(measure(), mayRepeat);
-      const reasons = disturbanceReasons(samples);
+      const stepReasons = samples.flatMap(({ step, server, disturbance }) =>
+        disturbanceReasons(disturbance).map((reason) => `${reason} (${step}, ${server})`),
+      );
+      const reasons = stepReasons.length > 0 ? stepReasons : slowdownReasons(samples);
       if (reasons.length > 0) {
         const outcome = mayRepeat
           ? `repeated (${String(repeat)} of at most ${String(this.#maxRepeats)})`
@@ -62,7 +65,7 @@ export class Rounds {
     for await (const sample of measurements) {
       samples.push(sample);
       if (sample.disturbance) this.#log(`     ${describeDisturbances([sample.disturbance])}`);
-      if (stopsIfDisturbed && disturbanceReasons(samples).length > 0) break;
+      if (stopsIfDisturbed && disturbanceReasons(sample.disturbance).length > 0) break;
     }
     return samples;
   }
