@@ -9,7 +9,7 @@ import type { Step } from "./steps.ts";
 import type { Sample } from "../shared/summary.ts";
 import { supervise } from "../shared/supervise.ts";
 
-/** The steps of a round that share a store. Each changes the store for the next, so they are repeated together. */
+/** The steps of a round that share a store. Each changes the store for the next, so a repeat begins with the first. */
 export interface RoundPart {
   readonly name: string;
   readonly hasSlowSyncs: boolean;

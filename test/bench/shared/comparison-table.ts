@@ -76,7 +76,8 @@ function heading({ server, baseline }: RatioColumn): string {
 }
 
 function stepCell(step: string, samples: readonly Sample[]): string {
-  return samples.some(({ disturbance }) => disturbanceReasons(disturbance).length > 0) ? `${step} **disturbed**` : step;
+  const rounds = [...Map.groupBy(samples, ({ round }) => round).values()];
+  return rounds.some((round) => disturbanceReasons(round).length > 0) ? `${step} **disturbed**` : step;
 }
 
 function judgedCell(row: Row, column: RatioColumn, verdicts: TableVerdicts): string {

@@ -12,6 +12,7 @@ export interface Disturbance {
 
 /** A measurement of one server in one step. */
 interface Observed {
+  readonly step: string;
   readonly server: string;
   readonly disturbance?: Disturbance | undefined;
 }
@@ -37,28 +38,18 @@ export function machinePercent(cpuSeconds: number, windowSeconds: number, cores:
   return (100 * Math.max(0, cpuSeconds)) / (Math.max(windowSeconds, MIN_WINDOW_SECONDS) * cores);
 }
 
-/** Describes each signal that exceeds its threshold. There is none if the measurement was undisturbed or unobserved. */
-export function disturbanceReasons(disturbance: Disturbance | undefined): readonly string[] {
-  if (!disturbance) return [];
-  return SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
-    ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
-  );
-}
-
-/**
- * Names each server that had a much slower machine than another in a complete round. It compares the means over all
- * steps, because on a shared host hardly any round of many short steps has the same speed in each.
- */
-export function slowdownReasons(round: readonly Observed[]): readonly string[] {
-  const means = [...Map.groupBy(round, ({ server }) => server)].flatMap(([server, steps]) => {
-    const times = probeTimes(steps.flatMap(({ disturbance }) => disturbance ?? []));
-    return times.length > 0 ? [{ server, micros: times.reduce((sum, time) => sum + time) / times.length }] : [];
-  });
-  const fastest = Math.min(...means.map(({ micros }) => micros));
-  return means.flatMap(({ server, micros }) => {
-    const percent = 100 * (micros / fastest - 1);
-    if (percent <= MAX_SLOWDOWN_PERCENT) return [];
-    return `machine ${percent.toFixed(1)}% slower, above ${String(MAX_SLOWDOWN_PERCENT)}% (${server})`;
+/** Describes each signal that exceeds its threshold in the measurements of one round. */
+export function disturbanceReasons(round: readonly Observed[]): readonly string[] {
+  return round.flatMap(({ step, server, disturbance }) => {
+    if (!disturbance) return [];
+    const exceeded = SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
+      ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
+    );
+    const fastest = Math.min(...probeTimes(round.flatMap((each) => (each.step === step && each.disturbance) || [])));
+    const slowdown = 100 * ((disturbance.probeMicros ?? 0) / fastest - 1);
+    if (slowdown > MAX_SLOWDOWN_PERCENT)
+      exceeded.push(`machine ${slowdown.toFixed(1)}% slower, above ${String(MAX_SLOWDOWN_PERCENT)}%`);
+    return exceeded.map((reason) => `${reason} (${step}, ${server})`);
   });
 }
 

@@ -1,4 +1,5 @@
-import { describeDisturbances, disturbanceReasons, slowdownReasons } from "./disturbance.ts";
+import { must } from "../../../server/base/assert.ts";
+import { describeDisturbances, disturbanceReasons } from "./disturbance.ts";
 import type { Sample } from "./summary.ts";
 
 /** How often a disturbed round is repeated unless --max-repeats sets another number. */
@@ -22,29 +23,26 @@ export class Rounds {
   }
 
   /**
-   * Runs `measure` until an attempt is undisturbed, or keeps the last permitted attempt. `measure` must run every server
-   * on fresh members, so that both figures of a ratio come from one attempt.
+   * Runs `measure` until each step has an undisturbed attempt, or keeps the last permitted one. `measure` must run every
+   * server on fresh members. A repeat replaces all servers' samples of the disturbed steps, so that both figures of a ratio
+   * come from one attempt. It keeps the other steps, because on a shared host hardly any attempt is undisturbed in all.
    */
   async run(name: string, measure: () => AsyncIterable<Sample>): Promise<void> {
+    let samples = await this.#attempt(measure());
     for (let repeat = 1; ; repeat++) {
+      const reasons = disturbanceReasons(samples);
+      if (reasons.length === 0) break;
       const mayRepeat = repeat <= this.#maxRepeats;
-      const samples = await this.#attempt(measure(), mayRepeat);
-      const stepReasons = samples.flatMap(({ step, server, disturbance }) =>
-        disturbanceReasons(disturbance).map((reason) => `${reason} (${step}, ${server})`),
-      );
-      const reasons = stepReasons.length > 0 ? stepReasons : slowdownReasons(samples);
-      if (reasons.length > 0) {
-        const outcome = mayRepeat
-          ? `repeated (${String(repeat)} of at most ${String(this.#maxRepeats)})`
-          : "**kept although disturbed**";
-        const note = `${name}, was ${outcome}: ${reasons.join("; ")}.`;
-        this.#notes.push(note);
-        this.#log(note);
-        if (mayRepeat) continue;
-      }
-      this.#samples.push(...samples);
-      return;
+      const outcome = mayRepeat
+        ? `repeated (${String(repeat)} of at most ${String(this.#maxRepeats)})`
+        : "**kept although disturbed**";
+      const note = `${name}, was ${outcome}: ${reasons.join("; ")}.`;
+      this.#notes.push(note);
+      this.#log(note);
+      if (!mayRepeat) break;
+      samples = await this.#replaceDisturbed(samples, measure());
     }
+    this.#samples.push(...samples);
   }
 
   /** Returns the report's paragraphs on disturbances. There are none if the benchmark does not observe the machine. */
@@ -60,12 +58,19 @@ export class Rounds {
     ];
   }
 
-  async #attempt(measurements: AsyncIterable<Sample>, stopsIfDisturbed: boolean): Promise<readonly Sample[]> {
+  async #replaceDisturbed(samples: readonly Sample[], measurements: AsyncIterable<Sample>): Promise<readonly Sample[]> {
+    const steps = [...Map.groupBy(samples, ({ step }) => step).values()];
+    const disturbed = steps.filter((step) => disturbanceReasons(step).length > 0).flat();
+    const repeated = await this.#attempt(measurements, 1 + Math.max(...disturbed.map((each) => samples.indexOf(each))));
+    return samples.map((sample, index) => (disturbed.includes(sample) ? must(repeated[index]) : sample));
+  }
+
+  /** Takes the first `count` measurements. Every attempt has them in the same order. */
+  async #attempt(measurements: AsyncIterable<Sample>, count = Infinity): Promise<readonly Sample[]> {
     const samples: Sample[] = [];
     for await (const sample of measurements) {
-      samples.push(sample);
       if (sample.disturbance) this.#log(`     ${describeDisturbances([sample.disturbance])}`);
-      if (stopsIfDisturbed && disturbanceReasons(sample.disturbance).length > 0) break;
+      if (samples.push(sample) === count) break;
     }
     return samples;
   }

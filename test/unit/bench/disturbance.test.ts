@@ -1,10 +1,14 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DisturbanceMeter, parseMachineStat } from "../../bench/shared/disturbance-meter.ts";
-import { disturbanceReasons, machinePercent, slowdownReasons } from "../../bench/shared/disturbance.ts";
+import { disturbanceReasons, machinePercent } from "../../bench/shared/disturbance.ts";
 import { otherProgramsCpuSeconds, parseProcess } from "../../bench/shared/other-programs.ts";
 import { SpeedProbe } from "../../bench/shared/speed-probe.ts";
 
 const COUNTERS = { seconds: 100, cores: 2, stealSeconds: 7, otherCpuSeconds: 30 };
+
+function measured(step, server, signals) {
+  return { step, server, disturbance: { stealPercent: 20, otherCpuPercent: 20, stallMs: 400, ...signals } };
+}
 
 test.each([
   [{}, []],
@@ -12,20 +16,21 @@ test.each([
   [{ otherCpuPercent: 21 }, ["other programs' CPU 21.0%, above 20%"]],
   [{ stallMs: 401 }, ["longest stall 401.0 ms, above 400 ms"]],
 ])("only a signal above its threshold is a reason: %j", (signal, expected) => {
-  expect(disturbanceReasons({ stealPercent: 20, otherCpuPercent: 20, stallMs: 400, ...signal })).toEqual(expected);
+  expect(disturbanceReasons([measured("get", "etcd", signal)])).toEqual(expected.map((text) => `${text} (get, etcd)`));
 });
 
 test.each([
-  [[200], [250], []],
-  [[200], [260], ["machine 30.0% slower, above 25% (Kvorum)"]],
-  [[300, undefined], [200, 200], ["machine 50.0% slower, above 25% (etcd)"]],
-  [[150, 300], [300, 150], []],
-  [[undefined], [900], []],
-])("the servers' mean probe times are compared: %j and %j", (etcd, Kvorum, expected) => {
-  const round = Object.entries({ etcd, Kvorum }).flatMap(([server, times]) =>
-    times.map((probeMicros) => ({ server, disturbance: { probeMicros } })),
-  );
-  expect(slowdownReasons(round)).toEqual(expected);
+  [200, 250, []],
+  [200, 260, ["machine 30.0% slower, above 25% (get, Kvorum)"]],
+  [300, 200, ["machine 50.0% slower, above 25% (get, etcd)"]],
+  [undefined, 900, []],
+])("probes of %s and %s µs are compared within their step", (etcd, kvorum, expected) => {
+  const round = [
+    measured("fill", "etcd", { probeMicros: 50 }),
+    measured("get", "etcd", { probeMicros: etcd }),
+    measured("get", "Kvorum", { probeMicros: kvorum }),
+  ];
+  expect(disturbanceReasons(round)).toEqual(expected);
 });
 
 test("the probe reports the median of enough runs, and ignores preempted ones", () => {

@@ -34,22 +34,29 @@ test("a disturbance of one server repeats all servers, and the report gives the 
   });
 });
 
-test("a round is repeated if the machine's speed has changed between the servers", async () => {
+test("a repeat replaces only the steps in which the machine's speed changed, and ends after the last of them", async () => {
   const rounds = new Rounds(2, vi.fn());
-  const probes = [200, 400, 400, 410];
+  const measured = [];
+  let attempt = 0;
   await rounds.run("Round 1", async function* () {
-    for (const server of ["etcd", "Kvorum"]) {
-      const disturbance = { stealPercent: 0, otherCpuPercent: 0, stallMs: 0, probeMicros: probes.shift() };
-      yield { round: 1, server, step: "load", figures: {}, disturbance };
+    attempt++;
+    for (const step of ["fill", "get", "list"]) {
+      for (const server of ["etcd", "Kvorum"]) {
+        measured.push(`${step} ${server} ${String(attempt)}`);
+        const probeMicros = ["get Kvorum 1", "fill etcd 2"].includes(measured.at(-1)) ? 400 : 200;
+        const disturbance = { stealPercent: 0, otherCpuPercent: 0, stallMs: 0, probeMicros };
+        yield { round: 1, server, step, figures: { attempt }, disturbance };
+      }
     }
   });
-  expect(rounds.samples.map(({ disturbance }) => disturbance.probeMicros)).toEqual([400, 410]);
-  expect(rounds.report()[1]).toContain("machine 100.0% slower");
+  expect(rounds.samples.map(({ figures }) => figures.attempt)).toEqual([1, 1, 2, 2, 1, 1]);
+  expect(measured.at(-1)).toBe("get Kvorum 2");
+  expect(rounds.report()[1]).toContain("machine 100.0% slower, above 25% (get, Kvorum)");
 });
 
-test("a disturbed attempt stops early, but the last one is completed, kept and marked", async () => {
+test("the last permitted attempt is kept and marked", async () => {
   const { measured, kept, report } = await runRound(2, ["etcd 1", "etcd 2", "etcd 3"]);
-  expect(measured).toEqual(["etcd 1", "etcd 2", "etcd 3", "Kvorum 3"]);
+  expect(measured).toEqual(["etcd 1", "Kvorum 1", "etcd 2", "Kvorum 2", "etcd 3", "Kvorum 3"]);
   expect(kept).toEqual([3, 3]);
   expect(report).toMatch(/1 of at most 2.*\n.*2 of at most 2.*\n.*kept although disturbed/);
 });
