@@ -46,6 +46,10 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });
 
+  test("leases expire although the only member that knows of a new voter is down when the faults end", async () => {
+    await expect(runSeed(1223)).resolves.toMatchObject({ details: expect.any(Object) });
+  });
+
   test("a run is deterministic for a given seed", async () => {
     expect(await runSeed(7)).toEqual(await runSeed(7));
   });

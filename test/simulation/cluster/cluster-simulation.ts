@@ -212,9 +212,12 @@ export class ClusterSimulation {
    */
   async #waitForRecovery(driver: MembershipDriver): Promise<void> {
     const deadlineMs = this.#time.nowMs + RECOVERY_MS;
-    // Leases expire only under a leader, whose quorum may need a member that has no machine yet.
-    driver.provisionMachines();
-    await this.#advance(EXPIRY_SLACK_MS, driver);
+    // Leases expire only under a leader, whose quorum may need a member that has no machine yet. Only a running
+    // member can name it, and all may still be down.
+    for (let waitedMs = 0; waitedMs < EXPIRY_SLACK_MS; waitedMs += 500) {
+      driver.provisionMachines();
+      await this.#advance(500, driver);
+    }
     for (;;) {
       driver.provisionMachines();
       const convergence = getConvergenceStatus(this.#members);
