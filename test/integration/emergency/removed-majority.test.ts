@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startRemoved } from "../../support/members/start-removed.ts";
 
 function start(members: readonly ClusterMember[]): void {
   for (const member of members) member.start();
@@ -37,7 +38,7 @@ test("if two of three members were removed and start first after a full outage, 
   await forced.ready();
   const driver = new MembershipDriver(cluster);
   await driver.promote(await driver.addLearner());
-  start(removed);
+  await startRemoved(removed);
   await expectExitAsRemoved(removed);
 
   await kill(cluster.members);

@@ -6,6 +6,7 @@ import { details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startRemoved } from "../../support/members/start-removed.ts";
 
 /**
  * How long a member must be connected before it counts as healthy when a membership change is validated (etcd's
@@ -77,7 +78,7 @@ test("members that were down while another was restarted with --force-new-cluste
   first.start("--force-new-cluster");
   await first.ready();
   await first.client.put("anew", "");
-  for (const member of others) member.start();
+  await startRemoved(others);
   for (const member of others) {
     await member.ended();
     expect(member.exit).toBe(0);
