@@ -45,7 +45,8 @@ export function disturbanceReasons(round: readonly Observed[]): readonly string[
     const exceeded = SIGNALS.filter(({ key, max }) => disturbance[key] > max).map(
       ({ key, label, unit, max }) => `${label} ${disturbance[key].toFixed(1)}${unit}, above ${String(max)}${unit}`,
     );
-    const fastest = Math.min(...probeTimes(round.flatMap((each) => (each.step === step && each.disturbance) || [])));
+    const sameStep = round.filter((each) => each.step === step);
+    const fastest = Math.min(...sameStep.map((each) => each.disturbance?.probeMicros ?? Infinity));
     const slowdown = 100 * ((disturbance.probeMicros ?? 0) / fastest - 1);
     if (slowdown > MAX_SLOWDOWN_PERCENT)
       exceeded.push(`machine ${slowdown.toFixed(1)}% slower, above ${String(MAX_SLOWDOWN_PERCENT)}%`);
@@ -58,10 +59,6 @@ export function describeDisturbances(disturbances: readonly Disturbance[]): stri
   const highest = SIGNALS.map(
     ({ key, label, unit }) => `${label} ${Math.max(...disturbances.map((each) => each[key])).toFixed(1)}${unit}`,
   );
-  const times = probeTimes(disturbances);
+  const times = disturbances.flatMap(({ probeMicros }) => probeMicros ?? []);
   return [...highest, ...(times.length > 0 ? [`speed probe ${Math.max(...times).toFixed(0)} µs`] : [])].join(", ");
-}
-
-function probeTimes(disturbances: readonly Disturbance[]): readonly number[] {
-  return disturbances.flatMap(({ probeMicros }) => probeMicros ?? []);
 }
