@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { comparisonTable } from "../shared/comparison-table.ts";
 import { requireFreeDisk } from "../shared/disk.ts";
-import { buildDriver, driverFor } from "../shared/driver.ts";
+import { buildDriver } from "../shared/driver.ts";
 import { limitSuffix, writeResults } from "../shared/result-files.ts";
 import { Rounds } from "../shared/rounds.ts";
 import { describeSetup, type Setup } from "../shared/setup.ts";
@@ -10,7 +10,7 @@ import { checkMeasured } from "../shared/summary.ts";
 import { markdownTable } from "../shared/table.ts";
 import { mainFigure, productionLayout } from "./layout.ts";
 import { readOptions, type Options } from "./options.ts";
-import { roundParts, runRoundPart } from "./round.ts";
+import { roundParts, runRoundPart, SLICE_MS } from "./round.ts";
 import { slowSyncProblem } from "./slow-syncs.ts";
 
 /** Runs `npm run bench -- production`. */
@@ -19,7 +19,7 @@ export async function production(command: Command, verdicts: Verdicts): Promise<
   const { contenders, out } = options;
   requireFreeDisk(options, options.isApart ? 1 : contenders.length);
   const setup = describeSetup(contenders, describeWorkload(options));
-  const driver = driverFor(buildDriver(), options);
+  const driverProgram = buildDriver();
   const slowSyncStep = options.steps.find(({ hasSlowSyncs }) => hasSlowSyncs === true);
   const problem = slowSyncStep && slowSyncProblem();
   const notRun = slowSyncStep && problem !== undefined ? [`"${slowSyncStep.name}" was not run: ${problem}.`] : [];
@@ -31,7 +31,7 @@ export async function production(command: Command, verdicts: Verdicts): Promise<
     for (const part of roundParts(steps)) {
       await rounds.run(`Round ${String(round)}, ${part.name}`, async function* () {
         let count = rounds.samples.length;
-        for await (const sample of runRoundPart(part, options, driver, round)) {
+        for await (const sample of runRoundPart(part, options, driverProgram, round)) {
           const { step, server, figures } = sample;
           const progress = `[${String(++count)}/${String(total)}]`;
           checkMeasured(verdicts, figures, `${progress} ${step}, ${server}: ${mainFigure(figures)}`);
@@ -52,10 +52,11 @@ export async function production(command: Command, verdicts: Verdicts): Promise<
   console.log(writeResults(out, name, text, { setup: Object.fromEntries(setup), samples, notRun }));
 }
 
-function describeWorkload({ keys, valueBytes, seconds, rounds }: Options): Setup {
+function describeWorkload({ keys, valueBytes, seconds, rounds, isApart }: Options): Setup {
+  const slices = isApart ? "" : `, loads alternating every ${String(SLICE_MS)} ms`;
   const repeats = rounds === 1 ? "one round" : `medians of ${String(rounds)} rounds with the range of their ratios`;
   return [
     ["Store", `${keys.toLocaleString("en-US")} keys with values of ${valueBytes.toLocaleString("en-US")} bytes`],
-    ["Method", `${String(seconds)} s per timed step, ${repeats}`],
+    ["Method", `${String(seconds)} s per timed step${slices}, ${repeats}`],
   ];
 }

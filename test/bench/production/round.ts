@@ -2,12 +2,19 @@ import type { ClusterMember } from "../../support/members/cluster.ts";
 import { startCluster, type Contender } from "../shared/contender.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
-import type { Driver, Figures } from "../shared/driver.ts";
+import { driverFor } from "../shared/driver.ts";
+import { interleave } from "./interleave.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
 import type { Step } from "./steps.ts";
 import type { Sample } from "../shared/summary.ts";
 import { supervise } from "../shared/supervise.ts";
+
+/**
+ * How long a server runs a load before the next server continues. The speed of a shared host changes within seconds, so
+ * longer time slices would give the servers different speeds. Shorter ones would mostly measure the load's ramp-up.
+ */
+export const SLICE_MS = 500;
 
 /** The steps of a round that share a store. Each changes the store for the next, so a repeat begins with the first. */
 export interface RoundPart {
@@ -32,11 +39,11 @@ export function roundParts(steps: readonly Step[]): readonly RoundPart[] {
 export async function* runRoundPart(
   { steps, hasSlowSyncs }: RoundPart,
   options: Options,
-  driver: Driver,
+  driverProgram: string,
   round: number,
 ): AsyncGenerator<Sample> {
   const ordered = round % 2 === 1 ? options.contenders : options.contenders.toReversed();
-  const groups = options.isApart || hasSlowSyncs ? ordered.map((contender) => [contender]) : [ordered];
+  const groups = options.isApart ? ordered.map((contender) => [contender]) : [ordered];
   for (const contenders of groups) {
     await using cleanUp = new AsyncDisposableStack();
     const members = new Map<string, ClusterMember>();
@@ -44,11 +51,12 @@ export async function* runRoundPart(
       members.set(contender.label, await startPaused(contender, options, hasSlowSyncs, cleanUp));
     }
     for (const step of steps) {
-      for (const [server, member] of members) {
-        using machine = new DisturbanceMeter();
-        const figures = await resumeAndRunStep(server, member, step, driver);
-        yield { round, server, step: step.name, figures, disturbance: machine.read() };
-      }
+      yield* await interleave(
+        Array.from(members, ([server, member]) => async (yieldSlice) => ({
+          round,
+          ...(await runStep({ server, member, step, driverProgram, yieldSlice }, options)),
+        })),
+      );
     }
   }
 }
@@ -65,14 +73,30 @@ async function startPaused(
   return cluster.member(0);
 }
 
-/**
- * Resumes the member only for the duration of one step, so that its background work does not slow down the other
- * servers.
- */
-async function resumeAndRunStep(server: string, member: ClusterMember, step: Step, driver: Driver): Promise<Figures> {
+interface StepRun {
+  readonly server: string;
+  readonly member: ClusterMember;
+  readonly step: Step;
+  readonly driverProgram: string;
+  readonly yieldSlice: () => Promise<void>;
+}
+
+/** Resumes the member only for its own time slices, so that its background work does not slow down the other servers. */
+async function runStep(
+  { server, member, step, driverProgram, yieldSlice }: StepRun,
+  options: Options,
+): Promise<Omit<Sample, "round">> {
+  using machine = new DisturbanceMeter();
+  const pause = async (): Promise<void> => {
+    member.signal("SIGSTOP");
+    await machine.suspendProbe(yieldSlice());
+    member.signal("SIGCONT");
+  };
+  const driver = driverFor(driverProgram, options, options.isApart ? {} : { slices: { lengthMs: SLICE_MS, pause } });
   member.signal("SIGCONT");
   try {
-    return await supervise(`${step.name}, ${server}`, [member], () => step.run(member, driver));
+    const figures = await supervise(`${step.name}, ${server}`, [member], () => step.run(member, driver));
+    return { server, step: step.name, figures, disturbance: machine.read() };
   } finally {
     member.signal("SIGSTOP");
   }

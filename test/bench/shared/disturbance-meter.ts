@@ -23,6 +23,7 @@ export class DisturbanceMeter implements Disposable {
   readonly #probe = new SpeedProbe();
   #idleMs: number;
   #stallMs = 0;
+  #isProbing = true;
 
   constructor(readCounters = readMachineCounters, readIdleMs = () => performance.eventLoopUtilization().idle) {
     this.#readCounters = readCounters;
@@ -31,7 +32,7 @@ export class DisturbanceMeter implements Disposable {
     this.#idleMs = readIdleMs();
     this.#timer = setInterval(() => {
       this.#recordStall();
-      this.#probe.run();
+      if (this.#isProbing) this.#probe.run();
     }, TIMER_EVERY_MS);
   }
 
@@ -46,6 +47,13 @@ export class DisturbanceMeter implements Disposable {
       stallMs: this.#stallMs,
       probeMicros: this.#probe.medianMicros,
     };
+  }
+
+  /** Suspends the speed probe until `other` resolves, because the machine runs another server meanwhile. */
+  async suspendProbe(other: Promise<void>): Promise<void> {
+    this.#isProbing = false;
+    await other;
+    this.#isProbing = true;
   }
 
   [Symbol.dispose](): void {

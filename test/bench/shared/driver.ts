@@ -31,6 +31,8 @@ export interface DriverOptions {
   readonly flags?: Readonly<Record<string, string | number>>;
   /** Called at the end of each phase of a step. */
   readonly onPhase?: (figures: Figures) => void;
+  /** Divides a load into time slices. After each, no request is in flight until `pause` resolves. */
+  readonly slices?: { readonly lengthMs: number; readonly pause: () => Promise<void> };
   readonly signal?: AbortSignal;
 }
 
@@ -58,13 +60,16 @@ export function driverFor(
       "value-bytes": valueBytes,
       duration: `${String(seconds)}s`,
       clients,
+      slice: `${String(options.slices?.lengthMs ?? 0)}ms`,
       ...options.flags,
     };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${String(value)}`);
     const running = runProgram([program, ...args, step], options.signal);
-    createInterface(must(running.child.stdout ?? undefined)).on("line", (line) =>
-      options.onPhase?.(JSON.parse(line) as Figures),
-    );
+    createInterface(must(running.child.stdout ?? undefined)).on("line", (line) => {
+      const figures = JSON.parse(line) as Figures;
+      if ("sliceEnded" in figures) void options.slices?.pause().then(() => running.child.stdin?.write("\n"));
+      else options.onPhase?.(figures);
+    });
     const { stdout } = await running;
     return JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as Figures;
   };

@@ -46,6 +46,19 @@ test("the probe reports the median of enough runs, and ignores preempted ones", 
   expect(medians.slice(-2)).toEqual([undefined, 2000]);
 });
 
+test("the probe does not run during another server's time slice", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  using meter = new DisturbanceMeter(
+    () => COUNTERS,
+    () => 0,
+  );
+  await meter.suspendProbe(vi.advanceTimersByTimeAsync(5000));
+  expect(meter.read().probeMicros).toBeUndefined();
+  vi.advanceTimersByTime(5000);
+  expect(meter.read().probeMicros).toBe(0);
+});
+
 test("brief work during a short step is a small share", () => {
   expect(machinePercent(0.1, 0.1, 2)).toBe(1);
 });

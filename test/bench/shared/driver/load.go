@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,7 @@ func (s *store) each(ctx context.Context, first, end int, run func(context.Conte
 }
 
 // load has every client run operations until next returns nil. The first error ends the step.
+// With -slice, the clients finish their operations at the end of each time slice, so that no latency includes a pause.
 func (s *store) load(ctx context.Context, next func(elapsed time.Duration) operation) (figures, error) {
 	for _, connection := range s.connections {
 		if _, err := connection.MemberList(ctx); err != nil {
@@ -50,28 +52,54 @@ func (s *store) load(ctx context.Context, next func(elapsed time.Duration) opera
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	spans := make([][]span, s.clients)
-	var clients sync.WaitGroup
-	start := time.Now()
-	for client := range s.clients {
-		clients.Add(1)
-		go func() {
-			defer clients.Done()
-			for run := next(0); run != nil; run = next(time.Since(start)) {
-				from := time.Since(start)
-				if err := run(ctx, s.connection(client)); err != nil {
-					fail(err)
-					return
+	var isDone atomic.Bool
+	var elapsed time.Duration
+	for {
+		// The step's clock does not advance between time slices.
+		start, sliceEnd := time.Now().Add(-elapsed), elapsed+s.slice
+		var clients sync.WaitGroup
+		for client := range s.clients {
+			clients.Add(1)
+			go func() {
+				defer clients.Done()
+				for now := elapsed; ; {
+					run := next(now)
+					if run == nil {
+						isDone.Store(true)
+						return
+					}
+					from := time.Since(start)
+					if err := run(ctx, s.connection(client)); err != nil {
+						fail(err)
+						return
+					}
+					now = time.Since(start)
+					spans[client] = append(spans[client], span{from, now})
+					if s.slice > 0 && now >= sliceEnd {
+						return
+					}
 				}
-				spans[client] = append(spans[client], span{from, time.Since(start)})
-			}
-		}()
+			}()
+		}
+		clients.Wait()
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+		elapsed = time.Since(start)
+		if isDone.Load() {
+			return summarize(slices.Concat(spans...), elapsed), nil
+		}
+		if err := awaitNextSlice(); err != nil {
+			return nil, err
+		}
 	}
-	clients.Wait()
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
-	}
-	elapsed := time.Since(start)
-	return summarize(slices.Concat(spans...), elapsed), nil
+}
+
+// awaitNextSlice reports the end of a time slice, and waits for a byte on the standard input.
+func awaitNextSlice() error {
+	report(figures{"sliceEnded": 1})
+	_, err := os.Stdin.Read(make([]byte, 1))
+	return err
 }
 
 func summarize(spans []span, elapsed time.Duration) figures {

@@ -75,6 +75,7 @@ func main() {
 	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
 	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")
 	flag.DurationVar(&s.duration, "duration", 0, "length of a timed step")
+	flag.DurationVar(&s.slice, "slice", 0, "length of the time slices between which a load pauses; 0 never pauses")
 	flag.StringVar(&s.folder, "folder", "", "the folder that holds the members' files")
 	flag.StringVar(&s.tls.TrustedCAFile, "ca-file", "", "the CA of the members' certificates")
 	flag.StringVar(&s.tls.CertFile, "cert-file", "", "the client's certificate")

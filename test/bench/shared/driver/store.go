@@ -24,6 +24,7 @@ type store struct {
 	valueBytes  int
 	clients     int
 	duration    time.Duration
+	slice       time.Duration
 	folder      string
 	prefix      string
 	tls         transport.TLSInfo
