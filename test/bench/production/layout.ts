@@ -11,6 +11,7 @@ const FIGURES = {
   watcherLagMs: "watcher's lag at the end, ms",
   seconds: "time, s",
   longestWaitMs: "writer's longest wait, ms",
+  diskReadMib: "read from the disk, MiB",
   anonymousMib: "anonymous memory afterwards, MiB",
   diskMib: "disk afterwards, MiB",
 };

@@ -3,6 +3,7 @@ import { startCluster, type Contender } from "../shared/contender.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import { driverFor } from "../shared/driver.ts";
+import { withDiskReads } from "../shared/measurements.ts";
 import { interleave } from "./interleave.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
@@ -95,7 +96,7 @@ async function runStep(
   const driver = driverFor(driverProgram, options, options.isApart ? {} : { slices: { lengthMs: SLICE_MS, pause } });
   member.signal("SIGCONT");
   try {
-    const figures = await supervise(`${step.name}, ${server}`, [member], () => step.run(member, driver));
+    const figures = await supervise(`${step.name}, ${server}`, [member], () => withDiskReads(step.run)(member, driver));
     return { server, step: step.name, figures, disturbance: machine.read() };
   } finally {
     member.signal("SIGSTOP");

@@ -1,5 +1,5 @@
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
+import { processCpuSeconds, processDiskReadBytes, processMemory } from "../../support/processes/process-stats.ts";
 import { usedBytes } from "./disk.ts";
 import type { Driver, Figures } from "./driver.ts";
 
@@ -26,6 +26,18 @@ export function measureLoad(step: string, clients: number): Run {
     const cpuSecondsBefore = processCpuSeconds(member.pid);
     const { operations = Number.NaN, ...figures } = await driver(member.clientUrl, step, clients);
     return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - cpuSecondsBefore) * 1e6) / operations };
+  };
+}
+
+/** Adds the member's reads from the disk, which show whether the machine has kept the store in its page cache. */
+export function withDiskReads(run: Run): Run {
+  return async (member, driver) => {
+    const { pid } = member;
+    const bytesBefore = processDiskReadBytes(pid);
+    const figures = await run(member, driver);
+    // The counter of a restarted member begins at zero.
+    const bytes = processDiskReadBytes(member.pid) - (member.pid === pid ? bytesBefore : 0);
+    return { ...figures, diskReadMib: Math.round(bytes / MIB) };
   };
 }
 

@@ -25,6 +25,7 @@ export const STEADY_LABELS = {
   listMedianMs: "namespace list, median ms",
   cpuPercent: "CPU of a member, % of a core",
   writtenPerByte: "bytes that a member writes per byte of value",
+  diskReadMib: "read from the disk by a member, MiB",
   anonymousMib: "anonymous memory of a member, MiB",
   compactions: "compactions",
   startDelayMedianMs: "client's start delay, median ms",

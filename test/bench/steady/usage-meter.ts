@@ -7,13 +7,13 @@ import { median } from "../shared/summary.ts";
 
 const MEMORY_SAMPLE_EVERY_MS = 1000;
 
-/** Measures the mean CPU time, memory and disk writes of a cluster's members. */
+/** Measures the mean CPU time, memory and disk traffic of a cluster's members. */
 export class UsageMeter implements Disposable {
   readonly #members: readonly ClusterMember[];
   readonly #pids: readonly number[];
   readonly #memorySamples: number[] = [];
   #timer: NodeJS.Timeout | undefined;
-  #start = { ms: Number.NaN, cpuSeconds: Number.NaN, written: Number.NaN };
+  #start = { ms: Number.NaN, cpuSeconds: Number.NaN, read: Number.NaN, written: Number.NaN };
   #cpuPercent = Number.NaN;
 
   constructor(members: readonly ClusterMember[]) {
@@ -22,7 +22,7 @@ export class UsageMeter implements Disposable {
   }
 
   start(): void {
-    this.#start = { ms: performance.now(), cpuSeconds: this.#cpuSeconds(), written: deviceBytes().written };
+    this.#start = { ms: performance.now(), cpuSeconds: this.#cpuSeconds(), ...deviceBytes() };
     this.#timer = setInterval(() => this.#sampleMemory(), MEMORY_SAMPLE_EVERY_MS);
   }
 
@@ -40,6 +40,7 @@ export class UsageMeter implements Disposable {
       cpuPercent: this.#cpuPercent,
       anonymousMib: median(this.#memorySamples),
       peakAnonymousMib: Math.max(...this.#memorySamples),
+      diskReadMib: Math.round((deviceBytes().read - this.#start.read) / this.#members.length / 1024 ** 2),
       writtenPerByte: (deviceBytes().written - this.#start.written) / this.#members.length / valueBytes,
     };
   }

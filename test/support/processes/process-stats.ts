@@ -24,6 +24,11 @@ export function processCpuSeconds(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
+/** Returns the bytes that a process has read from the disk since it started. Reads from the page cache do not count. */
+export function processDiskReadBytes(pid: number): number {
+  return Number(/^read_bytes: (\d+)$/m.exec(readFileSync(`/proc/${String(pid)}/io`, "utf8"))?.[1]);
+}
+
 /** Splits /proc/PID/stat after the process name, which may contain spaces. The first result is the state (field 3). */
 export function statFields(text: string): readonly string[] {
   return text.slice(text.lastIndexOf(")") + 2).split(" ");
