@@ -45,7 +45,7 @@ export class DisturbanceMeter implements Disposable {
       stealPercent: machinePercent(end.stealSeconds - this.#start.stealSeconds, seconds, end.cores),
       otherCpuPercent: machinePercent(end.otherCpuSeconds - this.#start.otherCpuSeconds, seconds, end.cores),
       stallMs: this.#stallMs,
-      probeMicros: this.#probe.medianMicros,
+      probeMicros: this.#probe.meanMicros,
     };
   }
 

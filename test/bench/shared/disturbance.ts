@@ -6,7 +6,7 @@ export interface Disturbance {
   readonly otherCpuPercent: number;
   /** The longest delay of a timer while the harness was idle. */
   readonly stallMs: number;
-  /** The median time of a fixed computation. It is undefined if the measurement was too short to have a stable median. */
+  /** The mean time of a fixed computation. It is undefined if the measurement was too short to have a stable mean. */
   readonly probeMicros?: number | undefined;
 }
 

@@ -38,12 +38,24 @@ test("the probe reports the median of enough runs, and ignores preempted ones", 
   onTestFinished(() => void vi.useRealTimers());
   let workMs = 0;
   const probe = new SpeedProbe(() => vi.advanceTimersByTime(workMs));
-  const medians = Array.from({ length: 30 }, (_, run) => {
+  const means = Array.from({ length: 30 }, (_, run) => {
     workMs = run % 3 === 0 ? 50 : 2;
     probe.run();
-    return probe.medianMicros;
+    return probe.meanMicros;
   });
-  expect(medians.slice(-2)).toEqual([undefined, 2000]);
+  expect(means.slice(-2)).toEqual([undefined, 2000]);
+});
+
+test.each([
+  [49, 2980],
+  [51, 3020],
+])("the probe follows the share of slow runs: %i of 100 give %i µs", (slowRuns, micros) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let run = 0;
+  const probe = new SpeedProbe(() => vi.advanceTimersByTime(run < slowRuns ? 4 : 2));
+  for (; run < 100; run++) probe.run();
+  expect(probe.meanMicros).toBe(micros);
 });
 
 test("the probe does not run during another server's time slice", async () => {
