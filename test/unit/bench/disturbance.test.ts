@@ -33,7 +33,7 @@ test.each([
   expect(disturbanceReasons(round)).toEqual(expected);
 });
 
-test("the probe reports the median of enough runs, and ignores preempted ones", () => {
+test("the probe reports the mean of enough runs, and ignores preempted ones", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   let workMs = 0;
