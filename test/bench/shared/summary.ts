@@ -19,8 +19,8 @@ export interface Sample {
 export interface Summary {
   readonly value: number;
   /**
-   * The median of the per-round ratios to the baseline server's value. Undefined if no round has a finite ratio, for
-   * example because the baseline was always zero.
+   * The median of the per-round ratios to the baseline server's value. Undefined if the baseline was zero in a round,
+   * because the other rounds alone could name the wrong leader.
    */
   readonly ratio: number | undefined;
   /** The lowest and the highest of the per-round ratios, if there are several. */
@@ -41,11 +41,13 @@ export function summarizeFigure(samples: readonly Sample[], figure: string, serv
   const figureValue = (sample: Sample | undefined): number => sample?.figures[figure] ?? Number.NaN;
   const baselineValue = (round: number): number =>
     figureValue(samples.find((sample) => sample.server === baseline && sample.round === round));
+  const value = median(serverSamples.map(figureValue));
+  if (serverSamples.some(({ round }) => baselineValue(round) === 0)) return { value, ratio: undefined };
   const ratios = serverSamples
     .map((sample) => figureValue(sample) / baselineValue(sample.round))
     .filter(Number.isFinite);
   return {
-    value: median(serverSamples.map(figureValue)),
+    value,
     ratio: ratios.length > 0 ? median(ratios) : undefined,
     ...(ratios.length > 1 && { range: [Math.min(...ratios), Math.max(...ratios)] }),
   };

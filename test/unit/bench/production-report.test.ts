@@ -20,8 +20,8 @@ test("a ratio is the median of each round's ratio, not the ratio of the medians"
   expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2, range: [0.5, 3] });
 });
 
-test("there is no ratio if the baseline is zero", () => {
-  const samples = samplesForRounds(GET_STEP, "cpuMicros", { etcd: [0], Kvorum: [5] });
+test("there is no ratio if the baseline is zero in a round", () => {
+  const samples = samplesForRounds(GET_STEP, "cpuMicros", { etcd: [0, 0, 80], Kvorum: [5, 5, 5] });
   expect(summarizeFigure(samples, "cpuMicros", "Kvorum", "etcd")).toEqual({ value: 5, ratio: undefined });
 });
 
