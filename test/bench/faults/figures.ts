@@ -5,6 +5,7 @@ import { SLOW_CALL_MS } from "./workload.ts";
 export const LABELS = {
   calls: "calls",
   failedCalls: "failed calls",
+  failedPercent: "failed calls, %",
   lostLeases: "lost leases",
   watchSilenceSeconds: "longest watch silence, s",
   writeGapSeconds: "longest write gap, s",
@@ -34,6 +35,7 @@ export function historyFigures(history: History, period: Period): FaultFigures {
   return {
     calls: calls.length,
     failedCalls: failed.length,
+    failedPercent: (100 * failed.length) / calls.length,
     lostLeases: history.holders.filter(({ isLeaseLost }) => isLeaseLost).length,
     watchSilenceSeconds: Math.max(...history.holders.map(({ events }) => longestGapMs(events, period))) / 1000,
     writeGapSeconds: longestGapMs(acknowledgedPuts(history), period) / 1000,

@@ -58,6 +58,7 @@ describe("the figures of the faults benchmark", () => {
     expect(historyFigures(observed, { ...period, killedMs: 25 })).toEqual({
       calls: 2,
       failedCalls: 1,
+      failedPercent: 50,
       failedAfterExit: 0,
       lostLeases: 0,
       slowCalls: 1,
