@@ -11,6 +11,7 @@ import {
 } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ChannelCredentials, type ServiceError } from "@grpc/grpc-js";
 import {
+  Auth,
   Cluster,
   KV,
   Maintenance,
@@ -47,6 +48,7 @@ export interface ClientTls {
 export class EtcdClient {
   readonly url: string;
   readonly #client: Client;
+  #credentials: Readonly<Record<string, string>> = {};
 
   /**
    * Without `tls`, the client does not verify an https server's certificate, because that certificate is self-signed.
@@ -77,7 +79,7 @@ export class EtcdClient {
         (message) => Buffer.from(toBinary(method.input, message)),
         (buffer) => fromBinary(method.output, buffer),
         create(method.input, request),
-        metadataOf(headers),
+        metadataOf({ ...this.#credentials, ...headers }),
         { deadline: Date.now() + timeoutMs },
         (error, response) => {
           if (response === undefined) reject(error ?? new Error("no response"));
@@ -98,13 +100,19 @@ export class EtcdClient {
       (message) => Buffer.from(toBinary(method.input, message)),
       (buffer) => fromBinary(method.output, buffer),
       create(method.input, request),
-      metadataOf(headers),
+      metadataOf({ ...this.#credentials, ...headers }),
     );
     try {
       yield* stream as AsyncIterable<MessageShape<O>>;
     } finally {
       stream.cancel();
     }
+  }
+
+  /** Logs in, and sends the token with all later calls. */
+  async logIn(name: string, password: string): Promise<void> {
+    const { token } = await this.call(Auth.method.authenticate, { name, password });
+    this.#credentials = { token };
   }
 
   put(key: string, value: string, timeoutMs?: number): Promise<PutResponse> {

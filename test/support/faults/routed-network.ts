@@ -11,6 +11,9 @@ const ROUTER_OCTET = 254;
 /** The name of this process's own namespace, in which the clients run. */
 export const CLIENTS = "clients";
 
+/** One direction of the link between two hosts. */
+export type Direction = readonly [from: string, to: string];
+
 /**
  * Hosts in network namespaces, joined to each other and to this process's namespace by a router in one more namespace.
  * The router drops the packets of a cut link, so neither end gets an error.
@@ -19,7 +22,8 @@ export class RoutedNetwork {
   readonly #changes: MachineChanges;
   readonly #subnet: number;
   readonly #hosts: readonly string[];
-  readonly #dropRules: (readonly string[])[] = [];
+  readonly #dropRules = new Set<string>();
+  readonly #refusals: Direction[] = [];
 
   private constructor(changes: MachineChanges, subnet: number, hosts: readonly string[]) {
     this.#changes = changes;
@@ -48,27 +52,79 @@ export class RoutedNetwork {
 
   /** Drops all packets between a host and the others, in both directions. */
   async cut(host: string, others: readonly string[]): Promise<void> {
-    const own = this.address(host);
-    const rules = others
-      .map((other) => this.address(other))
-      .flatMap((other) => [
-        ["from", own, "to", other, "blackhole"],
-        ["from", other, "to", own, "blackhole"],
-      ]);
-    this.#dropRules.push(...rules);
-    await Promise.all(rules.map((rule) => this.#ip("router", "rule", "add", ...rule)));
+    await this.drop(
+      others.flatMap((other): Direction[] => [
+        [host, other],
+        [other, host],
+      ]),
+    );
+  }
+
+  /** Drops the packets in these directions, and then lets those in the directions of `restored` pass again. */
+  async drop(directions: readonly Direction[], restored: readonly Direction[] = []): Promise<void> {
+    const rule = ([from, to]: Direction): string => `from ${this.address(from)} to ${this.address(to)} blackhole`;
+    const added = [...new Set(directions.map(rule))].filter((each) => !this.#dropRules.has(each));
+    const deleted = restored.map(rule).filter((each) => this.#dropRules.delete(each));
+    for (const each of added) this.#dropRules.add(each);
+    await this.#changeRules([...added.map((each) => `add ${each}`), ...deleted.map((each) => `del ${each}`)]);
+  }
+
+  /**
+   * Acts as a refusing firewall: the other hosts lose their connections with a host, and their new ones are refused. Each
+   * of them treats the host's address as its own, on which nothing listens.
+   */
+  async refuse(host: string, others: readonly string[]): Promise<void> {
+    const address = this.address(host);
+    await Promise.all(
+      others.map(async (other) => {
+        await this.#ip(other, "route", "add", "local", address, "dev", "lo");
+        this.#refusals.push([other, host]);
+        await this.#killConnections(other, "dst", address);
+      }),
+    );
   }
 
   /** Restores all links. */
   async reconnect(): Promise<void> {
-    await Promise.all(this.#dropRules.splice(0).map((rule) => this.#ip("router", "rule", "del", ...rule)));
+    const rules = [...this.#dropRules];
+    this.#dropRules.clear();
+    await Promise.all([
+      this.#changeRules(rules.map((rule) => `del ${rule}`)),
+      ...this.#refusals
+        .splice(0)
+        .map(([from, to]) => this.#ip(from, "route", "del", "local", this.address(to), "dev", "lo")),
+    ]);
   }
 
   /** Resets the TCP connections between a host and all other hosts. Rejects if it has reset none. */
   async resetConnections(host: string): Promise<void> {
-    const filter = ["state", "established", "not", "dst", this.address(CLIENTS)];
-    const closed = await this.#changes.run(...this.#enter(host), "ss", "--kill", "-Htn", ...filter);
+    await this.#killConnections(host, "not", "dst", this.address(CLIENTS));
+  }
+
+  async #killConnections(host: string, ...filter: readonly string[]): Promise<void> {
+    const closed = await this.#changes.run(
+      ...this.#enter(host),
+      "ss",
+      "--kill",
+      "-Htn",
+      "state",
+      "established",
+      ...filter,
+    );
     if (closed.trim() === "") throw new Error(`ss reset no connection of ${host}; it needs CONFIG_INET_DIAG_DESTROY`);
+  }
+
+  /** Changes all rules in one process, so that a short cut begins and ends on all its links at the same time. */
+  async #changeRules(changes: readonly string[]): Promise<void> {
+    if (changes.length === 0) return;
+    await this.#changes.run(
+      ...this.#enter("router"),
+      "sh",
+      "-c",
+      'printf "rule %s\\n" "$@" | ip -batch -',
+      "sh",
+      ...changes,
+    );
   }
 
   async #connectClients(): Promise<void> {
