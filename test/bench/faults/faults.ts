@@ -7,7 +7,8 @@ import { buildDriver } from "../shared/driver.ts";
 import { writeResults } from "../shared/result-files.ts";
 import { describeSetup, type Setup } from "../shared/setup.ts";
 import { markdownTable } from "../shared/table.ts";
-import { readOptions, type Options } from "./options.ts";
+import { mildFaults } from "./mild/mild-faults.ts";
+import { readMildOptions, readOptions, type Options } from "./options.ts";
 import { runFault } from "./run-fault.ts";
 import { faultTables, figuresLine, type FaultSample } from "./tables.ts";
 import { CALL_TIMEOUT_MS, CALLS_PER_SECOND, HOLDERS, LEASE_TTL_SECONDS } from "./workload.ts";
@@ -16,6 +17,7 @@ const MAX_PRINTED_VIOLATIONS = 5;
 
 /** Runs `npm run bench -- faults`. The order of the servers is reversed in every second round. */
 export async function faults(command: Command, verdicts: Verdicts): Promise<void> {
+  if (command.getOptionValue("mild") === true) return await mildFaults(readMildOptions(command), verdicts);
   const options = readOptions(command);
   const { contenders, rounds, out, fileName } = options;
   const driverProgram = buildDriver();

@@ -1,7 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/clients/etcd-client.ts";
 import type { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
@@ -11,7 +9,8 @@ import type { Fault } from "./fault-list.ts";
 import { failureCounts, historyFigures, type FaultFigures } from "./figures.ts";
 import type { History } from "./history.ts";
 import type { Options } from "./options.ts";
-import { safetyViolations, type StoredKey } from "./safety.ts";
+import { safetyViolations } from "./safety.ts";
+import { storedKeys } from "./stored-keys.ts";
 import { monotonicMs } from "./workload.ts";
 
 /** How long the clients run before a fault, so that it does not measure their start. */
@@ -83,14 +82,4 @@ async function markExpiredLeases({ client }: ClusterMember, { holders }: History
     const { TTL } = await client.call(Lease.method.leaseTimeToLive, { ID: holder.leaseId! });
     if (TTL < 0n) holder.isLeaseLost = true;
   }
-}
-
-async function storedKeys({ client }: ClusterMember, prefix: string): Promise<ReadonlyMap<number, StoredKey>> {
-  const { kvs } = await client.range({ key: bytes(prefix), rangeEnd: prefixEnd(bytes(prefix)) });
-  return new Map(
-    kvs.map(({ key, modRevision, version }) => [
-      Number(Buffer.from(key).toString().slice(prefix.length)),
-      { modRevision: Number(modRevision), version: Number(version) },
-    ]),
-  );
 }

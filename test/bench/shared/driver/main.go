@@ -59,6 +59,7 @@ var localSteps = map[string]func(*store) error{
 
 	"history":          (*store).recordHistory,
 	"balanced-history": (*store).recordBalancedHistory,
+	"applications":     (*store).recordApplications,
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -94,6 +95,14 @@ func main() {
 	flag.StringVar(&s.target, "target", "", "the address to which the relay forwards")
 	flag.StringVar(&s.echo, "echo", "", "the address at which the relay returns what it receives")
 	flag.DurationVar(&s.roundTrip, "round-trip", 0, "the round trip that the relay adds")
+	flag.BoolVar(&s.oneEndpoint, "one-endpoint", false, "give each application only one of the endpoints")
+	flag.StringVar(&s.user, "user", "", "the applications' user")
+	flag.StringVar(&s.password, "password", "", "that user's password")
+	flag.Int64Var(&s.keepAliveTTL, "keepalive-ttl", 0, "the TTL in seconds of the lease that each application keeps alive")
+	flag.IntVar(&s.shortLeaseRate, "short-lease-rate", 0, "short leases that are granted per second")
+	flag.StringVar(&s.renewal, "renewal", "", "when a short lease is renewed: early or late")
+	flag.BoolVar(&s.leasesOnFirst, "leases-on-first", false, "grant and renew all short leases through the first member's client")
+	flag.BoolVar(&s.hasLeaderStreams, "leader-streams", false, "also open raw streams that require a leader")
 	flag.Parse()
 	if step, ok := localSteps[flag.Arg(0)]; ok {
 		if err := step(s); err != nil {

@@ -32,6 +32,7 @@ type store struct {
 	connections []*clientv3.Client
 	steadySettings
 	relaySettings
+	applicationSettings
 }
 
 // connect opens the connections that the clients share. Each connection has one member, and the members are used in rotation.
