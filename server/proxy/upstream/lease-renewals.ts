@@ -18,6 +18,10 @@ type Stream = UpstreamStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 interface Renewal extends PromiseWithResolvers<LeaseKeepAliveResponse> {
   readonly startedAtMs: number;
+  /** The stream that has the request. A second request on it would get a response that a later renewal could take. */
+  sentOn?: Stream;
+  /** The renewal that is sent when this one has its response. */
+  next?: Renewal;
 }
 
 /**
@@ -53,14 +57,31 @@ export class LeaseRenewals {
     this.#stream = undefined;
   }
 
-  /** Renews a lease, or waits for the renewal that is already in flight. */
+  /**
+   * Renews a lease. The caller counts the TTL from the time of this call, so it must not get the response to an earlier
+   * request. Callers that find a request in flight therefore share the next one.
+   */
   renew(id: bigint): Promise<LeaseKeepAliveResponse> {
     const pending = this.#pendingRenewals.get(id);
-    if (pending) return pending.promise;
-    const renewal = { ...Promise.withResolvers<LeaseKeepAliveResponse>(), startedAtMs: performance.now() };
-    this.#pendingRenewals.set(id, renewal);
-    this.#open().send(keepAliveRequest(id));
+    if (pending) return (pending.next ??= newRenewal()).promise;
+    const renewal = newRenewal();
+    this.#send(id, renewal);
     return renewal.promise;
+  }
+
+  #send(id: bigint, renewal: Renewal): void {
+    const stream = this.#open();
+    if (renewal.sentOn === stream) return;
+    renewal.sentOn = stream;
+    this.#pendingRenewals.set(id, renewal);
+    stream.send(create(LeaseKeepAliveRequestSchema, { ID: id }));
+  }
+
+  #onResponse(response: LeaseKeepAliveResponse): void {
+    const renewal = this.#pendingRenewals.get(response.ID);
+    this.#pendingRenewals.delete(response.ID);
+    renewal?.resolve(response);
+    if (renewal?.next && !this.isUnused) this.#send(response.ID, renewal.next);
   }
 
   #open(): Stream {
@@ -74,10 +95,7 @@ export class LeaseRenewals {
   async #read(stream: Stream): Promise<void> {
     let failure: unknown = new RpcError(Code.UNAVAILABLE, "the cluster closed the lease keepalive stream");
     try {
-      for await (const response of stream) {
-        this.#pendingRenewals.get(response.ID)?.resolve(response);
-        this.#pendingRenewals.delete(response.ID);
-      }
+      for await (const response of stream) this.#onResponse(response);
     } catch (error) {
       failure = error;
     }
@@ -88,24 +106,24 @@ export class LeaseRenewals {
 
   /**
    * Retries the pending renewals after a transient stream failure. Rejects them after any other failure, or if they are
-   * older than `RENEWAL_TIMEOUT_MS`. Sending a renewal twice is harmless.
+   * older than `RENEWAL_TIMEOUT_MS`. Repeating a renewal on another stream is harmless.
    */
   async #retryPending(failure: unknown): Promise<void> {
     const isTransient = failure instanceof RpcError && failure.code === Code.UNAVAILABLE;
     const nowMs = performance.now();
-    for (const [id, { startedAtMs, reject }] of this.#pendingRenewals) {
+    for (const [id, { startedAtMs, reject, next }] of this.#pendingRenewals) {
       if (isTransient && nowMs - startedAtMs < RENEWAL_TIMEOUT_MS) continue;
       this.#pendingRenewals.delete(id);
       reject(failure);
+      next?.reject(failure);
     }
     if (this.#pendingRenewals.size === 0) return;
     await pause(RETRY_PAUSE_MS);
     if (this.isUnused) return;
-    const stream = this.#open();
-    for (const id of this.#pendingRenewals.keys()) stream.send(keepAliveRequest(id));
+    for (const [id, renewal] of this.#pendingRenewals) this.#send(id, renewal);
   }
 }
 
-function keepAliveRequest(id: bigint): LeaseKeepAliveRequest {
-  return create(LeaseKeepAliveRequestSchema, { ID: id });
+function newRenewal(): Renewal {
+  return { ...Promise.withResolvers<LeaseKeepAliveResponse>(), startedAtMs: performance.now() };
 }

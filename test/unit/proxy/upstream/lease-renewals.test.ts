@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import {
@@ -47,16 +48,29 @@ function fakeCluster(): { readonly upstream: Upstream; readonly streams: FakeStr
   return { upstream: { duplex } as unknown as Upstream, streams };
 }
 
-test("concurrent renewals of a lease share one request, and a later renewal sends a new one", async () => {
+test("renewals that arrive while one is in flight share the next request, because the TTL counts from their arrival", async () => {
   const { upstream, streams } = fakeCluster();
   const renewals = new LeaseRenewals(upstream, undefined);
   renewals.join();
-  const pendingRenewals = [renewals.renew(7n), renewals.renew(7n)];
+  const [first, ...later] = [renewals.renew(7n), renewals.renew(7n), renewals.renew(7n)];
   expect(streams.map(({ sent }) => sent)).toEqual([[7n]]);
   streams[0]!.respond(7n, 60n);
-  expect((await Promise.all(pendingRenewals)).map(({ TTL }) => TTL)).toEqual([60n, 60n]);
+  expect((await first).TTL).toBe(60n);
+  await expect.poll(() => streams.map(({ sent }) => sent)).toEqual([[7n, 7n]]);
+  streams[0]!.respond(7n, 0n);
+  expect((await Promise.all(later)).map(({ TTL }) => TTL)).toEqual([0n, 0n]);
+});
+
+test("a renewal that opens the next stream is not sent again with those of the failed stream", async () => {
+  const { upstream, streams } = fakeCluster();
+  const renewals = new LeaseRenewals(upstream, undefined);
+  renewals.join();
   void renewals.renew(7n);
-  expect(streams.map(({ sent }) => sent)).toEqual([[7n, 7n]]);
+  streams[0]!.fail(new RpcError(Code.UNAVAILABLE, "gone"));
+  await setImmediate();
+  void renewals.renew(8n);
+  await expect.poll(() => streams[1]?.sent).toContain(7n);
+  expect(streams[1]!.sent.toSorted((a, b) => Number(a - b))).toEqual([7n, 8n]);
 });
 
 test("resends pending renewals on a new stream when the member becomes unavailable", async () => {
