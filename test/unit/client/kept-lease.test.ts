@@ -85,9 +85,11 @@ test("switches to the next member if one does not respond", async () => {
 test("reports the lease as lost one TTL after sending the last keep-alive that was acknowledged", async () => {
   const { timing, streams, lease } = await grantKeptLease();
   await timing.advance(3000);
+  // The response takes two seconds, which count against the TTL.
+  await timing.advance(2000);
   streams[0]?.respond(keepAliveResponse(9));
   await settled();
-  await timing.advance(8900);
+  await timing.advance(6900);
   expect(lease.lost.aborted).toBe(false);
   await timing.advance(200);
   expect(lease.lost.aborted).toBe(true);

@@ -118,6 +118,15 @@ test("tries the next member if the preferred one disconnects or sends damaged da
   expect(readFileSync(join(root, key)).equals(goldenSnapshot)).toBe(true);
 });
 
+test("uses another member if the preferred one refuses the snapshot as unavailable", async () => {
+  const { workFolder, store, dependencies } = fixture();
+  const members = [await member(Buffer.alloc(0), true, 3n), await member(goldenSnapshot, false, 2n)];
+  const endpoints = members.map(({ source }) => source);
+  const manifest = await takeBackup({ location, endpoints, store, workFolder, dependencies });
+  expect(manifest.memberID).toBe("2");
+  expect(members.map(({ calls }) => calls.filter((call) => call === "Snapshot").length)).toEqual([1, 1]);
+});
+
 test("stores nothing if no member can send a complete snapshot", async () => {
   const { root, workFolder, store, dependencies } = fixture();
   const members = [await member(goldenSnapshot, true), await member(goldenSnapshot.subarray(0, 30_000), false)];
