@@ -2247,7 +2247,7 @@ spec:
                       description: For a recovery, the digest of the spec.recovery that requested it.
                     volumes:
                       type: array
-                      description: For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.
+                      description: For a recovery, the ordinals of the members that were not running, or whose logs may go beyond their backups. Their volumes are backed up first.
                       maxItems: 32
                       items:
                         type: integer

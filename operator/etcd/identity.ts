@@ -1,6 +1,6 @@
 import type { FaultReport } from "../types/cluster/fault-report.ts";
 import type { HexId } from "../types/hex-id.ts";
-import type { MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
+import type { LastEntry, MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { parseFaultReport } from "./parse-fault-report.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
@@ -40,6 +40,7 @@ export interface Identity extends FaultReport {
   /** A number that grows while a learner catches up. */
   readonly progress?: number;
   readonly dataFormat?: number;
+  readonly lastEntry?: LastEntry;
   readonly space?: MemberSpace;
   readonly policy?: PolicyReport;
   readonly peerChecks?: readonly PeerCheck[];
@@ -128,6 +129,7 @@ function parseIdentity(text: string): Identity | undefined {
     plainConnections,
     progress,
     dataFormat,
+    lastEntry,
     space,
     policy,
     peerChecks,
@@ -147,11 +149,17 @@ function parseIdentity(text: string): Identity | undefined {
     ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
     ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
     ...(Number.isSafeInteger(dataFormat) && { dataFormat: Number(dataFormat) }),
+    ...(isLastEntry(lastEntry) && { lastEntry }),
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
     ...parseFaultReport(fields),
   };
+}
+
+function isLastEntry(value: unknown): value is LastEntry {
+  const { index, term } = (value ?? {}) as Partial<Record<keyof LastEntry, unknown>>;
+  return Number.isSafeInteger(index) && Number.isSafeInteger(term);
 }
 
 function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, unknown>>>): PolicyReport {

@@ -149,6 +149,10 @@ export class Consensus implements Log {
     return this.#raft.basicStatus();
   }
 
+  get lastEntry(): Log["lastEntry"] {
+    return this.#raft.lastEntryId;
+  }
+
   wake(): void {
     this.#loop.schedule();
   }

@@ -169,6 +169,7 @@ export class NodeRuntime {
         const { leader, term, commit } = this.#log.status;
         return { leader, term, commitIndex: commit, appliedIndex: applied.value };
       },
+      lastEntry: () => this.#log.lastEntry,
       propose: this.#propose,
       spaceAlarm: this.#spaceAlarm,
       transferLeader: (target) => this.#leaderTransfer.transferTo(target, this.#requests.requestTimeoutMs),

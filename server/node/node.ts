@@ -9,6 +9,7 @@ import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { WatchTarget } from "../mvcc/watch-target.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { AppliedIndex } from "../replica/applied-index.ts";
@@ -64,6 +65,7 @@ export interface NodeComponents {
   readonly stats: NodeStats;
   readonly openReads: () => number;
   readonly raftStatus: () => RaftStatus;
+  readonly lastEntry: () => Log["lastEntry"];
   readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<Outcome>;
   readonly spaceAlarm: SpaceAlarm;
   readonly transferLeader: (target: NodeId) => Promise<void>;
@@ -135,6 +137,10 @@ export class Node {
 
   get raftStatus(): RaftStatus {
     return this.#components.raftStatus();
+  }
+
+  get lastEntry(): Log["lastEntry"] {
+    return this.#components.lastEntry();
   }
 
   /** Whether this member is a learner. As in etcd, a learner rejects most RPCs, but serves serializable reads. */

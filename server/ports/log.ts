@@ -58,6 +58,8 @@ export interface StoredPosition {
  */
 export interface Log {
   readonly status: LogStatus;
+  /** The last entry of this member's log, which may not be committed. */
+  readonly lastEntry: { readonly index: Index; readonly term: Term };
   /**
    * Signals that proposals are queued. The log takes them from `LogClient.proposals` at the end of this event-loop
    * iteration.

@@ -10,6 +10,7 @@ import { areConfStatesEquivalent } from "./configuration.ts";
 import { sendAnnouncements } from "./early-commit.ts";
 import { forgetGoneLeader } from "./election.ts";
 import { isSnapshotKnownToLeader } from "./follower-log.ts";
+import type { EntryId } from "./log.ts";
 import { isLocalMessage, isLocalTarget, isResponseMessage } from "./local-target.ts";
 import { makeMessage } from "./make-message.ts";
 import type { MessageFields } from "./make-message.ts";
@@ -258,6 +259,10 @@ export class RawNode {
 
   get commit(): Index {
     return this.#raft.log.committed;
+  }
+
+  get lastEntryId(): EntryId {
+    return this.#raft.log.lastEntryId;
   }
 
   get applied(): Index {

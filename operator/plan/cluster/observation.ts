@@ -59,7 +59,7 @@ export interface Recovery {
   /** Whether the request refers to the current outage. */
   readonly isCurrent: boolean;
   readonly backups: readonly SurvivorBackup[];
-  /** Set once the recovery has begun: the volumes whose members were not running at that time. */
+  /** Set once the recovery has begun: the volumes that may hold more than the backups of the running members. */
   readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
 }
 
@@ -71,6 +71,10 @@ export interface SurvivorBackup {
   readonly state: "Pending" | "Verified" | "Failed" | "Unreadable";
   /** 0 until the snapshot is stored. */
   readonly revision: number;
+  /** The index of the last entry in the snapshot, or 0 until it is stored. */
+  readonly raftIndex: number;
+  /** Whether the status names this backup as the one to restore. */
+  readonly isSource?: boolean;
   readonly message: string;
 }
 

@@ -24,6 +24,7 @@ export type Step =
   | BeginReplacement
   | AbandonReplacement
   | EndReplacement
+  | UseSurvivorVolume
   | CreateSeedClaim
   | CreateRestoreJob
   | MarkFilled
@@ -96,7 +97,7 @@ export interface DeleteStatefulSet {
 export interface BackUpSurvivor {
   readonly kind: "BackUpSurvivor";
   readonly ordinal: number;
-  /** The member is not running, so the backup reads its volume. */
+  /** The member has stopped, and the backup reads its volume. */
   readonly fromVolume?: true;
 }
 
@@ -111,6 +112,12 @@ export interface BeginReplacement {
   readonly survivor?: number;
   /** In a recovery: the ordinals whose volumes are backed up when all pods have stopped. */
   readonly volumes?: readonly number[];
+}
+
+/** Record in the status that a recovery restores the backup of the survivor's volume, and not that of its member. */
+export interface UseSurvivorVolume {
+  readonly kind: "UseSurvivorVolume";
+  readonly ordinal: number;
 }
 
 /**

@@ -37,7 +37,7 @@ const RESTORING = {
     volumes: {
       type: "array",
       description:
-        "For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.",
+        "For a recovery, the ordinals of the members that were not running, or whose logs may go beyond their backups. Their volumes are backed up first.",
       maxItems: 32,
       items: int64("A pod ordinal."),
       "x-kubernetes-list-type": "atomic",

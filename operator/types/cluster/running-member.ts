@@ -36,7 +36,10 @@ export interface RunningMember extends FaultReport {
   readonly policy?: PolicyReport;
   readonly revision: number;
   readonly raftTerm: number;
+  /** The commit index. */
   readonly raftIndex: number;
+  /** Absent if the member's release does not report it. */
+  readonly lastEntry?: LastEntry;
   /**
    * The number of plaintext client connections on a port that accepts both TLS and plaintext. Earlier releases do not
    * report it.
@@ -47,6 +50,15 @@ export interface RunningMember extends FaultReport {
    * comes last.
    */
   readonly errors: readonly string[];
+}
+
+/**
+ * The last entry in a member's log. The entries beyond the member's commit index may be committed and acknowledged,
+ * because any member, even the leader, can learn of a commit after the client does.
+ */
+export interface LastEntry {
+  readonly index: number;
+  readonly term: number;
 }
 
 /**

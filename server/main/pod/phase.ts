@@ -54,6 +54,8 @@ export interface IdentityResponse extends Pod {
   readonly progress?: number | undefined;
   /** The format of the data directory, once the member has opened it. */
   readonly dataFormat?: number | undefined;
+  /** The last entry in a running member's log. A recovery from a lost quorum keeps the log up to this entry. */
+  readonly lastEntry?: Node["lastEntry"];
   readonly space?: SpaceReport | undefined;
   /** Present while the running member sends its clients to the others. */
   readonly impairment?: ImpairmentCause;
@@ -99,6 +101,7 @@ export function identityResponse({ podName, podUid, clusterUid }: Pod, phase: Ph
         phase: "Running",
         volume: "Owned",
         ...idFields(phase.member),
+        lastEntry: phase.node.lastEntry,
         ...(impairment && { impairment }),
       };
     }

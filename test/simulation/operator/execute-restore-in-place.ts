@@ -13,6 +13,8 @@ export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, ca
     case "BeginReplacement":
       requestVolumeBackups(world, step.volumes);
       return beginReplacement(world, cached.restore?.incarnation ?? RECOVERED_INCARNATION);
+    case "UseSurvivorVolume":
+      return mustHold(false, "a volume is restored, although its member's backup has its whole log");
     case "AbandonReplacement":
       return rollBack(world);
     case "EndReplacement":

@@ -155,6 +155,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
         (world) => grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
       ];
     case "BeginReplacement":
+    case "UseSurvivorVolume":
     case "AbandonReplacement":
     case "EndReplacement":
       return [

@@ -225,6 +225,7 @@ function memberProcess(
     revision: 1,
     raftTerm: 1,
     raftIndex: 1,
+    lastEntry: { index: 1, term: 1 },
     errors: [],
   };
 }

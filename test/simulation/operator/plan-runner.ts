@@ -108,6 +108,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "FinishReplace":
     case "TakeClaim":
     case "BackUpSurvivor":
+    case "UseSurvivorVolume":
     case "DeleteClaim":
       return `${step.kind} ${step.ordinal}`;
     case "ApplyObject":

@@ -40,12 +40,13 @@ export function observedRecovery({ ordinal: survivor, isCurrent, backups, volume
     backups: backups.flatMap((state, ordinal) => {
       if (state === "None") return [];
       const revision = state === "Stale" ? 0 : 1;
-      return [{ ordinal, name: `b-${ordinal}`, state: state === "Stale" ? "Verified" : state, revision, message: "" }];
+      const fields = { ordinal, name: `b-${ordinal}`, revision, raftIndex: 1, message: "" };
+      return [{ ...fields, state: state === "Stale" ? "Verified" : state }];
     }),
     volumes: volumes.flatMap((state, ordinal): NonNullable<Recovery["volumes"]> => {
       if (state === "Unwanted") return [];
       if (state === "None") return [{ ordinal, backup: undefined }];
-      const fields = { ordinal, name: `b-v${ordinal}`, revision: 1, message: "" };
+      const fields = { ordinal, name: `b-v${ordinal}`, revision: 1, raftIndex: 1, message: "" };
       return [{ ordinal, backup: { ...fields, state: state === "Ended" ? "Verified" : state } }];
     }),
   };

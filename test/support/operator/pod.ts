@@ -13,6 +13,8 @@ export interface PodCluster {
   readonly folder: string;
   /** The command that starts `kvorum`. */
   readonly command: readonly string[];
+  /** Additional etcd flags. */
+  readonly flags?: readonly string[];
   /** Whether the release lacks separate metrics and health ports. */
   readonly lacksProbePorts?: boolean;
 }
@@ -68,6 +70,7 @@ export class Pod {
         "--listen-host=127.0.0.1",
         "--",
         "--snapshot-count=1000",
+        ...(cluster.flags ?? []),
       ],
     });
   }

@@ -6,7 +6,7 @@ import { findCondition } from "../../../types/condition.ts";
 import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
-import { podName } from "../../../types/names.ts";
+import { ordinalOfPod, podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 
@@ -21,7 +21,10 @@ export function observeRecovery(
 ): Recovery | undefined {
   const { recovery } = cluster.spec;
   if (!recovery) return undefined;
-  const backups = pods.flatMap(({ ordinal }) => {
+  // The survivor's backup still matters after its pod has stopped.
+  const survivor = ordinalOfPod(cluster.metadata.name, recovery.member);
+  const ordinals = new Set([...pods.map(({ ordinal }) => ordinal), ...(survivor === undefined ? [] : [survivor])]);
+  const backups = [...ordinals].flatMap((ordinal) => {
     const backup = findSurvivorBackup(dependencies, cluster, ordinal);
     return backup ? [observedBackup(cluster, ordinal, backup)] : [];
   });
@@ -46,8 +49,9 @@ export function findSurvivorBackup(
 }
 
 function observedBackup(cluster: EtcdCluster, ordinal: number, { metadata, spec, status }: EtcdBackup): SurvivorBackup {
-  const { phase, revision = 0, message = "it has not started" } = status ?? {};
-  const base = { ordinal, name: metadata.name, revision };
+  const { phase, key, revision = 0, raftIndex = 0, message = "it has not started" } = status ?? {};
+  const isSource = key !== undefined && key === cluster.status?.restoring?.key;
+  const base = { ordinal, name: metadata.name, revision, raftIndex, isSource };
   if (spec.member !== podName(cluster.metadata.name, ordinal))
     return { ...base, state: "Failed", message: "it is not a backup of that member" };
   if (phase === "Failed" && isUnreadableReason(findCondition(status?.conditions, "Failed")?.reason))

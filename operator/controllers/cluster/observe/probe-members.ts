@@ -98,13 +98,14 @@ function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waitin
 
 /** Classifies a process whose peer port reports that it is running. */
 function runningProcess(identity: Identity, health: MemberHealth): Process {
-  const { memberId, etcdClusterId, plainConnections, space, dataFormat, policy } = identity;
+  const { memberId, etcdClusterId, plainConnections, space, dataFormat, lastEntry, policy } = identity;
   if (health.kind === "Running")
     return {
       ...health,
       ...(plainConnections !== undefined && { plainConnections }),
       ...(space && { space }),
       ...(policy && { policy }),
+      ...(lastEntry && { lastEntry }),
       ...(dataFormat !== undefined && { dataFormat }),
     };
   const id = memberId === undefined ? {} : { memberId };

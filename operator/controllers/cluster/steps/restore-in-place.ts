@@ -1,7 +1,13 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
-import type { AbandonReplacement, BeginReplacement, EndReplacement, Step } from "../../../plan/cluster/step.ts";
+import type {
+  AbandonReplacement,
+  BeginReplacement,
+  EndReplacement,
+  Step,
+  UseSurvivorVolume,
+} from "../../../plan/cluster/step.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
 import { incarnationAfterRestore } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
@@ -13,11 +19,12 @@ import { findSurvivorBackup } from "../observe/observe-recovery.ts";
 import { pendingInPlaceRestore } from "../observe/observe-in-place-restore.ts";
 import { StepError } from "./step-error.ts";
 
-/** A step that begins, rolls back or finishes an in-place restore. */
-export type InPlaceRestoreStep = BeginReplacement | AbandonReplacement | EndReplacement;
+/** A step that begins, rolls back or finishes an in-place restore, or that changes its source. */
+export type InPlaceRestoreStep = BeginReplacement | UseSurvivorVolume | AbandonReplacement | EndReplacement;
 
 const FAILPOINT_BY_STEP = {
   BeginReplacement: "after-begin-replacement",
+  UseSurvivorVolume: "after-use-survivor-volume",
   AbandonReplacement: "after-abandon-replacement",
   EndReplacement: "after-end-replacement",
 } as const;
@@ -38,11 +45,24 @@ export async function executeRestoreInPlace(
   cluster: EtcdCluster,
   step: InPlaceRestoreStep,
 ): Promise<StepOutcome> {
-  const status =
-    step.kind === "BeginReplacement" ? startedStatus(dependencies, cluster, step) : endedStatus(cluster, step.kind);
+  const status = statusAfter(dependencies, cluster, step);
   await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
   await failpoint(FAILPOINT_BY_STEP[step.kind]);
   return DONE;
+}
+
+function statusAfter(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  step: InPlaceRestoreStep,
+): EtcdClusterStatus {
+  if (step.kind === "BeginReplacement") return startedStatus(dependencies, cluster, step);
+  if (step.kind !== "UseSurvivorVolume") return endedStatus(cluster, step.kind);
+  const { key, sha256 } = findSurvivorBackup(dependencies, cluster, step.ordinal, true)?.status ?? {};
+  const restoring = cluster.status?.restoring;
+  if (!restoring || key === undefined || sha256 === undefined)
+    throw new StepError("the backup of the survivor's volume is gone");
+  return { ...cluster.status, restoring: { ...restoring, key, sha256 } };
 }
 
 /**

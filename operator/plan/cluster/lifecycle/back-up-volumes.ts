@@ -1,23 +1,31 @@
-import { claimName } from "../../../types/names.ts";
-import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { claimName, podName } from "../../../types/names.ts";
+import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { runningMembers } from "./survivors.ts";
 
-/** Returns the ordinals whose volumes may hold data that the backups of the running members do not cover. */
+/**
+ * Returns the ordinals whose volumes may hold data that the backups of the running members do not cover. Such a backup
+ * has only the entries that its member has applied.
+ */
 export function volumesNeedingBackup(observation: Observation): readonly number[] {
-  const running = runningMembers(observation).map(({ ordinal }) => ordinal);
+  const covered = runningMembers(observation)
+    .filter(({ ordinal, process }) => {
+      const backup = observation.recovery?.backups.find((candidate) => candidate.ordinal === ordinal);
+      return (process.lastEntry?.index ?? Infinity) <= (backup?.raftIndex ?? 0);
+    })
+    .map(({ ordinal }) => ordinal);
   return observation.claims.flatMap(({ ordinal }) => {
     const process = podAt(observation, ordinal)?.process;
     // Only the state Empty proves that there is no data. A member that has lost its log may still have its database.
     const isEmpty = process?.kind === "Waiting" && process.volume === "Empty";
-    return running.includes(ordinal) || isEmpty ? [] : [ordinal];
+    return covered.includes(ordinal) || isEmpty ? [] : [ordinal];
   });
 }
 
 /**
- * Backs up the volumes of the members that were not running when a recovery from a lost quorum began. A Job reads each
+ * Backs up the volumes that `volumesNeedingBackup` chose when a recovery from a lost quorum began. A Job reads each
  * volume after all pods have stopped and before any volume is changed. An unreadable volume or a deleted claim is
  * skipped. Any other failure blocks the recovery.
  */
@@ -28,7 +36,7 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
     const claim = claimAt(observation, ordinal);
     if (claim?.terminating !== false) continue;
     const name = claimName(cluster.name, ordinal);
-    const message = `backing up ${name} before its data is replaced, because its member is not running`;
+    const message = `backing up ${name} before its data is replaced, because it may hold writes that no backup has`;
     if (!backup)
       return {
         ...act({ kind: "BackUpSurvivor", ordinal, fromVolume: true }, "Recovering", message),
@@ -45,4 +53,20 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
     }
   }
   return undefined;
+}
+
+/**
+ * Makes a recovery restore the backup of the survivor's volume, which includes the rest of its log. The backup of the
+ * running member remains the source if the volume's is no newer, for example because the log is damaged.
+ */
+export function useSurvivorVolume(observation: Observation): Decision | undefined {
+  const { recovery, cluster, seedRestore } = observation;
+  if (!recovery || seedRestore?.job.kind !== "Missing") return undefined;
+  const isSurvivor = ({ ordinal }: { readonly ordinal: number }) => podName(cluster.name, ordinal) === recovery.member;
+  const backup = recovery.volumes?.find(isSurvivor)?.backup;
+  if (backup?.state !== "Verified" || backup.isSource === true) return undefined;
+  if (backup.raftIndex <= (recovery.backups.find(isSurvivor)?.raftIndex ?? 0)) return undefined;
+  const message = `restoring EtcdBackup ${backup.name}, which includes the rest of the log of ${recovery.member}`;
+  const bootstrapping = operationFor(observation, "Bootstrap", podName(cluster.name, 0));
+  return act({ kind: "UseSurvivorVolume", ordinal: backup.ordinal }, "Recovering", message, bootstrapping);
 }

@@ -15,8 +15,8 @@ const STARTING_LIMIT_MS = 120_000;
  * recovery overrides `decision` only if that decision is to wait for a quorum. The operator never starts a recovery on
  * its own, because only an administrator can confirm that the other members are permanently lost.
  *
- * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes of the other
- * members, and restores the named member's backup in place.
+ * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes that may hold more
+ * than those backups, and restores the named member's newest backup in place.
  */
 export function recover(observation: Observation, decision: Decision): Decision {
   const { recovery, cluster } = observation;
@@ -81,7 +81,7 @@ function awaitStarting({ pods, recorded, nowMs }: Observation): Decision | undef
 }
 
 function beginRecovery(observation: Observation, { name, ordinal, process }: Survivor): Decision {
-  const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name}: stopping all pods first`;
+  const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name} and the rest of its log: stopping all pods first`;
   const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
   const volumes = volumesNeedingBackup(observation);
   const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;

@@ -77,12 +77,16 @@ function noSurvivorMessage(observation: Observation): string {
 
 /**
  * Describes a surviving voter and the revisions that it lacks. The status records revisions once a minute, so the
- * reported loss is a lower bound. If an older CRD prunes `survivor`, the plugin relies on the first three words.
+ * reported loss is a lower bound. Each entry beyond the commit index may add one revision. If an older CRD prunes
+ * `survivor`, the plugin relies on the first three words.
  */
 function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;
   const known = [...members, ...runningMembers(observation).map((member) => member.process)];
-  const revisionsBehind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
+  const laterEntries = Math.max(0, (process.lastEntry?.index ?? 0) - process.raftIndex);
+  const revisionsBehind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision - laterEntries;
+  const log =
+    laterEntries > 0 ? ` and ${String(laterEntries)} later log ${laterEntries === 1 ? "entry" : "entries"}` : "";
   const contact = members.find((memberStatus) => memberStatus.name === name)?.lastContactTime ?? lostAt;
-  return `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})`;
+  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})`;
 }

@@ -1,6 +1,6 @@
 import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
-import { backUpVolumes } from "./back-up-volumes.ts";
+import { backUpVolumes, useSurvivorVolume } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
@@ -31,7 +31,7 @@ export function restoreSeedVolume(observation: Observation): Decision | undefine
       observation,
       `waiting for ${pods.map(({ name }) => name).join(", ")} to stop${fencingAdvice(observation)}`,
     );
-  return backUpVolumes(observation) ?? prepareRestore(observation, seedRestore);
+  return backUpVolumes(observation) ?? useSurvivorVolume(observation) ?? prepareRestore(observation, seedRestore);
 }
 
 /** Chooses the next step of the restore once all pods have stopped. */

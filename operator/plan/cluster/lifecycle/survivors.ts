@@ -12,13 +12,21 @@ export function survivors(observation: Observation): readonly Survivor[] {
 }
 
 /**
- * Lists the running voters and learners, the most up-to-date one first. They are sorted by committed index before term,
+ * Lists the running voters and learners, the most up-to-date one first. Their logs are compared as in an election (Raft
+ * thesis 3.6.1). If a member does not report its log, the commit indexes decide. A member's current term comes last,
  * because a later term alone does not imply newer data.
  */
 export function runningMembers({ pods }: Observation): readonly Survivor[] {
-  return pods
-    .filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating)
-    .toSorted(({ process: a }, { process: b }) => b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm);
+  const running = pods.filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating);
+  const areLogsKnown = running.every(({ process }) => process.lastEntry !== undefined);
+  return running.toSorted(
+    ({ process: a }, { process: b }) =>
+      (areLogsKnown ? compareLogs(b, a) : 0) || b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm,
+  );
+}
+
+function compareLogs({ lastEntry: a }: RunningMember, { lastEntry: b }: RunningMember): number {
+  return a && b ? a.term - b.term || a.index - b.index : 0;
 }
 
 /** Checks whether enough voters are running to elect a leader, in which case no data is lost. */

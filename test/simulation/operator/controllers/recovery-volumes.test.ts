@@ -2,7 +2,13 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
 import { Simulation } from "./simulation.ts";
-import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorumByCrash } from "./scenarios.ts";
+import {
+  requestRecovery,
+  createHealthyCluster,
+  isClusterHealthy,
+  leaveEntryUnapplied,
+  loseQuorumByCrash,
+} from "./scenarios.ts";
 
 let simulation: Simulation;
 
@@ -28,6 +34,25 @@ test("a recovery backs up a crashing member's volume after its pod is deleted an
   expect(positions).toEqual(positions.toSorted((a, b) => a - b));
   expect(simulation.cluster().status?.lastBackup?.name).toMatch(/-2$/);
 });
+
+test.each([
+  ["its volume", undefined, /-v2\/snapshot\.db$/],
+  ["the running member, if the volume cannot be read", "VolumeUnreadable", /-2\/snapshot\.db$/],
+] as const)(
+  "a survivor with an unapplied entry in its WAL is restored from the backup of %s",
+  async (_, failure, key) => {
+    leaveEntryUnapplied(simulation, "x-2");
+    simulation.environment.jobs.volumeFailure = failure;
+    requestRecovery(simulation);
+    const restoreJobs: string[] = [];
+    simulation.kube.store.onChange(({ object }) => {
+      if (object.kind === "Job" && object.metadata.name === "x-restore") restoreJobs.push(JSON.stringify(object));
+    });
+    await waitUntilHealthy();
+    const fetchedKeys = new Set(restoreJobs.map((job) => /"--key=([^"]+)"/.exec(job)?.[1]));
+    expect([...fetchedKeys]).toEqual([expect.stringMatching(key)]);
+  },
+);
 
 test("reports an unreadable volume, and completes the recovery", async () => {
   const events: object[] = [];

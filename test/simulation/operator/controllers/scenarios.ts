@@ -80,6 +80,11 @@ export function requestRecovery(simulation: Simulation): void {
   simulation.objects.patch("clusters", "x", { spec: { recovery } });
 }
 
+/** Gives a pod's member an entry in its WAL whose commit it has not learned of. */
+export function leaveEntryUnapplied({ members, objects }: Simulation, pod: string): void {
+  Object.assign(members.disks.get(objects.get("claims", `data-${pod}`).metadata.uid), { unappliedEntries: 1 });
+}
+
 /** Lets a pod's member find damage in its data. */
 export function damageDisk({ members, objects }: Simulation, pod: string, { refusesToStart = false } = {}): void {
   const disk = members.disks.get(objects.get("claims", `data-${pod}`).metadata.uid);
@@ -270,6 +275,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "a disk is lost, a member crashes, and the cluster is rebuilt from a backup of the third",
     prepare: async (simulation) => {
       await createHealthyCluster(simulation);
+      leaveEntryUnapplied(simulation, "x-2");
       await loseQuorumByCrash(simulation);
     },
     run: async (simulation) => {

@@ -3,7 +3,7 @@ import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
-import type { SimulatedMembers } from "./simulated-members.ts";
+import { APPLIED_INDEX, type SimulatedMembers } from "./simulated-members.ts";
 import type { StoredObjects } from "./stored-objects.ts";
 
 interface JobSpec {
@@ -78,7 +78,8 @@ export class SimulatedJobs {
     const { phase } = (pod["status"] ?? {}) as { readonly phase?: string };
     if (phase !== "Succeeded") {
       const [container] = template.spec.containers;
-      const result = container.name === "restore" ? this.#restore(template.spec) : this.#runBackupCommand(container);
+      const result =
+        container.name === "restore" ? this.#restore(template.spec) : this.#runBackupCommand(template.spec);
       const message = JSON.stringify(result);
       const exitCode = result.ok ? 0 : 1;
       const state = { terminated: { exitCode, reason: result.ok ? "Completed" : "Error", message } };
@@ -126,7 +127,8 @@ export class SimulatedJobs {
     return { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 };
   }
 
-  #runBackupCommand({ name, command }: JobSpec["template"]["spec"]["containers"][0]): TerminationMessage {
+  #runBackupCommand({ containers, volumes }: JobSpec["template"]["spec"]): TerminationMessage {
+    const [{ name, command }] = containers;
     const flag = (flagName: string): string => flagValue(command, flagName);
     const key = flag("key");
     if (name === "check") return { ok: true, command: "backup-verify", key };
@@ -143,7 +145,15 @@ export class SimulatedJobs {
       return { ok: false, error: { code: this.volumeFailure, message: "block 7 is bad", retryable: false } };
     this.stored.add(key);
     this.snapshotsUploaded++;
-    return { ...this.#uploadResult(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "") };
+    const result = this.#uploadResult(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "");
+    return { ...result, raftIndex: APPLIED_INDEX + this.#unappliedEntries(volumes) };
+  }
+
+  /** Returns the number of entries that only a Job that mounts a member's volume can read. */
+  #unappliedEntries(volumes: JobSpec["template"]["spec"]["volumes"]): number {
+    const claimName = volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim ?? []).at(-1)?.claimName;
+    const uid = this.#objects.find("claims", claimName ?? "")?.metadata.uid;
+    return this.#members.disks.get(uid ?? "")?.unappliedEntries ?? 0;
   }
 
   #uploadResult(key: string, backupName: string, clusterUID: string, endpoint: string): JobResult {

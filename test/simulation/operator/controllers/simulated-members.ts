@@ -11,6 +11,9 @@ import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
 import { authHandlers } from "../../../support/operator/auth-handlers.ts";
 
+/** The index up to which every member has committed and applied its log. */
+export const APPLIED_INDEX = 10;
+
 /** The contents of a volume. */
 export interface Disk {
   readonly claimUid: string;
@@ -23,6 +26,8 @@ export interface Disk {
   memberId?: HexId;
   /** The format of the data directory. It rises when a pod that enables value files starts. */
   dataFormat?: number;
+  /** The number of entries in the WAL that the member has not applied, because it does not know of their commit. */
+  unappliedEntries?: number;
   isDamaged?: boolean;
   /** Whether the damage keeps the member from starting. */
   refusesToStart?: boolean;
@@ -177,6 +182,7 @@ export class SimulatedMembers {
         ...ids,
         ...(isMember && this.faults.report(process)),
         dataFormat: disk.dataFormat ?? 1,
+        lastEntry: { index: APPLIED_INDEX + (disk.unappliedEntries ?? 0), term: 2 },
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),
@@ -398,7 +404,7 @@ function statusResponse({ raft, id, release }: TargetMember): object {
     isLearner: raft.find(id)?.isLearner ?? false,
     version: `${release.slice(1)}.0`,
     raftTerm: BigInt(raft.term),
-    raftIndex: 10n,
+    raftIndex: BigInt(APPLIED_INDEX),
   };
 }
 

@@ -1,11 +1,17 @@
 import { expect, test } from "vitest";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import type { Observation, Pod, Recovery } from "../../../../../../operator/plan/cluster/observation.ts";
+import type {
+  Observation,
+  Pod,
+  Recovery,
+  SurvivorBackup,
+} from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
 
-const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, message: "no room" } as const;
-const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false }) });
+const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, raftIndex: 10, message: "no room" } as const;
+const lastEntry = { index: 10, term: 2 };
+const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false, lastEntry }) });
 
 /**
  * Returns a cluster that has lost its quorum and is to be rebuilt from a surviving member. x-0 has lost its disk, and
@@ -35,7 +41,7 @@ test.each<readonly [expectedMessage: string, observation: Observation]>([
 });
 
 test("a learner is backed up too, and does not count toward a majority", () => {
-  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9 }) });
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9, lastEntry }) });
   expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
   const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
   expect(plan(recovering({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
@@ -55,6 +61,32 @@ test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | u
   ["has an empty volume", waiting(1, "Empty"), undefined],
 ])("a recovery records which volumes to back up, given a member that %s", (_, secondPod, volumes) => {
   expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+});
+
+test.each([
+  ["whose log goes beyond its backup", { lastEntry: { index: 11, term: 2 } }],
+  ["that does not report the end of its log", {}],
+])("a recovery backs up the volume of a running member %s", (_, report) => {
+  const process = running(2, { healthy: false, ...report });
+  const pods = [waiting(0, "Empty"), waiting(1, "Empty"), pod(2, { process })];
+  expect(plan({ ...recovering(), pods }).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [2] });
+});
+
+test.each<readonly [what: string, volume: Partial<SurvivorBackup>, kind: string]>([
+  ["has later entries", { raftIndex: 11 }, "UseSurvivorVolume"],
+  ["is recorded as the source already", { raftIndex: 11, isSource: true }, "CreateRestoreJob"],
+  ["is behind, because its log is damaged", { raftIndex: 8 }, "CreateRestoreJob"],
+  ["is unreadable", { state: "Unreadable", raftIndex: 0 }, "CreateRestoreJob"],
+])("the next step of a recovery, if the backup of the survivor's volume %s", (_, volume, kind) => {
+  const observation: Observation = {
+    ...recovering({ volumes: [{ ordinal: 2, backup: { ...BACKUP, ...volume } }] }),
+    pods: [],
+    recorded: {},
+    statefulSet: { replicas: 0, templateObserved: true },
+    inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } },
+    seedRestore: { store: "s", hasStore: true, job: { kind: "Missing" } },
+  };
+  expect(plan(observation).step.kind).toBe(kind);
 });
 
 test("a survivor's backup is not restored if the cluster has a quorum and only the operator cannot reach the other members", () => {

@@ -21,6 +21,27 @@ test("lists the survivor with the highest revision first, and suggests the spec.
   ]);
 });
 
+const withLog = (ordinal: number, raftIndex: number, lastEntry: { index: number; term: number }): Pod =>
+  pod(ordinal, { process: running(ordinal, { healthy: false, raftIndex, revision: raftIndex, lastEntry }) });
+
+test.each([
+  ["a longer log, although it knows of fewer commits", withLog(2, 58, { index: 62, term: 2 }), "x-2"],
+  ["a last entry of a later term, although its log is shorter", withLog(2, 58, { index: 59, term: 3 }), "x-2"],
+  ["a longer log of an earlier term", withLog(2, 58, { index: 90, term: 1 }), "x-1"],
+  ["more commits, and does not report its log", survivor(2, 2, 61), "x-2"],
+])("ranks survivors as an election would, given one that has %s", (_, other, best) => {
+  const pods = [unreachable(0), withLog(1, 60, { index: 60, term: 2 }), other, unreachable(3), unreachable(4)];
+  const { message } = recoveryPossible(observed(5, { members: undefined, pods }), QUORUM_LOST);
+  expect(message).toContain(`set spec.recovery: {member: ${best},`);
+});
+
+test("does not count the revisions that a survivor's log may hold as lost", () => {
+  const pods = [withLog(0, 60, { index: 60, term: 2 }), withLog(1, 55, { index: 58, term: 2 })];
+  expect(recoveryPossible(observed(5, { members: undefined, pods }), QUORUM_LOST).message).toMatch(
+    /x-1 has revision 55 and 3 later log entries, term \d+, [^;]+; later revisions would be lost \(at least 2\)/,
+  );
+});
+
 test("reports the missing revisions of a member that was partitioned long before the others were lost", () => {
   const upToDatePods = [0, 1].map((ordinal) => pod(ordinal, { process: running(ordinal, { revision: 500 }) }));
   const duringPartition = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...upToDatePods, survivor(2, 2, 17)] });
