@@ -16,22 +16,24 @@ function runSeed(seed: number): SimulationStats {
 }
 
 describe("a simulated cluster with crashes, partitions and membership changes", () => {
-  const totals = { elections: 0, committed: 0, confChanges: 0, crashes: 0, reads: 0, earlyCommits: 0, snapshots: 0 };
+  const totals = new Map<string, number>();
   const firstSeeds = Array.from({ length: TESTS }, (_, i) => i * SEEDS_PER_TEST + 1);
 
   test.each(firstSeeds)(
     "the cluster upholds Raft's guarantees and recovers, for the seeds starting at %i",
     (firstSeed) => {
       for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) {
-        const stats = runSeed(seed);
-        for (const key of Object.keys(totals) as (keyof typeof totals)[]) totals[key] += stats[key];
+        for (const [name, count] of Object.entries(runSeed(seed))) totals.set(name, (totals.get(name) ?? 0) + count);
       }
     },
   );
 
-  test("the runs exercise enough elections, commits, early commits, configuration changes, crashes, reads and snapshots", () => {
-    process.stdout.write(`raft simulation: ${TESTS * SEEDS_PER_TEST} seeds, ${JSON.stringify(totals)}\n`);
-    for (const count of Object.values(totals)) expect(count).toBeGreaterThan(TESTS * SEEDS_PER_TEST);
+  test("each kind of event occurs more than once per run on average", () => {
+    process.stdout.write(
+      `raft simulation: ${TESTS * SEEDS_PER_TEST} seeds, ${JSON.stringify(Object.fromEntries(totals))}\n`,
+    );
+    expect(totals.size).toBeGreaterThan(0);
+    for (const [name, count] of totals) expect(count, name).toBeGreaterThan(TESTS * SEEDS_PER_TEST);
   });
 });
 

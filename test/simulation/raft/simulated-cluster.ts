@@ -4,8 +4,11 @@ import { seededRandom } from "../../../server/base/prng.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import type { ConfState, Message, Snapshot } from "../../../server/proto/raft-message.ts";
+import { CommitChecker } from "./commit-checker.ts";
+import { ProposalChecker } from "./proposal-checker.ts";
 import { RaftChecker } from "./raft-checker.ts";
 import { randomConfChange } from "./random-conf-change.ts";
+import { randomOptions } from "./random-options.ts";
 import { SimulatedMember } from "./simulated-member.ts";
 import type { MemberOptions } from "./simulated-member.ts";
 
@@ -22,13 +25,20 @@ export interface SimulationStats {
   readonly crashes: number;
   readonly reads: number;
   readonly earlyCommits: number;
+  readonly unsyncedApplies: number;
+  readonly goneLeaders: number;
+  readonly boundProposals: number;
   readonly snapshots: number;
 }
+
+type Counter = "confChanges" | "crashes" | "reads" | "unsyncedApplies" | "goneLeaders" | "snapshots";
 
 /** Simulates Raft members, the network between them and random faults. One seed determines the entire run. */
 export class SimulatedCluster {
   readonly #random: Random;
   readonly #checker = new RaftChecker();
+  readonly #commitChecker = new CommitChecker(FIRST_INDEX, mayCommitEarly);
+  readonly #proposalChecker = new ProposalChecker();
   readonly #members: readonly SimulatedMember[];
   readonly #mustRecover: boolean;
   /** The steps per thousand that propose a membership change. Frequent changes leave little time for early commits. */
@@ -36,11 +46,13 @@ export class SimulatedCluster {
   readonly #confChangeOptions: Parameters<typeof randomConfChange>[1];
   #messages: Message[] = [];
   #cutLinks = new Set<string>();
+  /** The member whose disk writes ten times more slowly than the others. */
+  #slowDisk: SimulatedMember | undefined;
   #isHealthy = false;
   #proposals = 0;
   /** The minimum index that each read must see, keyed by the number in the read's context. */
   readonly #reads = new Map<number, Index>();
-  #stats = { confChanges: 0, crashes: 0, reads: 0, earlyCommits: 0, snapshots: 0 };
+  #stats = { confChanges: 0, crashes: 0, reads: 0, unsyncedApplies: 0, goneLeaders: 0, snapshots: 0 };
 
   constructor(seed: number) {
     this.#random = seededRandom(seed);
@@ -50,19 +62,21 @@ export class SimulatedCluster {
       random: this.#random,
     };
     this.#confChangeRolls = this.#pick([1, 8, 8]);
-    const options = randomOptions(this.#random);
+    const options = { ...randomOptions(this.#random), ...this.#randomPeerOptions() };
     this.#mustRecover = this.#confChangeOptions.mode === "gentle" && (options.checkQuorum || options.preVote);
     const world = {
       checker: this.#checker,
+      commitChecker: this.#commitChecker,
+      proposalChecker: this.#proposalChecker,
       random: this.#random,
-      onEarlyCommit: () => this.#count("earlyCommits"),
+      onUnsyncedApply: () => this.#count("unsyncedApplies"),
       send: (message: Message) => this.#send(message),
       onReadState: (context: Uint8Array, index: Index) => this.#checkReadState(context, index),
     };
     const withEarlyCommit = new Set(IDS.filter(() => this.#random.below(5) > 0));
     const earlyCommit = {
       isAcceptedBy: (id: NodeId) => withEarlyCommit.has(id),
-      isAllowedFor: (data: Uint8Array) => data[0]! % 32 !== 31,
+      isAllowedFor: mayCommitEarly,
     };
     const optionsOf = (id: NodeId): MemberOptions => (withEarlyCommit.has(id) ? { ...options, earlyCommit } : options);
     this.#members = IDS.map(
@@ -74,7 +88,19 @@ export class SimulatedCluster {
   run(steps: number): SimulationStats {
     for (let i = 0; i < steps; i++) this.#step();
     this.#heal();
-    return { ...this.#stats, elections: this.#checker.elections, committed: this.#checker.maxCommitted };
+    const { elections, maxCommitted: committed } = this.#checker;
+    const { earlyCommits } = this.#commitChecker;
+    return { ...this.#stats, elections, committed, earlyCommits, boundProposals: this.#proposalChecker.appended };
+  }
+
+  /** In some runs, one member lacks joint consensus until the cluster heals. In some, lagging followers are throttled. */
+  #randomPeerOptions(): Pick<MemberOptions, "lacksJointConsensus" | "isCatchingUp"> {
+    const etcd = this.#random.below(5) === 0 ? this.#pick(IDS) : undefined;
+    const maxLag = this.#pick([3, Infinity]);
+    return {
+      lacksJointConsensus: (id) => id === etcd && !this.#isHealthy,
+      isCatchingUp: (_id, next) => next + maxLag < this.#checker.maxCommitted,
+    };
   }
 
   #step(): void {
@@ -82,17 +108,21 @@ export class SimulatedCluster {
     const roll = this.#random.below(1000);
     if (!member.isRunning) {
       if (roll < 100) member.restart();
-    } else if (roll < 100) member.node.tick();
+    } else if (roll < 100) member.tick();
     else if (roll < 450) this.#deliver();
     else if (roll < 650) member.processReady(() => this.#random.below(1000) === 0 && this.#count("crashes"));
-    else if (roll < 780) member.processAppend();
+    else if (roll < 780) this.#write(member);
     else if (roll < 860) member.processApply();
     else if (roll < 960) member.processInbox();
     else if (roll < 980) this.#propose(member);
     else if (roll < 980 + this.#confChangeRolls) this.#proposeConfChange(member);
     else if (roll < 994) this.#read(member);
-    else if (this.#random.below(3) === 0) this.#injectFault(member, this.#random.below(100));
+    else if (this.#random.below(12) < 5) this.#injectFault(member, this.#random.below(125));
     member.check();
+  }
+
+  #write(member: SimulatedMember): void {
+    if (member !== this.#slowDisk || this.#random.below(10) === 0) member.processAppend();
   }
 
   #injectFault(member: SimulatedMember, roll: number): void {
@@ -105,7 +135,22 @@ export class SimulatedCluster {
     else if (roll < 85) member.node.transferLeader(this.#pick(IDS));
     else if (roll < 90) member.node.campaign();
     else if (roll < 95) member.node.reportUnreachable(this.#pick(IDS));
-    else member.node.forgetLeader();
+    else if (roll < 100) member.node.forgetLeader();
+    else if (roll < 110) this.#refuseConnections(member.node.basicStatus().leader);
+    else if (roll < 118) this.#slowDisk = this.#random.below(2) === 0 ? member : undefined;
+    else if (roll < 122) member.node.resumeAfterPause();
+    else member.node.sendHeartbeat(this.#pick(IDS));
+  }
+
+  /** Most followers forget this leader, and some of them campaign at once. The leader keeps running, unheard. */
+  #refuseConnections(leader: NodeId): void {
+    for (const member of this.#members) {
+      if (!member.isRunning) continue;
+      if (this.#random.below(4) > 0 && member.onPeerGone(leader)) this.#count("goneLeaders");
+      // A follower that has not noticed may reach its election timeout at the same moment.
+      if (this.#random.below(2) === 0) member.node.campaign();
+    }
+    for (const id of IDS) this.#cutLinks.add(`${leader}-${id}`);
   }
 
   /** Delivers a random message in flight. Messages can be delayed, reordered, duplicated or lost. */
@@ -120,10 +165,7 @@ export class SimulatedCluster {
     const isLost = (roll >= 5 && roll < 15) || this.#cutLinks.has(`${message.from}-${message.to}`);
     const target = this.#members.find(({ id }) => id === message.to);
     const isDelivered = !isLost && target?.isRunning === true;
-    if (isDelivered) {
-      target.node.step(message);
-      target.check();
-    }
+    if (isDelivered) target.receive(message);
     if (message.type === MessageType.Snap) this.#reportSnapshot(message, isDelivered);
   }
 
@@ -155,7 +197,9 @@ export class SimulatedCluster {
   #propose(member: SimulatedMember): boolean {
     const count = 1 + this.#random.below(3);
     const data = Array.from({ length: count }, () => Uint8Array.of(++this.#proposals & 255, this.#proposals >> 8));
-    return member.node.propose(data) === "accepted";
+    const isBoundToTerm = this.#random.below(2) === 0;
+    if (isBoundToTerm) for (const payload of data) this.#proposalChecker.bind(payload, member.node.basicStatus().term);
+    return member.node.propose(data, { isBoundToTerm }) === "accepted";
   }
 
   #proposeConfChange(member: SimulatedMember): void {
@@ -203,7 +247,7 @@ export class SimulatedCluster {
 
   #settle(member: SimulatedMember): void {
     if (!member.isRunning) return;
-    member.node.tick();
+    member.tick();
     while (member.isBusy) {
       member.processReady(() => false);
       member.processAppend();
@@ -235,7 +279,7 @@ export class SimulatedCluster {
     return !this.#propose(leader) ? false : isCaughtUp && leader.node.basicStatus().commit > FIRST_INDEX;
   }
 
-  #count(counter: "confChanges" | "crashes" | "reads" | "earlyCommits" | "snapshots"): true {
+  #count(counter: Counter): true {
     this.#stats[counter]++;
     return true;
   }
@@ -243,6 +287,11 @@ export class SimulatedCluster {
   #pick<T>(from: readonly T[]): T {
     return from[this.#random.below(from.length)]!;
   }
+}
+
+/** A few proposals stand for the requests that the leader must commit first. */
+function mayCommitEarly(data: Uint8Array): boolean {
+  return data[0]! % 32 !== 31;
 }
 
 function memberIds({ voters, votersOutgoing, learners }: ConfState): ReadonlySet<NodeId> {
@@ -257,24 +306,3 @@ const initialSnapshot: Snapshot = {
     confState: { voters: [1n, 2n, 3n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
   },
 };
-
-function randomOptions(random: Random): MemberOptions {
-  const randomBoolean = () => random.below(2) === 0;
-  const maxSizePerMessage = randomBoolean() ? Infinity : 20 + random.below(40);
-  return {
-    electionTicks: 4 + random.below(4),
-    heartbeatTicks: 1 + random.below(2),
-    asyncStorageWrites: randomBoolean(),
-    maxSizePerMessage,
-    maxCommittedSizePerReady: randomBoolean() ? 0 : 20 + random.below(40),
-    maxUncommittedEntriesSize: randomBoolean() ? 0 : 30,
-    maxInflightMessages: 1 + random.below(4),
-    maxInflightBytes: maxSizePerMessage > 100 || randomBoolean() ? 0 : 100,
-    checkQuorum: randomBoolean(),
-    preVote: randomBoolean(),
-    readOnly: "safe",
-    disableProposalForwarding: randomBoolean(),
-    disableConfChangeValidation: false,
-    stepDownOnRemoval: randomBoolean(),
-  };
-}

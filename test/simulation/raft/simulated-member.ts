@@ -1,13 +1,16 @@
 import { assert } from "../../../server/base/assert.ts";
 import type { Index, NodeId, Term } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
-import { MessageType } from "../../../server/proto/raft-message.ts";
+import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import type { ConfState, Entry, HardState, Message, Snapshot } from "../../../server/proto/raft-message.ts";
 import { confChangeOfEntry } from "../../../server/raft/conf-change.ts";
 import { isLocalTarget } from "../../../server/raft/local-target.ts";
 import type { RaftConfig } from "../../../server/raft/raft-config.ts";
 import { RawNode } from "../../../server/raft/raw-node.ts";
 import type { Ready } from "../../../server/raft/ready.ts";
+import type { CommitChecker } from "./commit-checker.ts";
+import { GoneLeaderChecker } from "./gone-leader-checker.ts";
+import type { ProposalChecker } from "./proposal-checker.ts";
 import type { RaftChecker, VisibleLog } from "./raft-checker.ts";
 import { SimulatedStorage } from "./simulated-storage.ts";
 
@@ -17,9 +20,11 @@ export type MemberOptions = Omit<RaftConfig, "id" | "storage" | "applied" | "ran
 /** The interface between a member and the rest of the simulation. */
 export interface MemberWorld {
   readonly checker: RaftChecker;
+  readonly commitChecker: CommitChecker;
+  readonly proposalChecker: ProposalChecker;
   readonly random: Random;
-  /** Called when a follower is the first to report a commit. */
-  readonly onEarlyCommit: () => void;
+  /** Called when a member applies an entry that its own disk lacks. */
+  readonly onUnsyncedApply: () => void;
   readonly send: (message: Message) => void;
   readonly onReadState: (context: Uint8Array, index: Index) => void;
 }
@@ -31,6 +36,7 @@ export class SimulatedMember {
   readonly #world: MemberWorld;
   readonly #storage = new SimulatedStorage();
   #node: RawNode | undefined;
+  #goneLeaderChecker: GoneLeaderChecker | undefined;
   #appendQueue: Message[] = [];
   #applyQueue: Message[] = [];
   /** Responses from the disk and the application to this member. They are delayed, but never lost or reordered. */
@@ -49,6 +55,7 @@ export class SimulatedMember {
     this.#world = world;
     if (initialSnapshot !== undefined) this.#storage.applySnapshot(initialSnapshot);
     this.#confState = this.#storage.initialState().confState;
+    world.commitChecker.addDisk(id, this.#storage);
     this.restart();
   }
 
@@ -100,7 +107,30 @@ export class SimulatedMember {
       applied: metadata.index,
       random: this.#world.random,
     });
+    const { checkQuorum, electionTicks } = this.#options;
+    this.#goneLeaderChecker = checkQuorum ? new GoneLeaderChecker(electionTicks) : undefined;
     this.check();
+  }
+
+  tick(): void {
+    this.#goneLeaderChecker?.onTick();
+    this.node.tick();
+  }
+
+  /** Handles a message from a peer. */
+  receive(message: Message): void {
+    const termBefore = this.node.basicStatus().term;
+    this.node.step(message);
+    this.#goneLeaderChecker?.onMessage(message, termBefore, this.node.basicStatus().term);
+    this.check();
+  }
+
+  /** Forgets the leader if it is this peer, as a server does when the peer refuses connections. Returns true if so. */
+  onPeerGone(peer: NodeId): boolean {
+    if (peer === this.id || this.node.basicStatus().leader !== peer) return false;
+    this.node.forgetGoneLeader();
+    this.#goneLeaderChecker?.onForgotten();
+    return true;
   }
 
   /** Processes a Ready, if there is one. `shouldCrash` is called at each point where the process can crash. */
@@ -116,7 +146,7 @@ export class SimulatedMember {
     if (shouldCrash()) return this.crash();
     this.#write(ready.hardState, ready.entries, ready.snapshot);
     if (shouldCrash()) return this.crash();
-    for (const message of ready.messages) this.#world.send(message);
+    for (const message of ready.messages) this.#send(message);
     this.#apply(ready.committedEntries);
     if (shouldCrash()) return this.crash();
     this.node.advance();
@@ -154,18 +184,25 @@ export class SimulatedMember {
 
   /**
    * Makes the application's state durable, and compacts the log up to the applied index, except for the last `keep`
-   * applied entries.
+   * applied entries. Does nothing while the applied state is ahead of the disk's log.
    */
   compact(keep: number): void {
+    if (this.#applied > this.node.stableIndex) return;
+    assert(this.#isOnDisk(this.#applied, this.#appliedTerm), "stable index: the disk lacks a stable entry");
     this.#storage.checkpoint(this.#snapshot());
     this.#storage.compact(Math.max(0, this.#storage.durable.metadata.index - keep));
   }
 
-  /** Checks election safety if this member is the leader. */
+  /** Checks election safety, and that a new commit is durable. Call it after every input to the node. */
   check(): void {
     if (!this.isRunning) return;
-    const { role, term } = this.node.basicStatus();
-    if (role === "leader") this.#world.checker.checkElectionSafety(this.id, term);
+    const status = this.node.basicStatus();
+    if (status.role === "leader") this.#world.checker.checkElectionSafety(this.id, status.term);
+    this.#world.commitChecker.check(status, this.#confState);
+  }
+
+  #isOnDisk(index: Index, term: Term): boolean {
+    return this.#storage.term(index) === term;
   }
 
   #visibleLog(): VisibleLog {
@@ -178,6 +215,7 @@ export class SimulatedMember {
     for (const entry of entries) {
       const offset = entry.index - this.#log.base;
       this.#world.checker.checkLogMatching(entry, this.#log.terms[offset - 1]!);
+      this.#world.proposalChecker.checkEntry(entry);
       this.#log.terms.length = offset;
       this.#log.terms.push(entry.term);
     }
@@ -191,8 +229,6 @@ export class SimulatedMember {
   #checkCommitted(): void {
     const { role, term, commit } = this.node.basicStatus();
     const log = this.#visibleLog();
-    if (role !== "leader" && commit > Math.max(this.#checkedCommitIndex, this.#world.checker.maxCommitted))
-      this.#world.onEarlyCommit();
     if (role === "leader") this.#world.checker.checkLeaderCompleteness(this.id, term, log);
     for (; this.#checkedCommitIndex < commit; this.#checkedCommitIndex++) {
       const entryTerm = log.term(this.#checkedCommitIndex + 1);
@@ -200,15 +236,25 @@ export class SimulatedMember {
     }
   }
 
+  #send(message: Message): void {
+    this.#world.proposalChecker.checkMessage(this.id, message);
+    const hasJointChange = message.entries.some(({ type }) => type === EntryType.ConfChangeV2);
+    assert(
+      !(message.type === MessageType.App && hasJointChange && this.#options.lacksJointConsensus?.(message.to)),
+      `joint changes: ${message.to} is sent one that it cannot apply`,
+    );
+    this.#world.send(message);
+  }
+
   #route(message: Message): void {
-    if (!isLocalTarget(message.to)) this.#world.send(message);
+    if (!isLocalTarget(message.to)) this.#send(message);
     else (message.type === MessageType.StorageAppend ? this.#appendQueue : this.#applyQueue).push(message);
   }
 
   #respond({ responses }: Message): void {
     for (const response of responses) {
       if (response.to === this.id) this.#inbox.push(response);
-      else this.#world.send(response);
+      else this.#send(response);
     }
   }
 
@@ -233,7 +279,14 @@ export class SimulatedMember {
       if (entry.index <= this.#applied) continue; // already covered by a snapshot
       assert(entry.index === this.#applied + 1, "entries are applied without gaps");
       const change = confChangeOfEntry(entry);
-      if (change !== undefined) this.#confState = this.node.applyConfChange(change);
+      if (!this.#isOnDisk(entry.index, entry.term)) {
+        assert(change === undefined, `membership changes: ${entry.index} is applied before the sync`);
+        this.#world.onUnsyncedApply();
+      }
+      if (change !== undefined) {
+        this.#confState = this.node.applyConfChange(change);
+        this.check();
+      }
       this.#applied = entry.index;
       this.#appliedTerm = entry.term;
       for (const byte of [entry.term, entry.type, ...(entry.data ?? [])]) {
