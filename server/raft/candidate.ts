@@ -34,11 +34,16 @@ function followWinner(raft: RaftState, message: Message): void {
   stepFollower(raft, message);
 }
 
+/**
+ * A candidate wins only with its own vote, which waits for its disk. Otherwise a power failure could erase its term,
+ * and it could lead that term again with other entries. A pre-candidate waits too, so that a member with a stalled disk
+ * starts no election that it cannot win.
+ */
 function countVote(raft: RaftState, { from, reject }: Message): void {
   raft.tracker.recordVote(from, !reject);
   const result = raft.tracker.voteResult;
   if (result === "lost") becomeFollower(raft, raft.term, NO_NODE);
-  if (result !== "won") return;
+  if (result !== "won" || !raft.tracker.hasVoted(raft.id)) return;
   if (raft.role === "pre-candidate") {
     requestVotes(raft, "election");
   } else {

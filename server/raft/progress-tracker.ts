@@ -113,6 +113,11 @@ export class ProgressTracker {
     if (!this.#votes.has(id)) this.#votes.set(id, isGranted);
   }
 
+  /** Checks whether a member's vote has been recorded. */
+  hasVoted(id: NodeId): boolean {
+    return this.#votes.has(id);
+  }
+
   /** The result of the votes recorded so far. */
   get voteResult(): VoteResult {
     return jointVoteResult(this.#configuration, this.#votes);

@@ -197,7 +197,11 @@ export class SimulatedMember {
   check(): void {
     if (!this.isRunning) return;
     const status = this.node.basicStatus();
-    if (status.role === "leader") this.#world.checker.checkElectionSafety(this.id, status.term);
+    if (status.role === "leader") {
+      this.#world.checker.checkElectionSafety(this.id, status.term);
+      const { term, vote } = this.#storage.initialState().hardState;
+      assert(term === status.term && vote === this.id, `election safety: ${this.id} leads before its vote is synced`);
+    }
     this.#world.commitChecker.check(status, this.#confState);
   }
 

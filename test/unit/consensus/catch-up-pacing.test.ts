@@ -26,7 +26,7 @@ test("a follower that is catching up gets empty probes, and then 8 MiB at a time
     return raft.ready().messages.flatMap(({ to, entries }) => (to === 2n ? entries : [])).length;
   };
   raft.campaign();
-  entriesSentAfter(MessageType.VoteResp, 0, 3n);
+  entriesSentAfter(MessageType.VoteResp, 0, 1n);
   expect(entriesSentAfter(MessageType.VoteResp)).toBe(0);
   expect(entriesSentAfter(MessageType.AppResp, 1)).toBe(8);
   expect(entriesSentAfter(MessageType.HeartbeatResp)).toBe(0);

@@ -1,6 +1,6 @@
 import type { NodeId } from "../../../server/base/ids.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
-import type { ConfState, Message } from "../../../server/proto/raft-message.ts";
+import { MessageType, type ConfState, type Entry, type Message } from "../../../server/proto/raft-message.ts";
 import { confChangeOfEntry } from "../../../server/raft/conf-change.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
 import type { RaftConfig } from "../../../server/raft/raft-config.ts";
@@ -11,8 +11,8 @@ import type { ReadState } from "../../../server/raft/read-queue.ts";
 export type GroupOptions = Partial<Omit<RaftConfig, "id" | "storage" | "random">>;
 
 /**
- * A group of Raft nodes with synchronous storage. Its network delivers messages in order, except to and from members
- * that are cut off.
+ * A group of Raft nodes, whose storage is synchronous by default. Its network delivers messages in order, except to and
+ * from members that are cut off.
  */
 export class RawNodeGroup {
   readonly nodes = new Map<NodeId, RawNode>();
@@ -20,6 +20,8 @@ export class RawNodeGroup {
   readonly applied = new Map<NodeId, string[]>();
   readonly readStates = new Map<NodeId, ReadState[]>();
   readonly cutOff = new Set<NodeId>();
+  /** With `asyncStorageWrites`, the members whose writes do not complete. */
+  readonly stalledDisks = new Set<NodeId>();
   /** Called after a member has applied entries, and before it calls `advance` on its Raft node. */
   beforeApplied: (id: NodeId) => void = () => undefined;
   /** Returns true for the messages that the network should drop. */
@@ -28,6 +30,7 @@ export class RawNodeGroup {
   readonly sent: Message[] = [];
   readonly #options: GroupOptions;
   #messages: Message[] = [];
+  readonly #pendingWrites = new Map<NodeId, Message[]>();
 
   constructor(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }, options: GroupOptions = {}) {
     this.#options = options;
@@ -47,9 +50,10 @@ export class RawNodeGroup {
     return this.nodes.get(id)!;
   }
 
-  /** Re-creates a member's node from its storage. */
+  /** Re-creates a member's node from its storage. Pending writes are lost. */
   restart(id: NodeId): RawNode {
     const storage = this.storages.get(id)!;
+    this.#pendingWrites.set(id, []);
     this.nodes.set(id, new RawNode({ ...defaults, ...this.#options, id, storage, random: seededRandom(Number(id)) }));
     return this.node(id);
   }
@@ -67,6 +71,7 @@ export class RawNodeGroup {
       isBusy = false;
       for (const [id, node] of this.nodes) {
         for (; node.hasReady(); isBusy = true) this.#processReady(id, node);
+        if (this.#completeWrites(id, node)) isBusy = true;
       }
       const messages = this.#messages;
       this.#messages = [];
@@ -85,20 +90,52 @@ export class RawNodeGroup {
 
   #processReady(id: NodeId, node: RawNode): void {
     const ready = node.ready();
+    this.readStates.get(id)!.push(...ready.readStates);
+    if (this.#options.asyncStorageWrites) {
+      for (const message of ready.messages) this.#route(id, node, message);
+      return;
+    }
     const storage = this.storages.get(id)!;
     if (ready.hardState !== undefined) storage.setHardState(ready.hardState);
     if (ready.snapshot !== undefined) storage.applySnapshot(ready.snapshot);
     storage.append(ready.entries);
-    this.#messages.push(...ready.messages);
-    this.sent.push(...ready.messages);
-    this.readStates.get(id)!.push(...ready.readStates);
-    for (const entry of ready.committedEntries) {
+    for (const message of ready.messages) this.#route(id, node, message);
+    this.#apply(id, node, ready.committedEntries);
+    node.advance();
+  }
+
+  #route(id: NodeId, node: RawNode, message: Message): void {
+    if (message.type === MessageType.StorageAppend) this.#pendingWrites.get(id)!.push(message);
+    else if (message.type === MessageType.StorageApply) {
+      this.#apply(id, node, message.entries);
+      for (const response of message.responses) node.step(response);
+    } else if (message.to === id) node.step(message);
+    else {
+      this.#messages.push(message);
+      this.sent.push(message);
+    }
+  }
+
+  /** Returns true if there were writes to complete. */
+  #completeWrites(id: NodeId, node: RawNode): boolean {
+    const writes = this.stalledDisks.has(id) ? [] : this.#pendingWrites.get(id)!.splice(0);
+    const storage = this.storages.get(id)!;
+    for (const { term, vote, commit, snapshot, entries, responses } of writes) {
+      if (term !== 0) storage.setHardState({ term, vote, commit });
+      if (snapshot !== undefined) storage.applySnapshot(snapshot);
+      storage.append(entries);
+      for (const response of responses) this.#route(id, node, response);
+    }
+    return writes.length > 0;
+  }
+
+  #apply(id: NodeId, node: RawNode, entries: readonly Entry[]): void {
+    for (const entry of entries) {
       const change = confChangeOfEntry(entry);
       if (change !== undefined) node.applyConfChange(change);
       else if (entry.data !== undefined) this.applied.get(id)!.push(new TextDecoder().decode(entry.data));
     }
-    if (ready.committedEntries.length > 0) this.beforeApplied(id);
-    node.advance();
+    if (entries.length > 0) this.beforeApplied(id);
   }
 }
 
