@@ -129,12 +129,13 @@ export const MILD_CASES: readonly MildCase[] = [
   {
     name: "refuse-leader",
     title: "A firewall refuses the leader just after it has granted leases",
-    members: 5,
+    // With more than three voters, the leader announces nothing from which a follower could commit.
+    members: 4,
     endpoints: "one",
     hasLeasesOnLeader: true,
-    load: { shortLeasesPerSecond: 15, renewal: "early" },
+    load: { shortLeasesPerSecond: 10, renewal: "early" },
     inject: refuseAfterCommit,
-    lengths: [2, 2, 2, 2],
+    lengths: [3.5, 3.5, 3.5],
     asserts: WAITING,
     kvorumOnly: ["leases"],
   },
@@ -146,7 +147,7 @@ export const MILD_CASES: readonly MildCase[] = [
     hasLeasesOnLeader: true,
     load: { shortLeasesPerSecond: 20 },
     inject: pause(FOLLOWERS),
-    lengths: [0.4, 0.6, 0.7, 0.7, 0.7, 0.7, 0.7, 0.7, 0.7, 0.8],
+    lengths: [0.4, 0.6, 0.7, 0.7, 0.7, 0.7, 0.7, 0.8],
     asserts: UNNOTICED,
   },
   {

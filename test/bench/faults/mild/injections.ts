@@ -136,7 +136,8 @@ async function outage(
 ): Promise<number> {
   const startMs = monotonicMs();
   await begin();
-  await sleep(lengthMs);
+  // `begin` and `end` take effect after about the same delay, so the time of `begin` is part of the length.
+  await sleep(Math.max(0, startMs + lengthMs - monotonicMs()));
   await end();
   return monotonicMs() - startMs;
 }

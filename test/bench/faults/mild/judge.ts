@@ -15,7 +15,7 @@ export interface Finding {
 
 /** Evaluates the assertions of a case. */
 export function findings(
-  { asserts, kvorumOnly = [] }: MildCase,
+  { asserts, kvorumOnly = [] }: Pick<MildCase, "asserts" | "kvorumOnly">,
   evidence: Evidence,
   isKvorum: boolean,
 ): readonly Finding[] {

@@ -62,6 +62,8 @@ async function runOnNewCluster(
     hasPassed = !verdicts.hasFailed;
     return found;
   } finally {
+    for (const { name, exit } of cluster.members)
+      if (exit !== undefined) verdicts.report(`${name} exited with ${exit}`);
     cancelRemoval();
     await machines.repair();
     await cluster.destroy(keepsLogs || !hasPassed);

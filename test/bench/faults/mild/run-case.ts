@@ -13,8 +13,8 @@ import type { MildCase } from "./cases.ts";
 import { callHistory, ofKind, WAITS, type Observation, type Round } from "./observations.ts";
 import { APPLICATIONS_PER_MEMBER, applicationsCommand, CALL_PREFIX, ELECTION_TIMEOUT_MS, USER } from "./workload.ts";
 
-/** The time between the recovery from one fault and the next one, so that two short faults do not add up to a long one. */
-const REST_MS = 1500;
+/** The time between two faults. It exceeds the TTL of the short leases, because a fault extends leases and so hides an early expiry. */
+const REST_MS = 3500;
 /** How long the waits and the short leases may take to end after the faults. The assertions report those that remain. */
 const MAX_FINISH_MS = 45_000;
 
@@ -30,7 +30,7 @@ export async function runCase(mildCase: MildCase, testbed: Testbed): Promise<Evi
     members.map(({ clientUrl }) => clientUrl),
   );
   await using program = new RecordingProgram<Observation>(command, (each) => observations.push(each));
-  await program.until("the first short lease is renewed", () => ofKind(observations, "renewed").length > 0);
+  await program.until("the clients have started", () => ofKind(observations, "attached").length > 0);
 
   const rounds = await runRounds(mildCase, testbed);
 
