@@ -310,9 +310,12 @@ export class Lessor {
 
   /**
    * Returns the expired leases to revoke, earliest first. Each is returned again every few seconds until it is revoked.
+   * Its revocation may commit at any time, so it stays expired until the next promotion, even after `postpone`.
    */
   expired(nowMs: number, limit: number): readonly LeaseId[] {
-    return this.#expiries.takeDue(nowMs - this.#pausedMs, limit, REVOKE_RETRY_MS).map(({ id }) => id);
+    const due = this.#expiries.takeDue(nowMs - this.#pausedMs, limit, REVOKE_RETRY_MS);
+    for (const lease of due) lease.expiryMs = -Infinity;
+    return due.map(({ id }) => id);
   }
 
   /** Returns the checkpoints of long leases that are due to be written to the log. */
