@@ -21,7 +21,7 @@ export type ConsistencyLevel =
   | "linearizable"
   /**
    * Is served by the leader, which must have confirmed its leadership and applied its committed entries
-   * (`replica/lease-expiry`).
+   * (`replica/lease-requests`).
    */
   | "leader"
   /** Does not wait. The response reflects this member's applied state, or an action local to this member. */

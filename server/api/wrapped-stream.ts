@@ -1,4 +1,4 @@
-import type { StreamCall } from "../rpc/service.ts";
+import type { MovePreparation, StreamCall } from "../rpc/service.ts";
 import { WrappedCall } from "./wrapped-call.ts";
 
 /** A base class for stream wrappers. It forwards everything that a subclass does not override to the wrapped stream. */
@@ -17,5 +17,9 @@ export abstract class WrappedStream extends WrappedCall implements StreamCall<un
 
   drained(): Promise<void> {
     return this.#call.drained();
+  }
+
+  beforeMove(prepare: MovePreparation): void {
+    this.#call.beforeMove?.(prepare);
   }
 }

@@ -1,4 +1,3 @@
-import { IdGenerator } from "../base/id-generator.ts";
 import { NO_NODE, type Index, type NodeId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -21,9 +20,8 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Wal } from "../wal/wal.ts";
 import { ElectionHold } from "./safeguards/election-hold.ts";
-import { PauseDetector } from "./pause-detector.ts";
+import type { Leadership } from "./leadership.ts";
 import { CatchUpWindow } from "./catch-up-window.ts";
-import { QuorumCheck } from "./quorum-check.ts";
 import { FastElection } from "./fast-election.ts";
 import { FirstElection } from "./first-election.ts";
 import { HeartbeatMonitor } from "./heartbeat-monitor.ts";
@@ -53,6 +51,7 @@ export interface ConsensusOptions extends LogStart {
   readonly stats: LogStats;
   readonly connect: (handlers: PeerHandlers, peers: readonly PeerAddress[]) => Network;
   readonly client: LogClient;
+  readonly leadership: Leadership;
   /** Called on a disk failure or a bug. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -67,8 +66,7 @@ export class Consensus implements Log {
   readonly #raft: RawNode;
   readonly #log: MemoryStorage;
   readonly #members: KnownMembers;
-  readonly #quorumCheck: QuorumCheck;
-  readonly #pauseDetector: PauseDetector;
+  readonly #leadership: Leadership;
   readonly #removalReports: RemovalReports;
   readonly #electionHold: ElectionHold;
   readonly #olderCopyGuard: OlderCopyGuard;
@@ -81,11 +79,10 @@ export class Consensus implements Log {
   readonly #firstElection: FirstElection;
   readonly #fastElection: FastElection;
   readonly #ticker: Timer;
-  #leader: NodeId = NO_NODE;
-  #isLeader = false;
 
   constructor(options: ConsensusOptions) {
     this.#options = options;
+    this.#leadership = options.leadership;
     const { recovered, clock, logger, members, removedIds, initialPeers } = options;
     this.#log = buildInMemoryLog(recovered);
     const { backlog, retention } = makeBacklog({
@@ -104,16 +101,6 @@ export class Consensus implements Log {
       removed: removedIds,
       initialPeers: initialPeers.map(({ id }) => id),
     });
-    const idGenerator = new IdGenerator(options.selfId, clock.unixMs());
-    this.#quorumCheck = new QuorumCheck({
-      clock,
-      nextId: () => idGenerator.next(),
-      timeoutMs: options.requestTimeoutMs,
-      requestReadIndex: (context) => {
-        this.readIndex(context);
-      },
-    });
-    this.#pauseDetector = this.#makePauseDetector();
     this.#leavingLeader = new LeavingLeader(this.#raft);
     this.#impairment = this.#makeImpairmentDetector();
     this.#compactor = new LogCompactor({
@@ -129,7 +116,7 @@ export class Consensus implements Log {
       clock,
       logger,
       pastRemoval: options.pastRemoval,
-      hasHadLeader: () => this.#impairment.contact.hasHadLeader,
+      hasHadLeader: this.#hasHadLeader,
     });
     this.#olderCopyGuard = new OlderCopyGuard({
       ...options,
@@ -141,6 +128,7 @@ export class Consensus implements Log {
     this.#fastElection = this.#makeFastElection();
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
+    this.#followLeadership();
     this.#ticker = clock.every(options.tickMs, this.#tick);
     this.#firstElection.fastForwardTicks();
   }
@@ -160,6 +148,11 @@ export class Consensus implements Log {
   readIndex(context: Uint8Array): void {
     this.#raft.readIndex(context);
     // The caller has already waited for this iteration's other reads, so scheduling would add a whole iteration.
+    this.#loop.runNow();
+  }
+
+  confirmLeader(context: Uint8Array): void {
+    this.#raft.confirmLeader(context);
     this.#loop.runNow();
   }
 
@@ -195,7 +188,8 @@ export class Consensus implements Log {
         isSeenSincePause: this.#network.isSeenSincePause(id),
       });
     }
-    return { isLeaderConfirmed: this.#pauseDetector.isLeaderConfirmed, members };
+    const { isLeader, isConfirmedLeader, confirmation } = this.#leadership;
+    return { isLeaderConfirmed: isLeader ? isConfirmedLeader : !confirmation.isOverdue, members };
   }
 
   addMember(member: PeerAddress): void {
@@ -234,8 +228,6 @@ export class Consensus implements Log {
   async stop(): Promise<void> {
     this.#ticker.cancel();
     this.#fastElection.stop();
-    this.#pauseDetector.stop();
-    this.#quorumCheck.stop();
     await this.#network.close();
     await this.#loop.stop();
   }
@@ -252,17 +244,17 @@ export class Consensus implements Log {
   }
 
   readonly #tick = (): void => {
-    this.#pauseDetector.check();
+    this.#leadership.pauses.check();
     this.#electionHold.tick();
     this.#olderCopyGuard.tick();
     this.#impairment.tick();
     this.#retention.tick();
     // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
     // leadership.
-    if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
+    if (this.#leadership.isLeader || this.#mayCampaign) this.#firstElection.tick();
     // A leader sends its heartbeats immediately. Otherwise, heartbeats that a long event-loop iteration has already
     // delayed would wait for the next iteration too.
-    if (this.#isLeader) this.#loop.runNow();
+    if (this.#leadership.isLeader) this.#loop.runNow();
     else this.#loop.schedule();
   };
 
@@ -271,7 +263,7 @@ export class Consensus implements Log {
    * heartbeat or an election.
    */
   readonly #onPeerConnected = (id: NodeId): void => {
-    if (this.#isLeader) this.#raft.sendHeartbeat(id);
+    if (this.#leadership.isLeader) this.#raft.sendHeartbeat(id);
     else if (this.#mayCampaign) this.#firstElection.onPeerConnected();
     this.#loop.schedule();
   };
@@ -279,6 +271,8 @@ export class Consensus implements Log {
   readonly #onStepped = (): void => this.#loop.schedule();
 
   readonly #isConnected = (id: NodeId): boolean => this.#network.activeSinceMs(id) !== undefined;
+
+  readonly #hasHadLeader = (): boolean => this.#leadership.lastKnown !== undefined;
 
   get #mayCampaign(): boolean {
     return !this.#removalReports.blocksCampaign && !this.#electionHold.isActive && this.#olderCopyGuard.mayCampaign;
@@ -314,27 +308,26 @@ export class Consensus implements Log {
     return new ImpairmentDetector({
       ...this.#options,
       raft: this.#raft,
-      probeLeader: () => void this.#quorumCheck.confirmLeader().catch(() => undefined),
+      probeLeader: () => void this.#leadership.confirmation.confirm().catch(() => undefined),
       // etcd would only log the reports.
       sendLossReports: (reports) => this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to))),
       resign: (cause) => {
         if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
       },
-      onChange: (cause, ticks) => client.onImpairment(cause, ticks * tickMs),
+      isConnected: this.#isConnected,
+      onChange: (cause, ticks, movesStreams) => client.onImpairment(cause, ticks * tickMs, movesStreams),
     });
   }
 
-  #makePauseDetector(): PauseDetector {
-    const { clock, tickMs } = this.#options;
-    return new PauseDetector({
-      clock,
-      tickMs,
-      confirmLeader: () => this.#quorumCheck.confirmLeader(),
-      onPause: () => {
-        this.#raft.resumeAfterPause();
-        this.#network.afterPause();
-      },
-      onLeaderConfirmed: this.#onStepped,
+  #followLeadership(): void {
+    const leadership = this.#leadership;
+    leadership.pauses.onPause(() => {
+      this.#raft.resumeAfterPause();
+      this.#network.afterPause();
+    });
+    leadership.confirmation.onRecovered(this.#onStepped);
+    leadership.onChange(() => {
+      if (leadership.leader !== NO_NODE) this.#removalReports.onLeader();
     });
   }
 
@@ -346,7 +339,7 @@ export class Consensus implements Log {
       raft: this.#raft,
       isConnected: this.#isConnected,
       electionTimeoutMs: tickMs * electionTicks,
-      hasHadLeader: () => this.#impairment.contact.hasHadLeader,
+      hasHadLeader: this.#hasHadLeader,
       refuted: refutedReporters,
       onRemoved: (reporters) => {
         this.#electionHold.holdUntilExit();
@@ -368,7 +361,7 @@ export class Consensus implements Log {
       onFailure,
       raft: this.#raft,
       members: this.#members,
-      pauseDetector: this.#pauseDetector,
+      leadership: this.#leadership,
       removalReports: this.#removalReports,
       electionHold: this.#electionHold,
       olderCopyGuard: this.#olderCopyGuard,
@@ -384,6 +377,7 @@ export class Consensus implements Log {
         },
       }),
       electionTimeoutMs: this.#options.tickMs * this.#options.electionTicks,
+      requestTimeoutMs: this.#options.requestTimeoutMs,
       canPropose: (entries) => this.#canPropose(entries),
       onPeerConnected: this.#onPeerConnected,
       fastElection: this.#fastElection,
@@ -421,13 +415,7 @@ export class Consensus implements Log {
       }),
       diskStallDetector: this.#impairment.wal,
       holdsProposals: () => this.#impairment.holdsProposals,
-      isLeaderConfirmed: () => this.#pauseDetector.isLeaderConfirmed,
-      onReadState: (context, index) => {
-        if (!this.#quorumCheck.onReadState(context, index)) client.onReadState(context, index);
-      },
-      onSoftState: (leader, isLeader) => {
-        this.#onSoftState(leader, isLeader);
-      },
+      leadership: this.#leadership,
       onApplied: () => {
         this.#leavingLeader.transferIfLeaving();
       },
@@ -435,16 +423,5 @@ export class Consensus implements Log {
         snapshotDispatcher.send(message).catch(onFailure);
       },
     });
-  }
-
-  #onSoftState(leader: NodeId, isLeader: boolean): void {
-    // A new leader learns what its predecessors committed only when its own first entry commits.
-    if (isLeader && !this.#isLeader) this.#pauseDetector.requireConfirmation();
-    if (leader !== this.#leader && leader !== NO_NODE) this.#quorumCheck.onLeaderChanged();
-    this.#leader = leader;
-    this.#isLeader = isLeader;
-    this.#impairment.contact.onLeader(leader, this.#raft.basicStatus().term);
-    if (leader !== NO_NODE) this.#removalReports.onLeader();
-    this.#options.client.onLeader(leader, isLeader);
   }
 }

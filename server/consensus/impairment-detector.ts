@@ -1,11 +1,12 @@
 import type { NodeId } from "../base/ids.ts";
 import type { ImpairmentCause } from "../base/impairment-cause.ts";
 import type { Message } from "../proto/raft-message.ts";
-import { jointVoters } from "../raft/quorum-joint.ts";
+import { jointCommittedIndex, jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";
 import { DiskStallDetector } from "./disk-stall-detector.ts";
 import { LeaderContact } from "./leader-contact.ts";
+import type { Leadership } from "./leadership.ts";
 
 /** A shorter silence is normal, because a heartbeat and a tick may each be late. */
 const MIN_SUSPICION_TICKS = 3;
@@ -15,22 +16,29 @@ const REPORT_TICKS = 2;
 const STARTUP_ELECTION_TIMEOUTS = 3;
 /** LevelDB can delay writes for seconds under overload, so the store gets more time than the WAL. */
 const STORE_STALL_ELECTION_TIMEOUTS = 5;
+/**
+ * A fault that is shorter than an election timeout must move no stream. TCP doubles the delay of each retransmission,
+ * so such a cut can silence a connection for almost twice its length.
+ */
+const MOVE_STREAMS_ELECTION_TIMEOUTS = 2;
 /** The pause between two attempts to resign. A failed transfer blocks writes for one election timeout. */
 const RESIGN_ELECTION_TIMEOUTS = 3;
 
 export interface ImpairmentDetectorOptions {
   readonly selfId: NodeId;
   readonly raft: Pick<RawNode, "status" | "stableIndex" | "knownCommit">;
+  readonly leadership: Leadership;
   readonly electionTicks: number;
   /** Whether the feature gate ClientRedirect is enabled. If not, the detector only makes a leader with a stalled WAL resign. */
   readonly redirectsClients: boolean;
+  readonly isConnected: (id: NodeId) => boolean;
   /** Asks the leader for a response, because its heartbeat interval may be longer than this member's. */
   readonly probeLeader: () => void;
   readonly sendLossReports: (reports: readonly Message[]) => void;
   /** Transfers leadership to another voter. */
   readonly resign: (cause: ImpairmentCause) => void;
-  /** Called when the cause changes. `ticks` is the time for which its condition has held. */
-  readonly onChange: (cause: ImpairmentCause | undefined, ticks: number) => void;
+  /** Called when the cause or `movesStreams` changes. `ticks` is the time for which the fault has lasted. */
+  readonly onChange: (cause: ImpairmentCause | undefined, ticks: number, movesStreams: boolean) => void;
 }
 
 /**
@@ -47,12 +55,15 @@ export class ImpairmentDetector {
   readonly store = new DiskStallDetector();
   readonly #options: ImpairmentDetectorOptions;
   readonly #suspicionTicks: number;
+  /** The peers whose ports refuse connections. */
+  readonly #gonePeers = new Set<NodeId>();
   #cause: ImpairmentCause | undefined;
+  #movesStreams = false;
   #ticksUntilResignation = 0;
 
   constructor(options: ImpairmentDetectorOptions) {
     this.#options = options;
-    this.contact = new LeaderContact(options.selfId);
+    this.contact = new LeaderContact(options.selfId, options.leadership);
     this.#suspicionTicks = Math.max(MIN_SUSPICION_TICKS, Math.ceil(options.electionTicks / 4));
   }
 
@@ -66,9 +77,14 @@ export class ImpairmentDetector {
     return Math.max(this.wal.stalledTicks, this.store.stalledTicks) >= this.#options.electionTicks;
   }
 
+  onPeerGone(id: NodeId): void {
+    this.#gonePeers.add(id);
+  }
+
   tick(): void {
-    const { raft, redirectsClients, probeLeader, sendLossReports, onChange } = this.#options;
+    const { raft, redirectsClients, probeLeader, sendLossReports, isConnected, onChange } = this.#options;
     const status = raft.status();
+    for (const id of this.#gonePeers) if (isConnected(id)) this.#gonePeers.delete(id);
     this.wal.tick();
     if (redirectsClients) this.store.tick();
     this.contact.tick(status.configuration);
@@ -79,14 +95,27 @@ export class ImpairmentDetector {
     if (this.holdsProposals) sendLossReports(this.contact.lossReports(status.configuration));
     const voters = jointVoters(status.configuration);
     const cause = voters.size === 1 && voters.has(status.id) ? undefined : (this.#findSilence(status) ?? stall);
-    if (cause === this.#cause) return;
+    const movesStreams = cause !== undefined && this.#shouldMoveStreams(cause, status);
+    if (cause === this.#cause && movesStreams === this.#movesStreams) return;
     this.#cause = cause;
-    onChange(cause, Math.max(this.contact.silentTicks, this.wal.stalledTicks, this.store.stalledTicks));
+    this.#movesStreams = movesStreams;
+    onChange(cause, Math.max(this.contact.silentTicks, this.wal.stalledTicks, this.store.stalledTicks), movesStreams);
+  }
+
+  /** If the other voters cannot form a quorum, no member is better, and the streams stay or fail as they do in etcd. */
+  #shouldMoveStreams(cause: ImpairmentCause, { id, configuration }: Status): boolean {
+    const limitTicks = MOVE_STREAMS_ELECTION_TIMEOUTS * this.#options.electionTicks;
+    if (cause === "store-stalled") return true;
+    if (cause === "wal-stalled") return this.wal.stalledTicks >= limitTicks;
+    const mayVote = (voter: NodeId): number => Number(voter !== id && !this.#gonePeers.has(voter));
+    // A former leader gets no reports, so only the rounds of a slow election show it that it is not cut off.
+    const isCutOff = this.contact.silentTicks >= limitTicks && !this.contact.isLossShared(configuration, limitTicks);
+    return isCutOff && jointCommittedIndex(configuration, mayVote) > 0;
   }
 
   #findSilence({ role, configuration }: Status): ImpairmentCause | undefined {
-    const { electionTicks } = this.#options;
-    const limitTicks = this.contact.hasHadLeader
+    const { electionTicks, leadership } = this.#options;
+    const limitTicks = leadership.lastKnown
       ? Math.max(this.#suspicionTicks + REPORT_TICKS, electionTicks / 2)
       : STARTUP_ELECTION_TIMEOUTS * electionTicks;
     if (this.contact.silentTicks < limitTicks) return undefined;

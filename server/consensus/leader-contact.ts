@@ -1,8 +1,9 @@
-import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
+import { NO_NODE, type NodeId } from "../base/ids.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { makeMessage } from "../raft/make-message.ts";
 import { jointCommittedIndex, jointVoters } from "../raft/quorum-joint.ts";
+import type { Leadership } from "./leadership.ts";
 
 /** A limit on the tracked peers, because a message can name any sender. */
 const MAX_PEERS = 256;
@@ -28,53 +29,44 @@ const LOSS_REPORTS: ReadonlySet<MessageType> = new Set([
  */
 export class LeaderContact {
   readonly #selfId: NodeId;
+  readonly #leadership: Leadership;
   #tick = 0;
   #contactTick = 0;
   /** The tick of each peer's last response on a leader, and of its last report on a follower. */
   readonly #peerTicks = new Map<NodeId, number>();
-  #isLeader = false;
-  #lastLeader: NodeId = NO_NODE;
-  #lastLeaderTerm: Term = 0;
 
-  constructor(selfId: NodeId) {
+  constructor(selfId: NodeId, leadership: Leadership) {
     this.#selfId = selfId;
+    this.#leadership = leadership;
+    leadership.onChange((previous) => {
+      const hasLeader = leadership.leader !== NO_NODE;
+      if (hasLeader || previous === selfId) this.#peerTicks.clear();
+      if (hasLeader) this.#contactTick = this.#tick;
+    });
   }
 
   get silentTicks(): number {
     return this.#tick - this.#contactTick;
   }
 
-  get hasHadLeader(): boolean {
-    return this.#lastLeader !== NO_NODE;
-  }
-
-  onLeader(leader: NodeId, term: Term): void {
-    const wasLeader = this.#isLeader;
-    this.#isLeader = leader === this.#selfId;
-    if (wasLeader || leader !== NO_NODE) this.#peerTicks.clear();
-    if (leader === NO_NODE) return;
-    this.#contactTick = this.#tick;
-    this.#lastLeader = leader;
-    this.#lastLeaderTerm = term;
-  }
-
   onMessage({ type, from, term }: Message): void {
-    if (this.#isLeader) {
+    const { isLeader, lastKnown } = this.#leadership;
+    if (isLeader) {
       const isResponse = type === MessageType.HeartbeatResp || type === MessageType.AppResp;
-      if (isResponse && term === this.#lastLeaderTerm) this.#peerTicks.set(from, this.#tick);
-    } else if (from === this.#lastLeader && LEADER_MESSAGES.has(type)) this.#contactTick = this.#tick;
+      if (isResponse && term === lastKnown?.term) this.#peerTicks.set(from, this.#tick);
+    } else if (from === lastKnown?.leader && LEADER_MESSAGES.has(type)) this.#contactTick = this.#tick;
     else if (LOSS_REPORTS.has(type)) this.#peerTicks.set(from, this.#tick);
   }
 
   tick(configuration: Configuration): void {
     this.#tick++;
     if (this.#peerTicks.size > MAX_PEERS) this.#peerTicks.clear();
-    if (this.#isLeader) this.#contactTick = Math.max(this.#contactTick, this.#quorumTick(configuration));
+    if (this.#leadership.isLeader) this.#contactTick = Math.max(this.#contactTick, this.#quorumTick(configuration));
   }
 
   /** Checks whether a quorum, which may include this member, has reported the loss of its leader in the last `ticks`. */
   isLossShared(configuration: Configuration, ticks: number): boolean {
-    return !this.#isLeader && this.#tick - this.#quorumTick(configuration) <= ticks;
+    return !this.#leadership.isLeader && this.#tick - this.#quorumTick(configuration) <= ticks;
   }
 
   /**
@@ -82,10 +74,11 @@ export class LeaderContact {
    * other than that leader. Raft ignores such a message.
    */
   lossReports(configuration: Configuration): readonly Message[] {
-    if (this.#isLeader || !this.hasHadLeader) return [];
-    const fields = { type: MessageType.HeartbeatResp, from: this.#selfId, term: this.#lastLeaderTerm };
+    const { isLeader, lastKnown } = this.#leadership;
+    if (isLeader || !lastKnown) return [];
+    const fields = { type: MessageType.HeartbeatResp, from: this.#selfId, term: lastKnown.term };
     return [...jointVoters(configuration), ...configuration.learners]
-      .filter((id) => id !== this.#selfId && id !== this.#lastLeader)
+      .filter((id) => id !== this.#selfId && id !== lastKnown.leader)
       .map((to) => makeMessage({ ...fields, to }));
   }
 

@@ -8,7 +8,7 @@ import { MessageType, type Entry, type Message } from "../proto/raft-message.ts"
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
 import type { CatchUpWindow } from "./catch-up-window.ts";
 import type { ElectionHold } from "./safeguards/election-hold.ts";
-import type { PauseDetector } from "./pause-detector.ts";
+import type { Leadership } from "./leadership.ts";
 import type { FastElection } from "./fast-election.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { ImpairmentDetector } from "./impairment-detector.ts";
@@ -36,8 +36,9 @@ export interface PeerMessagesOptions {
   readonly clock: Clock;
   readonly raft: RawNode;
   readonly members: KnownMembers;
-  readonly pauseDetector: Pick<PauseDetector, "check" | "pauseMs">;
+  readonly leadership: Leadership;
   readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
   readonly client: LogClient;
   readonly removalReports: RemovalReports;
   readonly electionHold: ElectionHold;
@@ -57,7 +58,7 @@ export interface PeerMessagesOptions {
 
 /** Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
-  const { selfId, clusterId, raft, members, pauseDetector, client, removalReports, olderCopyGuard } = options;
+  const { selfId, clusterId, raft, members, leadership, client, removalReports, olderCopyGuard } = options;
   const { clock, canPropose, onStepped } = options;
   const proposals = new ForwardedProposals({
     clock,
@@ -67,7 +68,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       const { role, term } = raft.basicStatus();
       return role === "leader" ? term : undefined;
     },
-    mayHaveStaleLeader: () => pauseDetector.pauseMs >= options.electionTimeoutMs,
+    mayHaveStaleLeader: () => leadership.confirmation.isOverdue,
     maxWaitMs: 1.5 * options.electionTimeoutMs,
   });
   return {
@@ -76,7 +77,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     clusterId,
     comparison: olderCopyGuard,
     checkForPause: () => {
-      pauseDetector.check();
+      leadership.pauses.check();
     },
     onMessage(message) {
       // A removed member may still send messages, which must not disrupt the remaining members.
@@ -113,7 +114,10 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onPeerDisconnected: (id) => {
       proposals.onPeerDisconnected(id);
     },
-    onPeerGone: (id) => options.fastElection.onPeerGone(id),
+    onPeerGone: (id) => {
+      options.impairment.onPeerGone(id);
+      options.fastElection.onPeerGone(id);
+    },
     hasLeader: () => raft.basicStatus().leader !== NO_NODE,
     isKnown: (id) => members.isKnown(id),
     isRemoved: (id) => members.isRemoved(id),
@@ -125,15 +129,14 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
  * the proposal in the meantime. There may also be a new leader, and the proposal must not be forwarded to that leader.
  *
  * After a pause of less than one election timeout, neither is the case, so the proposal is submitted. After a longer
- * pause, a leader queues the proposal until a quorum confirms its leadership, and any other member drops it. After two
- * election timeouts, the proposal is always dropped: either there is a new leader, or all members were paused and no
- * client is still waiting.
+ * pause, a leader queues the proposal until a quorum confirms its leadership, and any other member drops it. After a
+ * request timeout, the proposal is always dropped, because no client is still waiting.
  */
 function handleProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
-  const { pauseDetector, raft, electionTimeoutMs } = options;
-  const { pauseMs } = pauseDetector;
-  if (pauseMs < electionTimeoutMs) proposals.submit(message);
-  else if (pauseMs < 2 * electionTimeoutMs && raft.basicStatus().role === "leader") proposals.submitAfterPause(message);
+  const { leadership, raft, requestTimeoutMs } = options;
+  const { pauseMs } = leadership.confirmation;
+  if (pauseMs === 0) proposals.submit(message);
+  else if (pauseMs < requestTimeoutMs && raft.basicStatus().role === "leader") proposals.submitAfterPause(message);
 }
 
 /**

@@ -11,6 +11,7 @@ import type { Ready } from "../raft/ready.ts";
 import type { Wal } from "../wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
 import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
+import type { Leadership } from "./leadership.ts";
 import { mergeMessages } from "./merge-messages.ts";
 import type { DiskStallDetector } from "./disk-stall-detector.ts";
 
@@ -25,18 +26,12 @@ export interface ReadyLoopOptions {
   readonly log: MemoryStorage;
   readonly wal: Wal;
   readonly network: Network;
-  readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
+  readonly client: Pick<LogClient, "proposals" | "onCommitted" | "onReadState" | "installSnapshot">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly diskStallDetector?: DiskStallDetector | undefined;
   /** Checks whether this member's own proposals must wait, because they would probably be lost. */
   readonly holdsProposals?: (() => boolean) | undefined;
-  /**
-   * Checks whether a quorum has confirmed the leader since this process last paused or this member became leader (see
-   * `PauseDetector`).
-   */
-  readonly isLeaderConfirmed: () => boolean;
-  readonly onReadState: (context: Uint8Array, index: Index) => void;
-  readonly onSoftState: (leader: NodeId, isLeader: boolean) => void;
+  readonly leadership: Leadership;
   /** Called after entries are applied, just before Raft is notified. */
   readonly onApplied: () => void;
   /** Called when a follower is too far behind and needs a snapshot. */
@@ -70,8 +65,6 @@ export class ReadyLoop {
   #retryTimer: Timer | undefined;
   /** The appends whose completion has not been reported to Raft yet. */
   readonly #appends = new Fifo<{ readonly message: Message; isWritten: boolean }>();
-  /** The leader that was last reported to `onSoftState`. */
-  #leader: NodeId = NO_NODE;
   /** Messages that are sent with the next Ready, or at the end of this iteration, in one write per peer. */
   #outgoing: Message[] = [];
   #lastAcknowledgement: Message | undefined;
@@ -127,16 +120,16 @@ export class ReadyLoop {
     const { selfId, raft, network } = this.#options;
     const { leader } = raft.basicStatus();
     // A leader that has been deposed without knowing it would lose the proposal.
-    if (leader === selfId) return this.#options.isLeaderConfirmed();
+    if (leader === selfId) return !this.#options.leadership.confirmation.isOverdue;
     return leader !== NO_NODE && network.canSendNow(leader);
   }
 
   #run(): void {
-    const { raft, client } = this.#options;
+    const { raft, client, leadership } = this.#options;
     if (client.proposals.hasQueued) {
       // Report a leader change first. The report cancels leader-only proposals before they can be forwarded to the new
       // leader.
-      if (raft.basicStatus().leader !== this.#leader) this.#dispatchAll();
+      if (raft.basicStatus().leader !== leadership.leader) this.#dispatchAll();
       this.#propose();
     }
     this.#dispatchAll();
@@ -169,13 +162,14 @@ export class ReadyLoop {
 
   /** Processes one Ready. Its messages are sent immediately, but acknowledgements and votes wait for the disk. */
   #dispatch(ready: Ready): void {
-    const { clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
+    const { raft, client, clock, heartbeats, leadership, onSendSnapshot } = this.#options;
     if (ready.softState) {
-      this.#leader = ready.softState.leader;
+      const { leader, role } = ready.softState;
       heartbeats?.reset();
-      onSoftState(ready.softState.leader, ready.softState.role === "leader");
+      leadership.update(leader, role === "leader", clock.monotonicMs(), raft.basicStatus().term);
     }
-    for (const { context, index } of ready.readStates) onReadState(context, index);
+    for (const { context, index } of ready.readStates)
+      if (!leadership.confirmation.onReadState(context, index)) client.onReadState(context, index);
     let committed: Message | undefined;
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_TARGET) this.#append(message);

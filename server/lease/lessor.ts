@@ -80,6 +80,8 @@ export class Lessor {
   readonly #leaseByKey = new LargeMap<LeaseId>();
   readonly #expiries = new ExpiryQueue<"expiryPosition", Lease>("expiryPosition");
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
+  /** The leases whose checkpoint is on its way through the log. */
+  readonly #pendingCheckpoints = new Set<LeaseId>();
   #spreader = new ExpirySpreader(0);
   #promotedMs = 0;
   /** The end of the extra time that the leases from before the promotion received. */
@@ -150,6 +152,7 @@ export class Lessor {
     this.#leases.delete(id);
     this.#expiries.remove(lease);
     this.#checkpoints.remove(lease);
+    this.#pendingCheckpoints.delete(id);
     this.#options.buffer.delete("lease", leaseKey(id));
     this.#options.sizes.removeRow(rowBytes(lease));
     this.onRevoked?.(id);
@@ -175,6 +178,7 @@ export class Lessor {
         this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_INTERVAL_MS);
       }
       lease.remainingTtlSeconds = remainingTtlSeconds;
+      if (remainingTtlSeconds > 0) this.#pendingCheckpoints.delete(lease.id);
     }
     return updates.length === checkpoints.length;
   }
@@ -279,6 +283,7 @@ export class Lessor {
     this.#isPrimary = false;
     this.#expiries.unscheduleAll();
     this.#checkpoints.unscheduleAll();
+    this.#pendingCheckpoints.clear();
   }
 
   /** Postpones all expiries by `byMs`, a period in which the primary could not receive renewals. */
@@ -295,7 +300,8 @@ export class Lessor {
     // A renewal keeps the extension from the promotion. Until the extension ends, the previous leader may not have
     // stepped down, and may still acknowledge later renewals.
     this.#restartTtl(lease, Math.max(nowMs, Math.min(expiryMs - lease.ttlSeconds * 1000, this.#extensionEndMs)));
-    return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint: lease.remainingTtlSeconds > 0 };
+    const hadCheckpoint = lease.remainingTtlSeconds > 0 || this.#pendingCheckpoints.has(id);
+    return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint };
   }
 
   /**
@@ -320,11 +326,13 @@ export class Lessor {
 
   /** Returns the checkpoints of long leases that are due to be written to the log. */
   checkpoints(nowMs: number, limit: number): readonly Checkpoint[] {
-    return this.#checkpoints
+    const due = this.#checkpoints
       .takeDue(nowMs, limit, CHECKPOINT_INTERVAL_MS)
       .map((lease) => ({ lease, left: Math.ceil((this.#expiryMs(lease) - nowMs) / 1000) }))
       .filter(({ lease, left: remainingSeconds }) => remainingSeconds > 0 && remainingSeconds < lease.ttlSeconds)
       .map(({ lease, left: remainingSeconds }) => ({ id: lease.id, remainingTtlSeconds: remainingSeconds }));
+    for (const { id } of due) this.#pendingCheckpoints.add(id);
+    return due;
   }
 
   /** Returns all leases, earliest expiry first. A member that is not the primary sorts them by ID. */

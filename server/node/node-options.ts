@@ -2,6 +2,7 @@ import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { ValueFilesMode } from "../base/value-files-mode.ts";
+import type { Leadership } from "../consensus/leadership.ts";
 import type { LogStats } from "../consensus/log-stats.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
@@ -145,4 +146,5 @@ export interface LogComponents {
   readonly backlogSpace: BacklogSpace;
   readonly stats: LogStats;
   readonly client: LogClient;
+  readonly leadership: Leadership;
 }

@@ -10,14 +10,14 @@ import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
 import { operationName } from "../replica/operation-durations.ts";
 import { AutoCompactor } from "../replica/store/auto-compactor.ts";
-import { PauseDetector } from "../consensus/pause-detector.ts";
 import { CorruptionCheck } from "../replica/integrity/corruption-check.ts";
 import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
 import { ApplyEffects } from "../replica/apply-effects.ts";
 import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
 import { Impairment } from "../replica/impairment.ts";
-import { Leadership } from "../replica/leadership.ts";
+import type { Leadership } from "../consensus/leadership.ts";
 import { LeaseExpiry } from "../replica/lease-expiry.ts";
+import { LeaseRequests, type LeaseRequestsOptions } from "../replica/lease-requests.ts";
 import { mayCommitEarly } from "../replica/may-commit-early.ts";
 import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
@@ -48,7 +48,6 @@ export class NodeRuntime {
   readonly #recovered: Recovered;
   readonly #calls: PeerCalls;
   readonly #state: StateComponents;
-  readonly #pauseDetector: PauseDetector;
   readonly #leadership: Leadership;
   readonly #impairment: Impairment;
   readonly #requests: RequestComponents;
@@ -58,7 +57,8 @@ export class NodeRuntime {
   readonly #spaceAlarm: SpaceAlarm;
   readonly #effects: ApplyEffects;
   readonly #versionMonitor: VersionMonitor;
-  readonly #leases: LeaseExpiry;
+  readonly #leases: LeaseRequests;
+  readonly #leaseExpiry: LeaseExpiry;
   readonly #memberChanges: MemberChanges;
   readonly #corruptionCheck: CorruptionCheck;
   readonly #leaderTransfer: LeaderTransfer;
@@ -74,11 +74,17 @@ export class NodeRuntime {
     this.#recovered = recovered;
     this.#calls = dependencies.createPeerCalls(recovered.clusterId);
     this.#state = makeStateComponents(config, dependencies, recovered, machine, () => this.#log);
-    this.#pauseDetector = this.#makePauseDetector();
-    const leadership = new Leadership(this.#pauseDetector);
-    this.#leadership = leadership;
     this.#impairment = new Impairment(dependencies.clock, dependencies.logger);
-    this.#requests = this.#makeRequestComponents();
+    this.#requests = makeRequestComponents({
+      config,
+      dependencies,
+      recovered,
+      state: this.#state,
+      log: () => this.#log,
+    });
+    const { leadership } = this.#requests;
+    this.#leadership = leadership;
+    this.#followLeadership();
     this.#failureCheck = this.#makeFailureCheck();
     this.#applyQueue = this.#makeApplyQueue();
     this.#log = this.#openLog();
@@ -90,18 +96,9 @@ export class NodeRuntime {
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
     this.#effects = this.#makeEffects();
     this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log });
-    this.#leases = new LeaseExpiry({
-      ...shared,
-      ...this.#state,
-      impairment: this.#impairment,
-      electionTimeoutMs,
-      requestTimeoutMs,
-      hasFastKeepAlive: config.hasFastKeepAlive,
-      hasCheckpoints: config.hasLeaseCheckpoints,
-      commitIndex: () => this.#log.status.commit,
-      possibleCommitIndex: () => this.#log.status.possibleCommit,
-      catchUp,
-    });
+    const leaseOptions = this.#leaseOptions();
+    this.#leases = new LeaseRequests(leaseOptions);
+    this.#leaseExpiry = new LeaseExpiry(leaseOptions);
     this.#corruptionCheck = new CorruptionCheck({
       ...shared,
       hashing: this.#state.hashing,
@@ -117,15 +114,12 @@ export class NodeRuntime {
       onFailure,
       log: this.#log,
       applyQueue: this.#applyQueue,
-      onInstalled: () => {
-        this.#requests.proposals.onSnapshotInstalled();
-        this.#leases.updateLessorRole();
-      },
+      onInstalled: () => this.#requests.proposals.onSnapshotInstalled(),
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
     this.#leaderTransfer = new LeaderTransfer({ ...shared, members, log: this.#log, electionTimeoutMs });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
-    this.#ticker = clock.every(config.tickMs, this.#tick);
+    this.#ticker = clock.every(config.tickMs, () => this.#redirectIfImpaired());
     this.#state.compactor.start();
     this.#publisher = new MemberPublisher({
       ...shared,
@@ -164,6 +158,7 @@ export class NodeRuntime {
       impairment: this.#impairment,
       readBarrier: this.#requests.readBarrier,
       leases: this.#leases,
+      leaseExpiry: this.#leaseExpiry,
       logins: this.#requests.logins,
       raftStatus: () => {
         const { leader, term, commit } = this.#log.status;
@@ -182,10 +177,6 @@ export class NodeRuntime {
 
   readonly #propose = (command: Command, caller?: Caller, context?: RequestContext) =>
     this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), context, operationName(command));
-  readonly #tick = (): void => {
-    this.#pauseDetector.check();
-    this.#redirectIfImpaired();
-  };
 
   /** Sends away the clients of the requests that are waiting, and have had no effect. */
   #redirectIfImpaired(): void {
@@ -194,32 +185,32 @@ export class NodeRuntime {
     this.#requests.readBarrier.redirect();
   }
 
-  #makePauseDetector(): PauseDetector {
-    return new PauseDetector({
-      clock: this.#dependencies.clock,
-      tickMs: this.#config.tickMs,
-      confirmLeader: () => this.#requests.readBarrier.wait(),
-      onPause: (pausedMs) => {
-        this.#dependencies.logger.warn("process pause detected", { took: `${pausedMs.toFixed(0)}ms` });
-        this.#leadership.afterPause(pausedMs);
-        this.#requests.logins.afterPause(pausedMs);
-      },
-      onLeaderConfirmed: (sinceMs) => {
-        this.#leases.postpone(sinceMs);
-        if (this.#leadership.isLeader) this.#versionMonitor.onLeadershipConfirmed();
-      },
+  #followLeadership(): void {
+    this.#leadership.onChange((previous) => this.#onLeader(previous));
+    this.#leadership.pauses.onPause(({ monotonicMs }) => {
+      this.#dependencies.logger.warn("process pause detected", { took: `${monotonicMs.toFixed(0)}ms` });
+      this.#requests.logins.afterPause(monotonicMs);
     });
   }
 
-  #makeRequestComponents(): RequestComponents {
-    return makeRequestComponents({
-      config: this.#config,
-      dependencies: this.#dependencies,
-      recovered: this.#recovered,
-      state: this.#state,
+  #leaseOptions(): LeaseRequestsOptions {
+    const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
+    return {
+      ...this.#state,
+      replica: this.#recovered.replica,
       leadership: this.#leadership,
-      log: () => this.#log,
-    });
+      clock: this.#dependencies.clock,
+      calls: this.#calls,
+      propose: this.#propose,
+      catchUp: () => this.#requests.readBarrier.wait(),
+      impairment: this.#impairment,
+      electionTimeoutMs,
+      requestTimeoutMs,
+      hasFastKeepAlive: this.#config.hasFastKeepAlive,
+      hasCheckpoints: this.#config.hasLeaseCheckpoints,
+      commitIndex: () => this.#log.status.commit,
+      possibleCommitIndex: () => this.#log.status.possibleCommit,
+    };
   }
 
   #makeFailureCheck(): ApplyFailureCheck {
@@ -249,6 +240,7 @@ export class NodeRuntime {
         localSnapshotter.onApplied();
         indexSaver.onApplied();
       },
+      onTermApplied: (term) => this.#leadership.onTermApplied(term),
       watchStore: (operation) => this.#log.watchStore(operation),
       onEntryFailed: (index, cause) => this.#failureCheck.confirmSkip(index, cause),
       onFailure: this.#dependencies.onFatal,
@@ -259,7 +251,8 @@ export class NodeRuntime {
     const start = logStart(this.#config, this.#recovered, this.#requests.requestTimeoutMs);
     const { wal } = this.#recovered;
     const { stats, backlogSpace } = this.#state;
-    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client: this.#makeLogClient() });
+    const [client, leadership] = [this.#makeLogClient(), this.#leadership];
+    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client, leadership });
   }
 
   /** Creates the callbacks through which the Raft log calls the state machine and its components. */
@@ -276,11 +269,8 @@ export class NodeRuntime {
       onReadState: (context, index) => {
         readBarrier.onReadState(context, index);
       },
-      onLeader: (leader, isLeader) => {
-        this.#onLeader(leader, isLeader);
-      },
-      onImpairment: (cause, lastedMs) => {
-        this.#impairment.update(cause, lastedMs);
+      onImpairment: (cause, lastedMs, movesStreams) => {
+        this.#impairment.update(cause, lastedMs, movesStreams);
         this.#redirectIfImpaired();
       },
       offerSnapshot: (isWanted) => this.#snapshotTransfer.offerSnapshot(isWanted),
@@ -357,12 +347,8 @@ export class NodeRuntime {
     });
   }
 
-  #onLeader(leader: NodeId, isLeader: boolean): void {
-    const previous = this.#leadership.leader;
-    // A new leader learns what its predecessors committed only when its own first entry commits.
-    if (isLeader && !this.#leadership.isLeader) this.#pauseDetector.requireConfirmation();
-    this.#leadership.update(leader, isLeader, this.#dependencies.clock.monotonicMs());
-    if (leader === previous) return;
+  #onLeader(previous: NodeId): void {
+    const { leader } = this.#leadership;
     this.#recovered.removalMarker.onLeader(leader);
     if (leader !== NO_NODE) this.#requests.readBarrier.onLeaderChanged();
     this.#dependencies.logger.info(leader === NO_NODE ? "lost leader" : "elected leader", {
@@ -409,11 +395,11 @@ export class NodeRuntime {
   async #stop(): Promise<void> {
     this.#isStopping = true;
     this.#ticker.cancel();
-    this.#pauseDetector.stop();
+    this.#leadership.confirmation.stop();
     this.#publisher.stop();
     this.#versionMonitor.stop();
     this.#spaceAlarm.stop();
-    this.#leases.stop();
+    this.#leaseExpiry.stop();
     this.#corruptionCheck.stop();
     this.#autoCompactor?.stop();
     this.#failPendingRequests();

@@ -17,8 +17,9 @@ import type { Compactor } from "../replica/store/compactor.ts";
 import type { Defragmenter } from "../replica/store/defragmenter.ts";
 import type { Hashing } from "../replica/integrity/hashing.ts";
 import type { Impairment } from "../replica/impairment.ts";
-import type { Leadership } from "../replica/leadership.ts";
+import type { Leadership } from "../consensus/leadership.ts";
 import type { LeaseExpiry } from "../replica/lease-expiry.ts";
+import type { LeaseRequests } from "../replica/lease-requests.ts";
 import type { Logins } from "../replica/logins.ts";
 import type { MemberService } from "../replica/members/member-service.ts";
 import type { NodeConfig } from "./node-options.ts";
@@ -55,7 +56,8 @@ export interface NodeComponents {
   readonly readBarrier: ReadBarrier;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
-  readonly leases: LeaseExpiry;
+  readonly leases: LeaseRequests;
+  readonly leaseExpiry: LeaseExpiry;
   readonly logins: Logins;
   readonly members: MemberService;
   readonly compactor: Compactor;
@@ -122,8 +124,12 @@ export class Node {
     return this.#components.impairment;
   }
 
-  get leases(): LeaseExpiry {
+  get leases(): LeaseRequests {
     return this.#components.leases;
+  }
+
+  get leaseExpiry(): LeaseExpiry {
+    return this.#components.leaseExpiry;
   }
 
   /** The users who are logged in with etcd's simple tokens. */

@@ -1,5 +1,7 @@
 import { IdGenerator } from "../base/id-generator.ts";
-import type { Leadership } from "../replica/leadership.ts";
+import { LeaderConfirmation } from "../consensus/leader-confirmation.ts";
+import { Leadership } from "../consensus/leadership.ts";
+import { PauseDetector } from "../consensus/pause-detector.ts";
 import { Logins } from "../replica/logins.ts";
 import type { Log } from "../ports/log.ts";
 import { requestTimeoutMs, type NodeConfig, type NodeDependencies } from "./node-options.ts";
@@ -11,9 +13,10 @@ import type { StateComponents } from "./state-components.ts";
 
 /**
  * The components that hold waiting requests. A request may wait for its proposal to be applied, for a linearizable
- * read, or for a login to be applied. These components do not depend on peers.
+ * read, for a leader, or for a login to be applied. These components do not depend on peers.
  */
 export interface RequestComponents {
+  readonly leadership: Leadership;
   readonly proposals: Proposals<Outcome>;
   readonly readBarrier: ReadBarrier;
   readonly logins: Logins;
@@ -27,21 +30,32 @@ export interface RequestComponentsOptions {
   readonly dependencies: NodeDependencies;
   readonly recovered: Recovered;
   readonly state: StateComponents;
-  readonly leadership: Leadership;
   /** A getter, because the log takes proposals from these components and is therefore created after them. */
   readonly log: () => Log;
 }
 
 /** Creates the request components of a member from its recovered state. */
 export function makeRequestComponents(options: RequestComponentsOptions): RequestComponents {
-  const { config, dependencies, recovered, state, leadership, log } = options;
+  const { config, dependencies, recovered, state, log } = options;
   const { clock } = dependencies;
   const { applied, stats } = state;
   const electionTimeoutMs = config.tickMs * config.electionTicks;
   const timeoutMs = requestTimeoutMs(config);
   const ids = new IdGenerator(recovered.selfId, clock.unixMs());
   const nextId = (): bigint => ids.next();
+  const pauses = new PauseDetector(clock, config.tickMs);
+  const requestConfirmation = (context: Uint8Array): void => log().confirmLeader(context);
+  const confirmation = new LeaderConfirmation({
+    clock,
+    pauses,
+    requestConfirmation,
+    nextId,
+    electionTimeoutMs,
+    timeoutMs,
+  });
+  const leadership = new Leadership(pauses, confirmation);
   return {
+    leadership,
     nextId,
     electionTimeoutMs,
     requestTimeoutMs: timeoutMs,

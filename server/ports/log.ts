@@ -41,7 +41,7 @@ export interface MemberProgress {
 
 /** The progress and connectivity of all members at one moment. */
 export interface ClusterProgress {
-  /** Whether a quorum has confirmed the leader since this process last paused. If not, `members` may be stale. */
+  /** Whether a quorum has confirmed the leader since an election or a long pause. If not, `members` may be stale. */
   readonly isLeaderConfirmed: boolean;
   readonly members: ReadonlyMap<NodeId, MemberProgress>;
 }
@@ -70,6 +70,8 @@ export interface Log {
    * `LogClient.onReadState`, possibly during the call. Call it only from a separate event-loop callback.
    */
   readIndex(context: Uint8Array): void;
+  /** Like `readIndex`, for a caller that only needs a quorum's confirmation of the leader, and ignores the index. */
+  confirmLeader(context: Uint8Array): void;
   /**
    * Proposes a configuration change. The result is "dropped" if the change cannot be proposed now, for example because
    * there is no leader or no connection to the leader.
@@ -147,10 +149,8 @@ export interface LogClient {
   onCommitted(batch: ApplyBatch): void;
   /** Delivers the result of `readIndex`. `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void;
-  /** Called when the leader changes or is lost, or when this member's role changes. */
-  onLeader(leader: NodeId, isLeader: boolean): void;
-  /** Called when this member becomes impaired or recovers. `lastedMs` is the time since the fault began. */
-  onImpairment(cause: ImpairmentCause | undefined, lastedMs: number): void;
+  /** Called when this member's impairment changes. `lastedMs` is the time since the fault began. */
+  onImpairment(cause: ImpairmentCause | undefined, lastedMs: number, movesStreams: boolean): void;
   /**
    * Takes a snapshot of the current state. Returns undefined if the snapshot is not needed anymore or could not be read
    * completely.

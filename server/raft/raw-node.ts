@@ -158,6 +158,15 @@ export class RawNode {
     this.#step({ type: MessageType.ReadIndex, to: NO_NODE, entries: [entry] });
   }
 
+  /**
+   * Like `readIndex`, but a leader responds as soon as a quorum has confirmed it. The index may lack an early commit, so
+   * it must not serve a read. The message's `reject` marks the request, and the message stays on this member.
+   */
+  confirmLeader(context: Uint8Array): void {
+    const entry: Entry = { type: EntryType.Normal, term: 0, index: 0, data: context };
+    this.#step({ type: MessageType.ReadIndex, to: NO_NODE, entries: [entry], reject: this.#raft.role === "leader" });
+  }
+
   /** Starts a leadership transfer to the given member. */
   transferLeader(id: NodeId): void {
     this.#step({ type: MessageType.TransferLeader, to: NO_NODE, from: id });

@@ -58,7 +58,8 @@ function hasCommittedInTerm(raft: RaftState): boolean {
 }
 
 function confirmRead(raft: RaftState, request: Message): void {
-  const index = raft.log.possibleCommit;
+  // See `RawNode.confirmLeader` for `reject`.
+  const index = request.reject ? raft.log.committed : raft.log.possibleCommit;
   if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || formsQuorumWithLeader(raft, request.from)) {
     respondToRead(raft, request, index);
     return;

@@ -58,6 +58,8 @@ export interface ApplyQueueOptions {
    */
   readonly onApplyEvents: (applyEvents: readonly ApplyEvent[]) => void;
   readonly onBatchApplied: () => void;
+  /** Called after the first entry of a term, before the next entry is applied. */
+  readonly onTermApplied?: ((term: Term) => void) | undefined;
   /**
    * Called when an entry fails to apply. Resolves if the entry is to be skipped, and rejects if this member must exit.
    */
@@ -140,6 +142,7 @@ export class ApplyQueue {
           if (entry.term > this.#appliedTerm) {
             this.#appliedTerm = entry.term;
             this.#options.proposals.onTermApplied(entry.term);
+            this.#options.onTermApplied?.(entry.term);
           }
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).

@@ -9,6 +9,7 @@ export class Impairment {
   readonly #listeners = new Set<() => void>();
   #cause: ImpairmentCause | undefined;
   #sinceMs = 0;
+  #movesStreams = false;
   #isStopping = false;
 
   constructor(clock: Clock, logger: Logger) {
@@ -26,6 +27,11 @@ export class Impairment {
     return this.#sinceMs;
   }
 
+  /** Whether the impairment has lasted long enough to move streams, and another member may be able to serve them. */
+  get movesStreams(): boolean {
+    return this.#movesStreams;
+  }
+
   /** Whether the member is shutting down, and accepts no more connections. */
   get isStopping(): boolean {
     return this.#isStopping;
@@ -37,13 +43,17 @@ export class Impairment {
     return () => this.#listeners.delete(listener);
   }
 
-  update(cause: ImpairmentCause | undefined, lastedMs: number): void {
+  update(cause: ImpairmentCause | undefined, lastedMs: number, movesStreams: boolean): void {
     const nowMs = this.#clock.monotonicMs();
     if (this.#cause === undefined) this.#sinceMs = nowMs - lastedMs;
+    const previous = this.#cause;
     this.#cause = cause;
+    this.#movesStreams = movesStreams;
     if (cause === undefined)
       this.#logger.info("this member serves clients again", { took: `${(nowMs - this.#sinceMs).toFixed(0)}ms` });
-    else this.#logger.warn(`this member is impaired: ${IMPAIRMENT_CAUSES[cause]}; sending clients away`, { cause });
+    else if (cause !== previous)
+      this.#logger.warn(`this member is impaired: ${IMPAIRMENT_CAUSES[cause]}; sending clients away`, { cause });
+    else if (movesStreams) this.#logger.warn("this member is still impaired; moving its streams", { cause });
     this.#notify();
   }
 

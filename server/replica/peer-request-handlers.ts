@@ -6,7 +6,7 @@ import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
 import type { Replica } from "../data-dir/replica.ts";
 import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";
-import type { LeaseExpiry } from "./lease-expiry.ts";
+import type { LeaseRequests } from "./lease-requests.ts";
 import type { MemberChanges } from "./members/member-changes.ts";
 
 export interface PeerRequestHandlersOptions {
@@ -19,7 +19,7 @@ export interface PeerRequestHandlersOptions {
    * `leases` and `changes` are getters, because those components send requests to peers and are therefore created after
    * these handlers.
    */
-  readonly leases: () => LeaseExpiry;
+  readonly leases: () => LeaseRequests;
   readonly changes: () => MemberChanges;
   readonly linearizable: () => Promise<void>;
 }

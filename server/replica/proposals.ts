@@ -80,7 +80,10 @@ export interface ProposalsOptions {
    * Called when the queue becomes non-empty. Raft is offered the queue as one batch when the event-loop iteration ends.
    */
   readonly onQueued: () => void;
-  /** Called when a proposal that Raft has already accepted times out or is canceled. */
+  /**
+   * Called when a proposal that Raft has already accepted times out or is canceled, and no other accepted proposal is
+   * awaited. Withdrawing it would also discard the others.
+   */
   readonly onAbandoned: () => void;
   /** The fault for a proposal that timed out. It depends on whether the member has a leader. */
   readonly timeoutFault: () => Fault;
@@ -290,7 +293,8 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#rejectStaleQueued();
       const countBefore = this.#waiters.size;
       this.#rejectStaleAccepted();
-      if (this.#waiters.size < countBefore) this.#options.onAbandoned();
+      const isAnyAwaited = this.#waiters.size > this.#queue.length;
+      if (this.#waiters.size < countBefore && !isAnyAwaited) this.#options.onAbandoned();
       if (this.#waiters.size > 0) this.#armSweep();
     });
   }

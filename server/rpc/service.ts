@@ -56,7 +56,12 @@ export interface StreamCall<Request, Response> extends CallContext {
   send(message: Response): boolean;
   /** Resolves when more messages may be sent, or when the call finishes. */
   drained(): Promise<void>;
+  /** Registers work that precedes a move of the stream to another member. A wrapper of the call must pass it on. */
+  beforeMove?(prepare: MovePreparation): void;
 }
+
+/** Sends what a client needs to resume a stream elsewhere. It gives up once `isWanted` is false, and never rejects. */
+export type MovePreparation = (reason: "stop" | "impairment", isWanted: () => boolean) => Promise<void>;
 
 export type UnaryHandler<Request, Response> = (request: Request, call: CallContext) => Response | Promise<Response>;
 

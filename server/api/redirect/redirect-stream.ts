@@ -1,6 +1,7 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { ImpairmentCause } from "../../base/impairment-cause.ts";
-import type { BoundMethod, StreamCall, StreamHandler } from "../../rpc/service.ts";
+import { requestTimeoutMs } from "../../node/node-options.ts";
+import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
 import { followsRedirects } from "./follows-redirects.ts";
 import type { Redirector } from "./redirector.ts";
@@ -12,13 +13,16 @@ interface StreamRule {
   readonly causes: readonly ImpairmentCause[];
   /** Whether the stream can deliver history, which an impaired member still serves. */
   readonly hasHistory?: boolean;
+  /** Whether the stream finishes by itself. It is moved only before its first response, and a stop lets it finish. */
+  readonly isFinite?: boolean;
 }
 
-/** The streams that never finish by themselves. A stopping member ends all of them. */
 const RULES: Readonly<Record<string, StreamRule>> = {
   "/etcdserverpb.Watch/Watch": { causes: ["no-leader", "no-quorum", "wal-stalled", "store-stalled"], hasHistory: true },
   // A renewal needs the leader, but no disk.
   "/etcdserverpb.Lease/LeaseKeepAlive": { causes: ["no-leader", "no-quorum"] },
+  // A snapshot begins with a flush, but needs no leader.
+  "/etcdserverpb.Maintenance/Snapshot": { causes: ["wal-stalled", "store-stalled"], isFinite: true },
   "/v3electionpb.Election/Observe": { causes: [] },
   "/grpc.health.v1.Health/Watch": { causes: [] },
 };
@@ -27,34 +31,79 @@ const RULES: Readonly<Record<string, StreamRule>> = {
 export function redirectStream(redirector: Redirector, method: StreamMethod): StreamMethod {
   const rule = RULES[method.path];
   const { handle } = method;
-  return rule ? { ...method, handle: (call) => runUntilRedirected(redirector, rule, handle, call) } : method;
+  return rule ? { ...method, handle: (call) => new MovableStream(redirector, rule, call).run(handle) } : method;
 }
 
-async function runUntilRedirected(
-  redirector: Redirector,
-  { causes, hasHistory = false }: StreamRule,
-  handle: StreamHandler<unknown, unknown>,
-  call: StreamCall<unknown, unknown>,
-): Promise<void> {
-  const { impairment, clock } = redirector.node;
-  if (impairment.isStopping) throw new DomainError("stopped");
-  const stream = new InterruptibleStream(call);
-  const mustMove = (): boolean => {
-    if (impairment.cause === undefined || causes.length === 0 || !followsRedirects(call)) return false;
-    return causes.includes(impairment.cause) || redirector.awaitsLogin(call);
+class MovableStream extends InterruptibleStream {
+  readonly #redirector: Redirector;
+  readonly #rule: StreamRule;
+  #prepare: MovePreparation | undefined;
+  #hasResponded = false;
+  #isMoving = false;
+
+  constructor(redirector: Redirector, rule: StreamRule, call: StreamCall<unknown, unknown>) {
+    super(call);
+    this.#redirector = redirector;
+    this.#rule = rule;
+  }
+
+  override async run(handle: StreamHandler<unknown, unknown>): Promise<void> {
+    const { node, electionTimeoutMs, holdMs } = this.#redirector;
+    if (this.#mustStop) throw new DomainError("stopped");
+    const stopListening = node.impairment.onChange(this.#check);
+    // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
+    const graceMs = this.#rule.hasHistory ? electionTimeoutMs / 4 : holdMs;
+    const timer = this.#mustMove ? node.clock.after(graceMs, this.#check) : undefined;
+    try {
+      await super.run(handle);
+    } finally {
+      stopListening();
+      timer?.cancel();
+    }
+  }
+
+  override beforeMove(prepare: MovePreparation): void {
+    if (followsRedirects(this)) this.#prepare = prepare;
+  }
+
+  override send(message: unknown): boolean {
+    this.#hasResponded = true;
+    return super.send(message);
+  }
+
+  get #mustStop(): boolean {
+    return this.#redirector.node.impairment.isStopping && this.#rule.isFinite !== true;
+  }
+
+  get #mustMove(): boolean {
+    const { cause, movesStreams } = this.#redirector.node.impairment;
+    const { causes, isFinite = false } = this.#rule;
+    if (cause === undefined || !movesStreams || causes.length === 0 || !followsRedirects(this)) return false;
+    return !(isFinite && this.#hasResponded) && (causes.includes(cause) || this.#redirector.awaitsLogin(this));
+  }
+
+  readonly #check = (): void => {
+    if (this.#mustStop) void this.#stop();
+    else if (this.#mustMove && !this.#isMoving) void this.#move();
   };
-  const check = (): void => {
-    if (impairment.isStopping) stream.interrupt(new DomainError("stopped"));
-    else if (mustMove()) stream.interrupt(redirector.refuse(call, "impaired"));
-  };
-  const stopListening = impairment.onChange(check);
-  // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
-  const graceMs = hasHistory ? redirector.electionTimeoutMs / 2 : redirector.holdMs;
-  const timer = mustMove() ? clock.after(graceMs, check) : undefined;
-  try {
-    await stream.run(handle);
-  } finally {
-    stopListening();
-    timer?.cancel();
+
+  async #stop(): Promise<void> {
+    await this.#prepareWithin(this.#redirector.holdMs, "stop", () => true);
+    this.interrupt(new DomainError("stopped"));
+  }
+
+  async #move(): Promise<void> {
+    this.#isMoving = true;
+    await this.#prepareWithin(requestTimeoutMs(this.#redirector.node.config), "impairment", () => this.#mustMove);
+    this.#isMoving = false;
+    if (this.#mustMove) this.interrupt(this.#redirector.refuse(this, "impaired"));
+  }
+
+  async #prepareWithin(limitMs: number, reason: "stop" | "impairment", isWanted: () => boolean): Promise<void> {
+    if (!this.#prepare) return;
+    const timeout = Promise.withResolvers<void>();
+    const timer = this.#redirector.node.clock.after(limitMs, timeout.resolve);
+    await Promise.race([this.#prepare(reason, isWanted), timeout.promise]);
+    timer.cancel();
   }
 }

@@ -7,6 +7,8 @@ import type { CallContext, CallOrigin } from "../../rpc/service.ts";
 
 /** How often etcd's Go client tries a call. */
 const GO_CLIENT_ATTEMPTS = 100;
+/** In this first part of an impairment, which includes the move of its streams, a refusal drains at once. */
+const PROMPT_DRAIN_ELECTION_TIMEOUTS = 3;
 /** The longest time, in election timeouts, for which a refused client keeps its connection. */
 const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
 
@@ -48,7 +50,7 @@ export class Redirector {
   #drainIfDue(origin: CallOrigin): void {
     const { clock, impairment } = this.node;
     const nowMs = clock.monotonicMs();
-    const lateMs = nowMs - impairment.sinceMs - 2 * this.electionTimeoutMs;
+    const lateMs = nowMs - impairment.sinceMs - PROMPT_DRAIN_ELECTION_TIMEOUTS * this.electionTimeoutMs;
     const delayMs = Math.min(lateMs / 2, MAX_DRAIN_DELAY_ELECTION_TIMEOUTS * this.electionTimeoutMs);
     const dueMs = this.#drainTimes.get(origin) ?? nowMs + delayMs;
     this.#drainTimes.set(origin, dueMs);

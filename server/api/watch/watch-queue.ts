@@ -105,6 +105,7 @@ export class WatchQueue {
   /** The size of canceled watchers' responses that are still in the queue. It is not part of `#queuedBytes`. */
   #canceledBytes = 0;
   #onCapacity: () => void = () => undefined;
+  #emptied: PromiseWithResolvers<void> | undefined;
   /**
    * The header of the last response with events. It is cached only until the queue is empty, because the term may
    * change.
@@ -155,6 +156,12 @@ export class WatchQueue {
         this.#onCapacity = resolve;
       });
     }
+  }
+
+  /** Resolves when everything that is queued has been sent, or the queue is closed. */
+  async waitUntilSent(): Promise<void> {
+    this.#batcher.wake();
+    if (this.#isSending && !this.#isClosed) await (this.#emptied ??= Promise.withResolvers()).promise;
   }
 
   /** Queues a control response. `revision` is the revision in its header, and defaults to the store's. */
@@ -237,6 +244,7 @@ export class WatchQueue {
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#queuedBytes = 0;
     this.#onCapacity();
+    this.#emptied?.resolve();
   }
 
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
@@ -372,6 +380,8 @@ export class WatchQueue {
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#sentControlCount = this.#controlCount;
     this.#isSending = false;
+    this.#emptied?.resolve();
+    this.#emptied = undefined;
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { StreamCall } from "../../rpc/service.ts";
+import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
@@ -85,6 +86,7 @@ export class WatchStream {
         this.#settleClosed(error);
       },
     });
+    call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
       const stop = node.stats.start(node.stats.watchSending.progressSeconds);
@@ -111,6 +113,8 @@ export class WatchStream {
     // The watch hub keeps a second copy of the keys, as strings.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length) + (counted?.bytes ?? 0);
     const watcher = new Watcher(this.#queue, this.#owner, { id, request, bytes, counted });
+    // Without a start revision, etcd's Go client resumes at the revision in the header of the next response.
+    watcher.resumeRevision = Number(request.startRevision) || this.#node.machine.mvcc.currentRevision;
     this.#watchers.set(id, watcher);
     this.#memory?.charge(watcher.bytes);
     this.#unsynced.add(watcher);
@@ -173,6 +177,28 @@ export class WatchStream {
   }
 
   /**
+   * A stopping member knows how far the cluster has compacted. An impaired one does not, so it passes on all that it has
+   * applied.
+   */
+  async #prepareMove(reason: "stop" | "impairment", isWanted: () => boolean): Promise<void> {
+    const { currentRevision, compactRevision } = this.#node.machine.mvcc;
+    await keepPlaces(reason === "stop" ? compactRevision - 1 : currentRevision, {
+      clock: this.#node.clock,
+      watchers: this.#watchers.values(),
+      resumeRevision: (watcher) =>
+        this.#watchers.get(watcher.queueState.id) === watcher ? watcher.resumeRevision : Infinity,
+      notifyProgress: (watcher) => this.#sendProgress(watcher),
+      isWanted,
+    });
+    await this.#queue.waitUntilSent();
+  }
+
+  #sendProgress(watcher: Watcher): void {
+    this.#queue.push({ watchId: watcher.queueState.id });
+    watcher.resumeRevision = this.#node.machine.mvcc.currentRevision + 1;
+  }
+
+  /**
    * Removes watchers in time slices, because a client may leave hundreds of thousands behind. Until a watcher is
    * removed, it still receives events, which are discarded.
    */
@@ -224,8 +250,7 @@ export class WatchStream {
     const pace = new Pace();
     for (let next = watchers.next(); !next.done; next = watchers.next()) {
       const watcher = next.value;
-      if (watcher.wantsProgress && !watcher.hasRecentResponse && watcher.handle?.isSynced)
-        this.#queue.push({ watchId: watcher.queueState.id });
+      if (watcher.wantsProgress && !watcher.hasRecentResponse && watcher.handle?.isSynced) this.#sendProgress(watcher);
       watcher.hasRecentResponse = false;
       if (!pace.shouldYield()) continue;
       this.#isNotifyingProgress = true;

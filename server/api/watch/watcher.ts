@@ -32,6 +32,8 @@ export class Watcher implements WatchSink {
   /** The memory that this watcher uses. */
   readonly bytes: number;
   readonly wantsProgress: boolean;
+  /** The revision from which the client would resume, or an earlier one if the client has requested progress. */
+  resumeRevision: Revision = 0;
   handle: WatchHandle | undefined;
   readonly #owner: WatcherOwner;
   readonly #wantsPreviousValues: boolean;
@@ -48,7 +50,8 @@ export class Watcher implements WatchSink {
     this.#counted = counted;
   }
 
-  deliver(events: readonly Event[], _revision: Revision, headerRevision: Revision): boolean {
+  deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean {
+    this.resumeRevision = revision + 1;
     this.hasRecentResponse = true;
     this.#queue.pushEvents(this.queueState, events, headerRevision);
     if (!this.#counted) return this.#queue.acceptsEvents;

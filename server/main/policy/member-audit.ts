@@ -42,7 +42,7 @@ export class MemberAudit {
   /** Starts to record the node's expired leases. */
   start(node: Node, policy: ActivePolicy): void {
     this.#log = new AuditLog({ node, policy, json: this.#json, write: (line) => this.#writer.write(line) });
-    auditLeaseExpiry(node.leases, this.#log);
+    auditLeaseExpiry(node.leaseExpiry, this.#log);
   }
 
   get log(): AuditLog {

@@ -9,7 +9,7 @@ import type { PeerCalls, PeerHashKv } from "../../ports/network.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../proto/gen/rpc_pb.js";
 import { corruptMembers } from "./corrupt-members.ts";
 import type { Hashing } from "./hashing.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";

@@ -3,7 +3,7 @@ import { NO_NODE, type NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
 import { pause } from "../../ports/pause.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 
 /** How often a follower checks whether the leader has transferred leadership. */
 const POLL_MS = 20;

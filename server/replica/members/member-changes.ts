@@ -13,7 +13,7 @@ import {
   type ConfChangeSingle,
   type ConfChangeV2,
 } from "../../proto/raft-message.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 import { memberId } from "../../data-dir/bootstrap/member-id.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";

@@ -3,7 +3,7 @@ import type { Member } from "../../cluster/member.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Command } from "../command.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 
 const POLL_MS = 100;
 /**

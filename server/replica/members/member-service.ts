@@ -3,7 +3,7 @@ import { NO_NODE, type NodeId } from "../../base/ids.ts";
 import type { Member } from "../../cluster/member.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerCalls } from "../../ports/network.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 import type { MemberChanges } from "./member-changes.ts";
 import { NodeStats } from "../node-stats.ts";
 import { pause } from "../../ports/pause.ts";

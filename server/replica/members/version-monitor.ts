@@ -6,7 +6,7 @@ import type { NodeId } from "../../base/ids.ts";
 import { formatStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
 import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
@@ -53,6 +53,7 @@ export class VersionMonitor {
     options.leadership.onChange(() => {
       this.check();
     });
+    options.leadership.onConfirmed(() => this.#decideSoon());
   }
 
   readonly #logFailure = (error: unknown): void => {
@@ -64,11 +65,8 @@ export class VersionMonitor {
     this.#isDecisionPending = false;
   }
 
-  /**
-   * Decides the cluster version, either now or after the running poll. Call it when a quorum has confirmed this member
-   * as the leader.
-   */
-  onLeadershipConfirmed(): void {
+  /** Decides the cluster version, either now or after the running poll. */
+  #decideSoon(): void {
     this.#isDecisionPending = this.#isPolling;
     this.check();
   }
@@ -85,7 +83,7 @@ export class VersionMonitor {
       .catch(this.#logFailure)
       .finally(() => {
         this.#isPolling = false;
-        if (this.#isDecisionPending) this.onLeadershipConfirmed();
+        if (this.#isDecisionPending) this.#decideSoon();
       });
   }
 

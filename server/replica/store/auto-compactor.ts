@@ -1,7 +1,7 @@
 import type { Revision } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { Leadership } from "../leadership.ts";
+import type { Leadership } from "../../consensus/leadership.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";

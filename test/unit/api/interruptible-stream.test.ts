@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { requireLeader, type LeaderSource } from "../../../server/api/require-leader.ts";
-import { Leadership } from "../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../support/members/test-leadership.ts";
 import type { BoundMethod, StreamCall } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
@@ -9,7 +9,7 @@ const ELECTION_MS = 1000;
 /** Runs `handle` on a stream that requires a leader. The client sends one request and then stays idle. */
 function openStream(handle: (call: StreamCall<unknown, unknown>) => Promise<void>) {
   const clock = new ManualClock();
-  const leadership = new Leadership();
+  const leadership = new TestLeadership();
   leadership.update(1n, false, clock.nowMs);
   const node = { clock, leadership, config: { tickMs: 100, electionTicks: 10 } } as unknown as LeaderSource;
   const [method] = requireLeader(node, [{ kind: "bidi_streaming", handle } as unknown as BoundMethod]);

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { redirectCalls } from "../../../server/api/redirect/redirect-calls.ts";
 import { requireLeader } from "../../../server/api/require-leader.ts";
 import { Impairment } from "../../../server/replica/impairment.ts";
-import { Leadership } from "../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../support/members/test-leadership.ts";
 import { statusOf } from "../../../server/rpc/fault-status.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -23,7 +23,7 @@ const connect = () => ({
 
 function setUp() {
   const clock = new ManualClock();
-  const [impairment, leadership] = [new Impairment(clock, silentLogger), new Leadership()];
+  const [impairment, leadership] = [new Impairment(clock, silentLogger), new TestLeadership()];
   leadership.update(1n, false, clock.nowMs);
   const config = { tickMs: 100, electionTicks: 10, redirectsClients: true };
   const node = {
@@ -37,10 +37,10 @@ function setUp() {
   /** Starts a call. Its `outcome` is "open", "OK" or the error's message. */
   const start = (name: string, kind: string, metadata: object, request: object = {}, origin = connect()) => {
     const [service, method] = name.split("/");
-    const handle = kind === "unary" ? () => "OK" : () => new Promise(() => undefined);
+    const handle = kind === "unary" ? () => "OK" : (stream) => new Promise(() => request.isAnswered && stream.send({}));
     const bound = { kind, service, name: method, path: `/${name}`, handle };
     const [wrapped] = requireLeader(node, redirectCalls(node, [bound]));
-    const context = { metadata: (key) => metadata[key], origin, requests: [] };
+    const context = { metadata: (key) => metadata[key], origin, requests: [], send: () => true };
     const call = { outcome: "open", origin };
     (async () => (kind === "unary" ? wrapped.handle(request, context) : wrapped.handle(context)))().then(
       () => (call.outcome = "OK"),
@@ -111,20 +111,33 @@ describe("an impaired member", () => {
     ["wal-stalled", KEEP_ALIVE, GO, false],
     ["wal-stalled", KEEP_ALIVE, { ...GO, token: "new" }, true],
     ["no-leader", "etcdserverpb.Maintenance/Snapshot", GO, false],
+    ["wal-stalled", "etcdserverpb.Maintenance/Snapshot", GO, true],
+    ["wal-stalled", "etcdserverpb.Maintenance/Snapshot", {}, false],
   ])("with the cause %s ends %s with metadata %j: %s", async (cause, name, metadata, isEnded) => {
     const { impairment, start, advance } = setUp();
     const call = start(name, "bidi_streaming", metadata);
-    impairment.update(cause, 500);
+    impairment.update(cause, 500, false);
+    await advance(1500);
+    expect(call.outcome).toBe("open");
+    impairment.update(cause, 2000, true);
     await advance(0);
     expect(call.outcome).toMatch(isEnded ? "is impaired" : "open");
     expect(call.origin.isDrained).toBe(isEnded);
   });
 
+  test("lets a snapshot finish that has begun to arrive", async () => {
+    const { impairment, start, advance } = setUp();
+    const call = start("etcdserverpb.Maintenance/Snapshot", "server_streaming", GO, { isAnswered: true });
+    impairment.update("wal-stalled", 2000, true);
+    await advance(1000);
+    expect(call.outcome).toBe("open");
+  });
+
   test("serves a new watch briefly, so that it can read history", async () => {
     const { impairment, start, advance } = setUp();
-    impairment.update("no-leader", 500);
+    impairment.update("no-leader", 2000, true);
     const call = start(WATCH, "bidi_streaming", GO);
-    await advance(499);
+    await advance(249);
     expect(call.outcome).toBe("open");
     await advance(1);
     expect(call.outcome).toBe(IMPAIRED);

@@ -114,6 +114,7 @@ describe("ReadyLoop", () => {
         canSendNow: () => canSend,
       } as unknown as Network,
       client: {
+        onReadState: (_, index) => events.push(`read at ${String(index)}`),
         proposals: {
           get hasQueued() {
             return queue.length > 0;
@@ -132,9 +133,18 @@ describe("ReadyLoop", () => {
         },
       },
       onApplied: () => undefined,
-      onReadState: (_, index) => events.push(`read at ${String(index)}`),
-      isLeaderConfirmed: () => isCurrent,
-      onSoftState: (id, isLeader) => events.push(`leader ${String(id)} ${String(isLeader)}`),
+      leadership: {
+        get leader() {
+          return leader;
+        },
+        update: (id, isLeader) => events.push(`leader ${String(id)} ${String(isLeader)}`),
+        confirmation: {
+          get isOverdue() {
+            return !isCurrent;
+          },
+          onReadState: () => false,
+        },
+      },
       onSendSnapshot: ({ to }) => events.push(`snapshot to ${String(to)}`),
       onFailure: (error) => failures.push(error),
     });

@@ -4,10 +4,11 @@ import { DomainError } from "../../../server/base/domain-error.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Impairment } from "../../../server/replica/impairment.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
-import { Leadership } from "../../../server/replica/leadership.ts";
+import { FakeConfirmation, TestLeadership } from "../../support/members/test-leadership.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
-import { LeaseExpiry, type LeaseExpiryOptions } from "../../../server/replica/lease-expiry.ts";
+import { LeaseExpiry } from "../../../server/replica/lease-expiry.ts";
+import { LeaseRequests, type LeaseRequestsOptions } from "../../../server/replica/lease-requests.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
@@ -23,27 +24,29 @@ const OTHER = 2n;
 interface Setup {
   readonly clock: ManualClock;
   readonly machine: TestMachine;
-  readonly leadership: Leadership;
+  readonly leadership: TestLeadership;
   readonly proposed: Command[];
   /** The caller of each proposal. */
   readonly callers: (Caller | undefined)[];
+  readonly impairment: Impairment;
   readonly expiry: LeaseExpiry;
+  readonly requests: LeaseRequests;
 }
 
-function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOptions> = {}): Setup {
+function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseRequestsOptions> = {}): Setup {
   const clock = new ManualClock();
   const machine = new TestMachine();
-  const { leadership = new Leadership() } = overrides;
+  const { leadership = new TestLeadership() } = overrides;
   const proposed: Command[] = [];
   const callers: (Caller | undefined)[] = [];
   const member = { id: OTHER, peerUrls: ["http://other:2380"] };
   const replica = {
     machine: Object.assign(Object.create(machine.machine) as object, {
       lessor: machine.machine.lessor,
-      membership: { members: [member], member: (id: bigint) => (id === OTHER ? member : undefined) },
+      membership: { members: [member], removedIds: [], member: (id: bigint) => (id === OTHER ? member : undefined) },
     }),
   };
-  const expiry = new LeaseExpiry({
+  const options = {
     replica: replica as never,
     leadership,
     impairment: new Impairment(clock, silentLogger),
@@ -62,8 +65,9 @@ function setUp(calls: Partial<PeerCalls> = {}, overrides: Partial<LeaseExpiryOpt
       callers.push(caller);
     },
     ...overrides,
-  });
-  return { clock, machine, leadership, proposed, callers, expiry };
+  };
+  const [expiry, requests] = [new LeaseExpiry(options), new LeaseRequests(options)];
+  return { clock, machine, leadership, proposed, callers, expiry, requests, impairment: options.impairment };
 }
 
 function setLeader({ leadership, clock }: Setup, leader = SELF): void {
@@ -103,12 +107,12 @@ test("with auth enabled, expired leases are revoked as root", () => {
 
 test("a lease's keys are not listed while a large deletion is only partly applied", async () => {
   const setup = setUp();
-  const { machine, expiry, clock } = setup;
+  const { machine, requests, clock } = setup;
   machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   for (let i = 0; i < 3000; i++) machine.put(`k${String(i)}`, "", 7n);
   setLeader(setup);
   const finish = machine.applyUntilLeaseChanges({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
-  const timeToLive = expiry.timeToLiveAsLeader(7n, true);
+  const timeToLive = requests.timeToLiveAsLeader(7n, true);
   for (let iteration = 0; iteration < 20; iteration++) {
     await settle();
     if (iteration === 10) finish();
@@ -126,16 +130,16 @@ test("a follower revokes nothing", () => {
 });
 
 test("a follower forwards a renewal to the leader", async () => {
-  const requests: unknown[] = [];
+  const forwarded: unknown[] = [];
   const setup = setUp({
     renewLease: async (urls, id) => {
-      requests.push([urls, id]);
+      forwarded.push([urls, id]);
       return 42;
     },
   });
   setLeader(setup, OTHER);
-  expect(await setup.expiry.renew(7n, INTERNAL_CONTEXT)).toBe(42);
-  expect(requests).toEqual([[["http://other:2380"], 7n]]);
+  expect(await setup.requests.renew(7n, INTERNAL_CONTEXT)).toBe(42);
+  expect(forwarded).toEqual([[["http://other:2380"], 7n]]);
 });
 
 test("a renewal that is canceled while it is being forwarded fails with etcd 3.7's error", async () => {
@@ -147,7 +151,7 @@ test("a renewal that is canceled while it is being forwarded fails with etcd 3.7
     },
   });
   setLeader(setup, OTHER);
-  const status = await setup.expiry.renew(7n, context).catch(statusOf);
+  const status = await setup.requests.renew(7n, context).catch(statusOf);
   expect(status).toEqual({ code: Code.CANCELED, message: "etcdserver: request canceled" });
 });
 
@@ -160,7 +164,7 @@ test("a renewal is retried on an unreachable leader until the request times out"
     },
   });
   setLeader(setup, OTHER);
-  const renewal = setup.expiry.renew(7n, INTERNAL_CONTEXT);
+  const renewal = setup.requests.renew(7n, INTERNAL_CONTEXT);
   const outcome = expect(renewal).rejects.toMatchObject({ fault: "timeout" });
   for (let passedMs = 0; passedMs <= 5000; passedMs += 50) {
     await settle();
@@ -174,7 +178,7 @@ test("a renewal that the leader does not respond to is retried on the next leade
   const setup = setUp({ renewLease: () => new Promise(() => undefined) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup, OTHER);
-  const renewal = setup.expiry.renew(7n, INTERNAL_CONTEXT);
+  const renewal = setup.requests.renew(7n, INTERNAL_CONTEXT);
   await settle();
   setLeader(setup);
   await settle();
@@ -189,7 +193,7 @@ test("a renewal is not retried if the leader does not have the lease", async () 
     },
   });
   setLeader(setup, OTHER);
-  await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
+  await expect(setup.requests.renew(7n, INTERNAL_CONTEXT)).rejects.toMatchObject({ fault: "lease-not-found" });
 });
 
 test("a local bug is not mistaken for an unreachable leader", async () => {
@@ -206,7 +210,7 @@ test("a local bug is not mistaken for an unreachable leader", async () => {
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 1000n } });
   setup.machine.apply({ leaseCheckpoint: { checkpoints: [{ ID: 7n, remainingTTL: 500n }] } });
   setLeader(setup);
-  await expect(setup.expiry.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
+  await expect(setup.requests.renew(7n, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
 test("a bug in forwarding to the leader fails the request", async () => {
@@ -217,29 +221,26 @@ test("a bug in forwarding to the leader fails the request", async () => {
     },
   });
   setLeader(setup, OTHER);
-  await expect(setup.expiry.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
+  await expect(setup.requests.timeToLive(7n, false, INTERNAL_CONTEXT)).rejects.toBe(bug);
 });
 
-/** Returns a fake pause detector. `isLeaderConfirmed` is whether the cluster has confirmed the leader. */
-function fakePauseDetector(): { isLeaderConfirmed: boolean; readonly check: () => void } {
-  return { isLeaderConfirmed: true, check: () => undefined };
-}
-
 test("a leader revokes nothing after a process pause until it is confirmed, and extends leases by the length of the pause", () => {
-  const pauseDetector = fakePauseDetector();
-  const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
+  const confirmation = new FakeConfirmation();
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
   setup.clock.advance(5000);
+  const { impairment } = setup;
   const pauseStartMs = setup.clock.nowMs;
-  pauseDetector.isLeaderConfirmed = false;
+  confirmation.isOverdue = true;
   setup.clock.advance(20_000);
   expect(setup.proposed).toEqual([]);
-  pauseDetector.isLeaderConfirmed = true;
   // An impairment during the pause does not count twice, whichever ends first.
-  setup.expiry.postpone(pauseStartMs + 4000);
-  setup.expiry.postpone(pauseStartMs);
-  setup.expiry.postpone(pauseStartMs + 8000);
+  impairment.update("no-quorum", 16_000, false);
+  impairment.update(undefined, 0, false);
+  confirmation.recover(pauseStartMs);
+  impairment.update("no-quorum", 12_000, false);
+  impairment.update(undefined, 0, false);
   setup.clock.advance(5000);
   expect(setup.proposed).toEqual([]);
   setup.clock.advance(1500);
@@ -264,7 +265,7 @@ test("a leader applies all committed entries before it returns a lease's TTL, be
   const applied = new AppliedIndex(4);
   const setup = setUp({}, { applied, commitIndex: () => 5 });
   setLeader(setup);
-  const response = setup.expiry.timeToLiveAsLeader(7n, false);
+  const response = setup.requests.timeToLiveAsLeader(7n, false);
   await settle();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   applied.advanceTo(5);
@@ -275,7 +276,7 @@ test("a partitioned leader does not report a lease as missing, because a new lea
   const caughtUp = Promise.withResolvers<undefined>();
   const setup = setUp({}, { catchUp: () => caughtUp.promise });
   setLeader(setup);
-  const requests = [setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT), setup.expiry.timeToLiveAsLeader(7n, false)];
+  const requests = [setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT), setup.requests.timeToLiveAsLeader(7n, false)];
   const outcomes = Promise.all(requests.map((request) => expect(request).rejects.toThrow("not-primary-lessor")));
   await settle();
   setLeader(setup, OTHER);
@@ -287,25 +288,25 @@ test("a partitioned leader does not report a lease as missing, because a new lea
 test("a renewal times out on a leader that makes no progress in applying entries", async () => {
   const setup = setUp({}, { commitIndex: () => 5 });
   setLeader(setup);
-  const outcome = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
+  const outcome = expect(setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
   await settle();
   setup.clock.advance(1000);
   await outcome;
 });
 
 test("a renewal waits until the cluster has confirmed the leader, and fails if leadership is lost instead", async () => {
-  const pauseDetector = fakePauseDetector();
-  const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
+  const confirmation = new FakeConfirmation();
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
-  pauseDetector.isLeaderConfirmed = false;
-  const confirmedRenewal = setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT);
+  confirmation.isOverdue = true;
+  const confirmedRenewal = setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT);
   await settle();
-  pauseDetector.isLeaderConfirmed = true;
+  confirmation.isOverdue = false;
   setup.clock.advance(50);
   expect(await confirmedRenewal).toBe(10);
-  pauseDetector.isLeaderConfirmed = false;
-  const rejectedRenewal = expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow(
+  confirmation.isOverdue = true;
+  const rejectedRenewal = expect(setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow(
     "not-primary-lessor",
   );
   await settle();
@@ -319,7 +320,7 @@ test("a forwarded renewal of an expired lease fails at once with a retryable err
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup);
   setup.clock.advance(60_000);
-  await expect(setup.expiry.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
+  await expect(setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("timeout-wait-applied");
 });
 
 test.each([
@@ -332,7 +333,9 @@ test.each([
     const setup = setUp({}, { hasFastKeepAlive, commitIndex: () => 5 });
     setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
     setLeader(setup);
-    expect(await Promise.race([setup.expiry.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);
+    expect(await Promise.race([setup.requests.renew(id, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(
+      outcome,
+    );
   },
 );
 
@@ -343,4 +346,58 @@ test("a new leader schedules and checkpoints thousands of leases in batches", as
   await settle();
   setup.clock.advance(302_000);
   expect(setup.proposed.map(({ leaseCheckpoint }) => leaseCheckpoint?.checkpoints?.length)).toEqual([1000, 1000, 500]);
+});
+
+test.each([
+  [1499, 10],
+  [1500, "waits"],
+])("with a confirmation that began %i ms ago, a renewal gives: %s", async (ageMs, outcome) => {
+  const confirmation = Object.assign(new FakeConfirmation(), { ageMs, confirm: () => new Promise(() => undefined) });
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
+  setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+  setLeader(setup);
+  expect(await Promise.race([setup.requests.renew(7n, INTERNAL_CONTEXT), settle().then(() => "waits")])).toBe(outcome);
+});
+
+test("a renewal that waits for a quorum keeps its lease alive, and gives the whole TTL from its response", async () => {
+  const quorum = Promise.withResolvers<void>();
+  const confirmation = Object.assign(new FakeConfirmation(), { ageMs: 5000, confirm: () => quorum.promise });
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
+  setLeader(setup);
+  setup.machine.machine.lessor.grant(7n, 10, setup.clock.nowMs);
+  setup.clock.advance(9000);
+  const renewal = setup.requests.renew(7n, INTERNAL_CONTEXT);
+  await settle();
+  setup.clock.advance(3000);
+  quorum.resolve();
+  expect(await renewal).toBe(10);
+  expect(setup.machine.machine.lessor.remainingMs(7n, setup.clock.nowMs)).toBe(10_000);
+});
+
+test("a renewal is not acknowledged after a confirmation that has failed", async () => {
+  const confirmation = new FakeConfirmation();
+  confirmation.ageMs = 5000;
+  confirmation.confirm = () => Promise.reject(new DomainError("timeout"));
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
+  setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+  setLeader(setup);
+  const outcome = expect(setup.requests.renewAsLeader(7n, INTERNAL_CONTEXT)).rejects.toThrow("not-primary-lessor");
+  for (let polls = 0; polls < 4; polls++) {
+    await settle();
+    if (polls === 2) setLeader(setup, OTHER);
+    setup.clock.advance(50);
+  }
+  await outcome;
+});
+
+test("a renewal clears a checkpoint that is still on its way through the log", async () => {
+  const setup = setUp({}, { hasCheckpoints: true });
+  setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 3600n } });
+  setLeader(setup);
+  setup.clock.advance(300_000);
+  await setup.requests.renew(7n, INTERNAL_CONTEXT);
+  expect(setup.proposed.map(({ leaseCheckpoint }) => leaseCheckpoint?.checkpoints?.[0]?.remainingTTL)).toEqual([
+    3301n,
+    0n,
+  ]);
 });

@@ -187,6 +187,18 @@ describe("proposals", () => {
     expect(abandonedCount).toBe(1);
   });
 
+  test("an abandoned proposal is not withdrawn while another submitted one is awaited", async () => {
+    const context = { isCancelled: false };
+    const outcomes = Promise.allSettled([put("impatient", context), put("patient")]);
+    offerBatch();
+    context.isCancelled = true;
+    clock.advance(750);
+    expect(abandonedCount).toBe(0);
+    clock.advance(500);
+    await outcomes;
+    expect(abandonedCount).toBe(1);
+  });
+
   test("a proposal that times out while it is offered to Raft is not offered again if Raft drops it", async () => {
     const failed = expect(put()).rejects.toThrow("timeout");
     const batch = proposals.nextBatch();

@@ -6,7 +6,7 @@ import {
   type CorruptionCheckOptions,
 } from "../../../../server/replica/integrity/corruption-check.ts";
 import type { Hashing } from "../../../../server/replica/integrity/hashing.ts";
-import { Leadership } from "../../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
@@ -46,7 +46,7 @@ function setUp(
   }: SetupOptions = {},
 ) {
   const clock = new ManualClock();
-  const leadership = new Leadership();
+  const leadership = new TestLeadership();
   leadership.update(isLeader ? SELF : 2n, isLeader, 0);
   const proposed: Command[] = [];
   const requests: [bigint, number][] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Leadership } from "../../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import { LeaderTransfer } from "../../../../server/replica/members/leader-transfer.ts";
 import type { Member } from "../../../../server/cluster/member.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
@@ -17,7 +17,7 @@ interface MemberSpec {
 /** Sets up a cluster whose first member is the local one. That member is the leader unless `leader` names another. */
 function setUp(specs: readonly MemberSpec[], leader = SELF) {
   const clock = new ManualClock();
-  const leadership = new Leadership();
+  const leadership = new TestLeadership();
   leadership.update(leader, leader === SELF, clock.nowMs);
   const members: Member[] = specs.map(({ isLearner = false, isLeaving }, position) => ({
     id: BigInt(position + 1),

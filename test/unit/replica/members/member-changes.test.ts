@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
-import { Leadership } from "../../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import { MemberChanges, type MemberChangesOptions } from "../../../../server/replica/members/member-changes.ts";
 import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
 import type { MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
@@ -58,7 +58,7 @@ function createMemberChanges(
     withdrawProposals: () => undefined,
     ...log,
   };
-  const leadership = new Leadership();
+  const leadership = new TestLeadership();
   leadership.update(1n, true, 0);
   return new MemberChanges({
     clock,

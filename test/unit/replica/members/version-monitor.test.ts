@@ -4,7 +4,7 @@ import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
-import { Leadership } from "../../../../server/replica/leadership.ts";
+import { FakeConfirmation, TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import { VersionMonitor } from "../../../../server/replica/members/version-monitor.ts";
 import type { PeerCalls, PeerVersion } from "../../../../server/ports/network.ts";
@@ -26,7 +26,7 @@ function peerVersion(etcdserver: string, kvorum?: string): PeerVersion {
 function monitorWith(
   versions: readonly (PeerVersion | undefined)[],
   names: readonly string[] = ["m1", "m2", "m3"],
-  pauseDetector?: ConstructorParameters<typeof Leadership>[0],
+  confirmation?: ConstructorParameters<typeof Leadership>[0],
 ) {
   const { machine } = new TestMachine({ compatibility: COMPATIBILITIES["3.6"] });
   names.forEach((name, position) => {
@@ -45,7 +45,7 @@ function monitorWith(
   const calls = { version } as unknown as PeerCalls;
   const proposed: (string | undefined)[] = [];
   const downgradeUpdates: (boolean | undefined)[] = [];
-  const leadership = new Leadership(pauseDetector);
+  const leadership = new TestLeadership(confirmation);
   const propose = async (command: Command) => {
     if (command.downgradeInfoSet) downgradeUpdates.push(command.downgradeInfoSet.enabled);
     else proposed.push(command.clusterVersionSet?.ver);
@@ -74,15 +74,10 @@ describe("the cluster version", () => {
   });
 
   test("a new leader sets the cluster version as soon as it is confirmed, even while it is polling its peers", async () => {
-    const pauseDetector = { isLeaderConfirmed: false, check: () => undefined };
-    const { monitor, leadership, proposed } = monitorWith(
-      [peerVersion("3.6.1"), peerVersion("3.6.1")],
-      undefined,
-      pauseDetector,
-    );
+    const confirmation = Object.assign(new FakeConfirmation(), { isOverdue: true });
+    const { leadership, proposed } = monitorWith([peerVersion("3.6.1"), peerVersion("3.6.1")], undefined, confirmation);
     leadership.update(1n, true, 0);
-    pauseDetector.isLeaderConfirmed = true;
-    monitor.onLeadershipConfirmed();
+    confirmation.recover(0);
     expect(proposed).toEqual([]);
     await nextIteration();
     expect(proposed).toEqual(["3.6.0"]);

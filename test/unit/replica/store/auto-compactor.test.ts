@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { AutoCompactor, type AutoCompaction } from "../../../../server/replica/store/auto-compactor.ts";
-import { Leadership } from "../../../../server/replica/leadership.ts";
+import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
@@ -12,7 +12,7 @@ const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, 
 /** Sets up a member whose revision the test controls, and records the revisions that it compacts to. */
 function setUp(policy: AutoCompaction, isLeader = true) {
   const clock = new ManualClock();
-  const leadership = new Leadership();
+  const leadership = new TestLeadership();
   leadership.update(1n, isLeader, 0);
   const mvcc = { currentRevision: 1 };
   const compacted: number[] = [];

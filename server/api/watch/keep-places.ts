@@ -1,0 +1,35 @@
+import type { Revision } from "../../base/ids.ts";
+import { Pace } from "../../base/pace.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { nextIteration, pause } from "../../ports/pause.ts";
+import type { Watcher } from "./watcher.ts";
+
+/** The poll interval while a watcher catches up. */
+const POLL_MS = 20;
+
+export interface KeepPlacesOptions {
+  readonly clock: Clock;
+  readonly watchers: Iterable<Watcher>;
+  /** Returns the revision from which a watcher's client would resume, or Infinity if the watcher has ended. */
+  readonly resumeRevision: (watcher: Watcher) => Revision;
+  readonly notifyProgress: (watcher: Watcher) => void;
+  readonly isWanted: () => boolean;
+}
+
+/**
+ * Brings the client of each watcher beyond `revision`, so that it can resume on a member that has compacted that far.
+ *
+ * A client resumes after its last event or progress notification. Some programs do not expect an empty response, so a
+ * watcher that is beyond `revision` gets none. A watcher that is behind first catches up.
+ */
+export async function keepPlaces(revision: Revision, options: KeepPlacesOptions): Promise<void> {
+  const { clock, watchers, resumeRevision, notifyProgress, isWanted } = options;
+  const pace = new Pace();
+  for (const watcher of watchers) {
+    while (isWanted() && resumeRevision(watcher) <= revision) {
+      if (watcher.handle?.isSynced) notifyProgress(watcher);
+      else await pause(clock, POLL_MS);
+    }
+    if (pace.shouldYield()) await nextIteration(clock);
+  }
+}
