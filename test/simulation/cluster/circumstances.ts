@@ -1,4 +1,16 @@
 import type { Random } from "../../../server/base/prng.ts";
+import { FEATURE_GATES } from "../../../server/config/flags/feature-gates.ts";
+
+/** The feature gates that affect a simulated member. */
+const GATES = [
+  "ApplyBeforeSync",
+  "ClientRedirect",
+  "FastElection",
+  "FastLeaseKeepAlive",
+  "LeaseCheckpoint",
+  "PriorityRequest",
+] as const;
+type Gate = (typeof GATES)[number];
 
 /**
  * The settings that vary from run to run. Some bugs only appear after a long period without faults, and others only
@@ -6,6 +18,10 @@ import type { Random } from "../../../server/base/prng.ts";
  */
 export interface Circumstances {
   readonly members: number;
+  /** The one feature gate that differs from its default, if any. */
+  readonly flippedGate: Gate | undefined;
+  /** Whether the run has only faults that etcd rides out, and no membership changes. No client may then notice. */
+  readonly isMild: boolean;
   readonly maxFaultIntervalMs: number;
   /** The percentage of faults that are process pauses. */
   readonly pausePercent: number;
@@ -22,11 +38,18 @@ export interface Circumstances {
   readonly savedIndexRecords: number;
 }
 
+/** Returns a feature gate's value in a run. */
+export function isGateOn({ flippedGate }: Circumstances, gate: Gate): boolean {
+  return FEATURE_GATES[gate].default !== (gate === flippedGate);
+}
+
 /** Picks a random value for each setting. */
 export function randomCircumstances(random: Random): Circumstances {
   const pick = <T>(choices: readonly [T, ...T[]]): T => choices[random.below(choices.length)] ?? choices[0];
   return {
-    members: pick([1, 3, 3, 3, 5]),
+    members: pick([1, 2, 3, 3, 3, 3, 4, 5]),
+    flippedGate: random.below(4) === 0 ? pick(GATES) : undefined,
+    isMild: random.below(6) === 0,
     maxFaultIntervalMs: pick([1000, 2000, 6000, 20_000]),
     pausePercent: pick([5, 5, 70]),
     diskFaultPercent: pick([10, 10, 60]),

@@ -34,6 +34,10 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
       snapshots: sum((run) => run.snapshots),
       joint: sum((run) => run.joint),
       earlyCommits: sum((run) => run.details["early commit"] ?? 0),
+      movedStreams: sum((run) => (run.details["moved watch"] ?? 0) + (run.details["moved keepalive"] ?? 0)),
+      locks: sum((run) => run.details["lock"] ?? 0),
+      lateRenewals: sum((run) => run.details["late renewal"] ?? 0),
+      checkedCommits: sum((run) => run.details["commit checked"] ?? 0),
       redirects: sum((run) => run.details["answered not-submitted"] ?? 0),
     };
     process.stdout.write(`cluster simulation: ${String(seeds)} seeds, ${JSON.stringify(totals)}\n`);
@@ -42,6 +46,10 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     expect(totals.starts).toBeGreaterThan(5 * seeds);
     expect(totals.snapshots).toBeGreaterThan(seeds);
     expect(totals.redirects).toBeGreaterThan(seeds);
+    expect(totals.movedStreams).toBeGreaterThan(seeds);
+    expect(totals.locks).toBeGreaterThan(seeds);
+    expect(totals.lateRenewals).toBeGreaterThan(seeds);
+    expect(totals.checkedCommits).toBeGreaterThan(100 * seeds);
     expect(totals.earlyCommits).toBeGreaterThan(10 * seeds);
     expect(totals.joint).toBeGreaterThan(seeds / 10);
   });

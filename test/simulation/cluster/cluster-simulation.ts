@@ -2,8 +2,10 @@ import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { LogFields } from "../../../server/ports/logger.ts";
+import type { ConfState, Entry } from "../../../server/proto/raft-message.ts";
 import { randomCircumstances, type Circumstances } from "./circumstances.ts";
 import { ConfigurationChecker } from "./configuration-checker.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
 import { FailedWriteChecker } from "./failed-write-checker.ts";
 import { History, Violation } from "./history.ts";
 import { LeaseChecker } from "./lease-checker.ts";
@@ -11,11 +13,13 @@ import { LinearizabilityChecker } from "./linearizability-checker.ts";
 import { MemberListChecker } from "./member-list-checker.ts";
 import { MembershipDriver, memberNameFromUrl } from "./membership-driver.ts";
 import { checkMembersEqual, getConvergenceStatus } from "./member-checker.ts";
+import { MildNemesis } from "./mild-nemesis.ts";
 import { Nemesis } from "./nemesis.ts";
 import { Observers } from "./observers.ts";
 import { checkAppliedOnce } from "./applied-once-checker.ts";
 import { SimulatedMember, type MemberWorld, type PlantedFaults } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
+import { StreamWorkload } from "./stream-workload.ts";
 import { VirtualTime } from "./virtual-time.ts";
 import { WatchChecker } from "./watch-checker.ts";
 import { Workload } from "./workload.ts";
@@ -28,6 +32,8 @@ const RECOVERY_MS = 90_000;
  * on a tick.
  */
 const EXPIRY_SLACK_MS = 20_000;
+/** The counters that must stay at zero under mild faults. */
+const NOTICED = ["moved watch", "moved keepalive", "lost session", "answered no response", "answered timeout"];
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -73,9 +79,13 @@ export class ClusterSimulation {
   readonly #memberLists = new MemberListChecker();
   readonly #watches = new WatchChecker();
   readonly #configurations = new ConfigurationChecker();
+  readonly #durability = new DurabilityChecker();
+  /** The configuration that each member had at its previous commit. */
+  readonly #previousConfStates = new Map<SimulatedMember, ConfState | undefined>();
   readonly #linearizability = new LinearizabilityChecker(this.#history);
   readonly #observers: Observers;
   readonly #workload: Workload;
+  readonly #streams: StreamWorkload;
   readonly #details: Record<string, number> = {};
   #violation: unknown;
 
@@ -97,15 +107,23 @@ export class ClusterSimulation {
       linearizability,
     };
     this.#workload = new Workload({ time, random, history, members, ...checkers });
+    const world = {
+      time,
+      random,
+      pickMember: () => this.#workload.randomMember(),
+      count: (event: string) => this.#count(event),
+      fail: (error: unknown) => void (this.#violation ??= error),
+    };
+    this.#streams = new StreamWorkload(world, { history, leases: this.#leases, watches: this.#watches });
   }
 
   /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
-    const { members, maxFaultIntervalMs, pausePercent, diskFaultPercent } = this.#circumstances;
+    const { members, isMild, maxFaultIntervalMs, pausePercent, diskFaultPercent } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
     const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
-    const nemesis = new Nemesis({
+    const nemesis = new (isMild ? MildNemesis : Nemesis)({
       time: this.#time,
       random: this.#random,
       network: this.#network,
@@ -123,14 +141,20 @@ export class ClusterSimulation {
         this.#addMachine(url, initialMembers, "existing");
       },
     });
+    if (isMild) driver.stop();
     this.#workload.start(CLIENTS);
+    this.#streams.start();
     await this.#advance(this.#options.lengthMs ?? 30_000, driver);
     nemesis.stop();
     driver.stop();
     this.#workload.stop();
+    this.#streams.stop();
     await this.#waitForRecovery(driver);
     this.#checkAll();
-    return this.#collectStats(nemesis, driver);
+    const stats = this.#collectStats(nemesis, driver);
+    const noticed = NOTICED.filter((name) => name in stats.details);
+    if (isMild && noticed.length > 0) throw new Violation(`clients noticed mild faults: ${noticed.join(", ")}`);
+    return stats;
   }
 
   #addMachine(peerUrl: string, cluster: () => readonly InitialMember[], clusterState: "new" | "existing"): void {
@@ -152,6 +176,8 @@ export class ClusterSimulation {
       network: this.#network,
       circumstances: this.#circumstances,
       planted: this.#options.planted ?? {},
+      durability: this.#durability,
+      onCommitted: (member, { entries }) => this.#captureViolation(() => this.#onCommitted(member, entries)),
       onLog: (member, message, fields) => {
         this.#onLog(member, message, fields);
       },
@@ -171,10 +197,23 @@ export class ClusterSimulation {
     });
   }
 
+  #onCommitted(member: SimulatedMember, entries: readonly Entry[]): void {
+    if (!member.node || entries.length === 0) return;
+    // A follower may learn of a commit that the leader has made in a configuration that the follower has yet to apply.
+    const deciders = this.#members.filter((other) => other === member || other.id === member.node?.leadership.leader);
+    const configurations = (): ConfState[] =>
+      deciders.flatMap((one) => [one.node?.replica.confState ?? [], this.#previousConfStates.get(one) ?? []].flat());
+    this.#durability.check(member.name, entries, configurations);
+    this.#previousConfStates.set(member, member.node.replica.confState);
+  }
+
+  #count(event: string): void {
+    this.#details[event] = (this.#details[event] ?? 0) + 1;
+  }
+
   #onLog(member: SimulatedMember, message: string, fields: LogFields): void {
     this.#trace(member, message, fields);
-    if (message.startsWith("applied snapshot"))
-      this.#details["snapshots installed"] = (this.#details["snapshots installed"] ?? 0) + 1;
+    if (message.startsWith("applied snapshot")) this.#count("snapshots installed");
     if (message !== "applied a configuration change through raft") return;
     this.#captureViolation(() => {
       this.#configurations.observe(member.name, fields);
@@ -246,9 +285,10 @@ export class ClusterSimulation {
     this.#leases.checkExpired(this.#history, this.#time.nowMs, EXPIRY_SLACK_MS);
   }
 
-  #collectStats(nemesis: Nemesis, driver: MembershipDriver): SimulationStats {
+  #collectStats(nemesis: Nemesis | MildNemesis, driver: MembershipDriver): SimulationStats {
     const details = {
       ...this.#details,
+      "commit checked": this.#durability.count,
       ...nemesis.counts,
       ...this.#workload.counts,
       ...withKeyPrefix("member ", driver.counts),

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { bytes } from "../../support/storage/test-machine.ts";
 import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5];
@@ -25,25 +24,6 @@ describe.each(SEEDS)("with seed %i", (seed) => {
     const results = await cluster.finish(callFollowers(cluster));
     expect(faults(results)).toEqual([]);
     expect(longestMs(results)).toBeLessThan(300);
-  });
-
-  test("a lease outlives the last renewal by a leader behind a refusing firewall", async () => {
-    const cluster = await FailingCluster.started(seed);
-    const { leader, followers } = cluster;
-    const [oldLeader, follower] = [leader.node!, followers[0]!.node!];
-    await cluster.write({ leaseGrant: { ID: 7n, TTL: 3n } });
-    await cluster.write({ put: { key: bytes("leased"), lease: 7n } });
-    cluster.setLinks(leader, false);
-    for (const { peerUrl } of followers) cluster.network.refuse(peerUrl, leader.peerUrl);
-    let renewedMs = 0;
-    while (oldLeader.leadership.isLeader) {
-      await cluster.runToCompletion(oldLeader.leases.renew(7n, { isCancelled: false }));
-      renewedMs = cluster.time.nowMs;
-      await cluster.advance(20);
-    }
-    await cluster.advanceUntil(() => follower.machine.lessor.lookup(7n) === undefined);
-    // The members' clocks differ in speed by up to 6%.
-    expect(cluster.time.nowMs - renewedMs).toBeGreaterThan(2800);
   });
 });
 

@@ -132,7 +132,7 @@ describe("with a write buffer that is always full", () => {
   });
 
   test("a leader that cannot renew leases because its applying is stuck expires none", async () => {
-    const cluster = await FailingCluster.started(1, { flushLimits, redirectsClients: false });
+    const cluster = await FailingCluster.started(1, { flushLimits, redirectsClients: false, hasFastKeepAlive: false });
     const node = cluster.leader.node!;
     await cluster.write({ leaseGrant: { ID: 7n, TTL: 3n } });
     cluster.leader.process!.impairDisk({ lengthMs: 8000, sparesWal: true });

@@ -1,17 +1,16 @@
 import type { LeaseId } from "../../../server/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
-/**
- * The fraction of its TTL that a lease must survive. The margin is needed because a member's clock may run fast, and
- * because the lessor counts time in whole ticks.
- */
-const MIN_TTL_FRACTION = 0.95;
+/** The fraction of its TTL that a lease must survive, because a member's clock may run 3% fast. */
+const MIN_TTL_FRACTION = 1 / 1.03;
 
 interface TrackedLease {
   readonly ttlMs: number;
   /** The time at which the last acknowledged renewal was requested. */
   renewedMs: number;
   wasRevoked: boolean;
+  /** The first sign of the lease's end. A renewal may still be acknowledged after it. */
+  end?: { readonly description: string; readonly atMs: number };
 }
 
 /** Checks that a lease and its attached key live as long as the TTL promises. */
@@ -24,7 +23,15 @@ export class LeaseChecker {
 
   recordRenewal(id: LeaseId, calledMs: number): void {
     const lease = this.#leases.get(id);
-    if (lease) lease.renewedMs = Math.max(lease.renewedMs, calledMs);
+    if (!lease) return;
+    lease.renewedMs = Math.max(lease.renewedMs, calledMs);
+    if (lease.end) this.#checkNotExpiredEarly(id, lease.end.description, lease.end.atMs);
+  }
+
+  /** Checks whether the lease's owner may rely on it. */
+  isGuaranteed(id: LeaseId, nowMs: number): boolean {
+    const lease = this.#leases.get(id);
+    return lease !== undefined && !lease.wasRevoked && nowMs - lease.renewedMs < lease.ttlMs * MIN_TTL_FRACTION;
   }
 
   /** Records that a client is about to revoke the lease, so it may disappear at any time. */
@@ -53,9 +60,10 @@ export class LeaseChecker {
 
   #checkNotExpiredEarly(id: LeaseId, description: string, nowMs: number): void {
     const lease = this.#leases.get(id);
-    if (!lease || lease.wasRevoked) return;
+    if (!lease) return;
+    lease.end ??= { description, atMs: nowMs };
     const elapsedMs = nowMs - lease.renewedMs;
-    if (elapsedMs < lease.ttlMs * MIN_TTL_FRACTION) {
+    if (this.isGuaranteed(id, nowMs)) {
       throw new Violation(
         `${this.leaseKey(id)} ${description} ${elapsedMs.toFixed(0)} ms after its renewal, its TTL is ${String(lease.ttlMs)} ms`,
       );

@@ -1,4 +1,5 @@
 import type { Random } from "../../../server/base/prng.ts";
+import { faultLengthMs } from "./fault-length.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import type { DiskFault } from "./simulated-process.ts";
@@ -9,7 +10,6 @@ const MAX_NETWORK_FAULT_MS = 6000;
 const MAX_CALLS_BEFORE_CRASH = 120;
 const MAX_DISK_FAULT_MS = 9000;
 const MAX_SLOW_WRITE_MS = 200;
-const MIN_PAUSE_MS = 500;
 const MAX_PAUSE_MS = 10_000;
 
 export interface NemesisOptions {
@@ -70,8 +70,8 @@ export class Nemesis {
     else if (roll < 58) this.#isolateRandomMember();
     else if (roll < 68) this.#cutOneWay();
     else if (roll < 80) this.#degradeNetwork();
-    else if (roll < 90) this.#transferLeadership();
-    else this.#withMember("isolated leader", (member) => this.#isolateMember(member), true);
+    else if (roll < 90) this.#withMember("leader transfer", (member) => this.#transferFrom(member), true);
+    else this.#withMember("isolated leader", (member) => this.#isolateLeader(member), true);
   }
 
   #withMember(kind: string, inject: (member: SimulatedMember) => void, mustBeLeader = false): void {
@@ -94,15 +94,24 @@ export class Nemesis {
     this.#withMember("partition", (member) => this.#isolateMember(member));
   }
 
+  /** Half of the isolated leaders are also asked to transfer their leadership, which delays their quorum check. */
+  #isolateLeader(member: SimulatedMember): void {
+    const { time, random } = this.#options;
+    this.#isolateMember(member);
+    if (random.below(2) === 0) time.after(random.below(2000), () => this.#transferFrom(member));
+  }
+
+  /** Cuts a member's links. Half of the time, they all return at once. */
   #isolateMember(member: SimulatedMember): void {
     const { members, network, random } = this.#options;
     const isRefusing = random.below(2) === 0;
     if (isRefusing) this.#count("refusing firewall");
+    const lengthMs = random.below(2) === 0 ? faultLengthMs(random, MAX_NETWORK_FAULT_MS) : undefined;
     for (const other of members()) {
       if (other === member) continue;
       if (isRefusing) network.refuse(other.peerUrl, member.peerUrl);
-      this.#cutLinkTemporarily(member, other);
-      this.#cutLinkTemporarily(other, member);
+      this.#cutLinkTemporarily(member, other, lengthMs);
+      this.#cutLinkTemporarily(other, member, lengthMs);
     }
   }
 
@@ -116,10 +125,12 @@ export class Nemesis {
     this.#cutLinkTemporarily(from, to);
   }
 
-  #cutLinkTemporarily(from: SimulatedMember, to: SimulatedMember): void {
+  #cutLinkTemporarily(from: SimulatedMember, to: SimulatedMember, lengthMs?: number): void {
     const { time, random, network } = this.#options;
     network.setLink(from.peerUrl, to.peerUrl, false);
-    time.after(random.below(MAX_NETWORK_FAULT_MS), () => network.setLink(from.peerUrl, to.peerUrl, true));
+    time.after(lengthMs ?? faultLengthMs(random, MAX_NETWORK_FAULT_MS), () =>
+      network.setLink(from.peerUrl, to.peerUrl, true),
+    );
   }
 
   #degradeNetwork(): void {
@@ -135,17 +146,20 @@ export class Nemesis {
     });
   }
 
-  /** Pauses a process while time continues. Half of the pauses target the leader. */
+  /** Pauses the leader, all followers or any process, while time continues. */
   #pauseProcess(): void {
-    const { random } = this.#options;
-    const lengthMs = MIN_PAUSE_MS + random.below(MAX_PAUSE_MS - MIN_PAUSE_MS);
-    this.#withMember("process pause", ({ process }) => process?.pause(lengthMs), random.below(2) === 0);
+    const { random, members } = this.#options;
+    const lengthMs = faultLengthMs(random, MAX_PAUSE_MS);
+    const roll = random.below(5);
+    if (roll > 0) return this.#withMember("process pause", ({ process }) => process?.pause(lengthMs), roll <= 2);
+    this.#count("pause of all followers");
+    for (const { node, process } of members()) if (node?.leadership.isLeader === false) process?.pause(lengthMs);
   }
 
   /** Slows or stalls a disk. Half of the faults target the leader, and one in three ends with a power cut. */
   #impairDisk(): void {
     const { random, time } = this.#options;
-    const lengthMs = random.below(MAX_DISK_FAULT_MS);
+    const lengthMs = faultLengthMs(random, MAX_DISK_FAULT_MS);
     const [kind, fault] = [
       ["slow disk", { lengthMs, maxDelayMs: 1 + random.below(MAX_SLOW_WRITE_MS) }],
       ["stalled disk", { lengthMs }],
@@ -162,19 +176,13 @@ export class Nemesis {
     this.#withMember(kind, inject, random.below(2) === 0);
   }
 
-  #transferLeadership(): void {
+  #transferFrom({ node, process }: SimulatedMember): void {
     const { random, members } = this.#options;
-    this.#withMember(
-      "leader transfer",
-      ({ node, process }) => {
-        const ids = members().flatMap(({ id }) => (id === undefined ? [] : [id]));
-        const target = ids[random.below(ids.length)];
-        process?.run(() => {
-          if (target !== undefined) node?.transferLeader(target).catch(() => undefined);
-        });
-      },
-      true,
-    );
+    const ids = members().flatMap(({ id }) => (id === undefined ? [] : [id]));
+    const target = ids[random.below(ids.length)];
+    process?.run(() => {
+      if (target !== undefined) node?.transferLeader(target).catch(() => undefined);
+    });
   }
 
   /** Restarts dead members after a random delay, as a process supervisor would. */

@@ -17,7 +17,12 @@ async function findViolation(planted: PlantedFaults, expected = "", circumstance
   let lastMessage: string | undefined;
   for (let seed = 1; seed <= SEEDS; seed++) {
     try {
-      await new ClusterSimulation({ seed, planted, circumstances, lengthMs: 20_000 }).run();
+      await new ClusterSimulation({
+        seed,
+        planted,
+        circumstances: { isMild: false, ...circumstances },
+        lengthMs: 20_000,
+      }).run();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       lastMessage = error.message;
@@ -111,7 +116,31 @@ const trustOwnLeases = (node: Node): Node => {
   return node;
 };
 
+/** Makes a member move its watches without telling their clients how far they have come. */
+const forgetPlaces = (node: Node): Node =>
+  withOverrides(node, {
+    watch: (target, from, sink) => {
+      Object.defineProperty(sink, "resumeRevision", { get: () => Infinity, set: () => {} });
+      return node.watch(target, from, sink);
+    },
+  });
+
+/** Makes a member move its streams as soon as it is impaired. */
+const moveAtOnce = (node: Node): Node => {
+  const { impairment } = node;
+  Object.defineProperty(impairment, "movesStreams", { get: () => impairment.cause !== undefined });
+  return node;
+};
+
 describe("the simulation's checkers", () => {
+  test.each([
+    ["a commit that no quorum has synced", { doesSkipSyncWait: true }, "no quorum has synced", {}],
+    ["a move that loses a watch's place", { injectBug: forgetPlaces }, "lost its place", { members: 3 }],
+    ["a mild fault that moves a stream", { injectBug: moveAtOnce }, "clients noticed", { members: 3, isMild: true }],
+  ])("%s is detected", async (_, planted, expected, circumstances) => {
+    expect(await findViolation(planted, expected, circumstances)).toContain(expected);
+  });
+
   test("a write that is proposed after it has failed for its caller is detected", async () => {
     const expected = "was begun later";
     expect(await findViolation({ injectBug: proposeAfterFailure }, expected)).toContain(expected);

@@ -5,11 +5,13 @@ import type { NodeId } from "../../../server/base/ids.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
-import type { NodeConfig } from "../../../server/node/node-options.ts";
+import type { LogComponents, NodeConfig } from "../../../server/node/node-options.ts";
 import { startNode } from "../../../server/node/start-node.ts";
+import type { ApplyBatch, LogStart } from "../../../server/ports/log.ts";
 import type { LogFields, Logger } from "../../../server/ports/logger.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
-import type { Circumstances } from "./circumstances.ts";
+import { isGateOn, type Circumstances } from "./circumstances.ts";
+import type { DurabilityChecker } from "./durability-checker.ts";
 import { processDisk } from "./process-disk.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess, type ClockSkew } from "./simulated-process.ts";
@@ -38,6 +40,8 @@ export interface PlantedFaults {
   readonly doesDiskSyncLie?: boolean;
   readonly doesStoreSyncLie?: boolean;
   readonly doesValueSyncLie?: boolean;
+  /** Whether Raft learns of a sync before the WAL has completed it. */
+  readonly doesSkipSyncWait?: boolean;
   /** Adds a bug to a node that has started. */
   readonly injectBug?: (node: Node) => Node;
 }
@@ -51,6 +55,9 @@ export interface MemberWorld {
   readonly circumstances: Circumstances;
   /** Overrides for the default node configuration. */
   readonly config?: Partial<NodeConfig>;
+  readonly durability?: DurabilityChecker;
+  /** Called with the entries that a member is about to apply. */
+  readonly onCommitted?: (member: SimulatedMember, batch: ApplyBatch) => void;
   readonly onLog: (member: SimulatedMember, message: string, fields: LogFields) => void;
   /** Called when a member exits although the simulation did not stop it, which indicates a bug. */
   readonly onFatal: (member: SimulatedMember, error: unknown) => void;
@@ -209,7 +216,7 @@ export class SimulatedMember {
       openLog: (start, components) =>
         new Consensus({
           ...start,
-          ...components,
+          ...this.#observed(start, components),
           random,
           clock: process,
           logger: this.#logger(process),
@@ -225,6 +232,22 @@ export class SimulatedMember {
     });
   }
 
+  /** Lets the checkers see the log's syncs and commits. */
+  #observed({ selfId, recovered }: LogStart, components: LogComponents): LogComponents {
+    const { durability, planted, onCommitted } = this.#world;
+    const { wal, client } = components;
+    durability?.observe(selfId, wal, recovered);
+    if (planted.doesSkipSyncWait) {
+      const append = wal.append.bind(wal);
+      wal.append = async (records) => void append(records);
+    }
+    const observeCommit = (batch: ApplyBatch): void => {
+      onCommitted?.(this, batch);
+      client.onCommitted(batch);
+    };
+    return { ...components, client: { ...client, onCommitted: observeCommit } };
+  }
+
   #logger(process: SimulatedProcess): Logger {
     const log = (message: string, fields: LogFields = {}): void => {
       if (process.isAlive) this.#world.onLog(this, message, fields);
@@ -233,8 +256,8 @@ export class SimulatedMember {
   }
 
   #config(): NodeConfig {
-    const { strictReconfigCheck, preVote, snapshotCount, snapshotCatchUpEntries, savedIndexRecords } =
-      this.#world.circumstances;
+    const { circumstances } = this.#world;
+    const { strictReconfigCheck, preVote, snapshotCount, snapshotCatchUpEntries, savedIndexRecords } = circumstances;
     return {
       strictReconfigCheck,
       preVote,
@@ -247,12 +270,12 @@ export class SimulatedMember {
       cluster: { selfName: this.name, token: "simulation", members: this.#initialCluster() },
       clusterState: this.#clusterState,
       compatibility: DEFAULT_COMPATIBILITY,
-      hasFastKeepAlive: false,
-      prefersRevocations: false,
-      hasFastElection: true,
-      appliesBeforeSync: true,
+      hasFastKeepAlive: isGateOn(circumstances, "FastLeaseKeepAlive"),
+      prefersRevocations: isGateOn(circumstances, "PriorityRequest"),
+      hasFastElection: isGateOn(circumstances, "FastElection"),
+      appliesBeforeSync: isGateOn(circumstances, "ApplyBeforeSync"),
       hasEarlyCommit: this.#world.random.below(100) < this.#world.circumstances.earlyCommitPercent,
-      redirectsClients: true,
+      redirectsClients: isGateOn(circumstances, "ClientRedirect"),
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       logBytes: Infinity,
@@ -262,8 +285,8 @@ export class SimulatedMember {
       compactionBatchLimit: 20,
       compactionPauseMs: 10,
       autoCompaction: undefined,
-      hasLeaseCheckpoints: true,
-      persistLeaseCheckpoints: true,
+      hasLeaseCheckpoints: isGateOn(circumstances, "LeaseCheckpoint"),
+      persistLeaseCheckpoints: isGateOn(circumstances, "LeaseCheckpoint"),
       corruptCheckMs: undefined,
       compactHashCheckMs: undefined,
       valueCacheBytes: 2000,

@@ -17,6 +17,8 @@ export interface Listener {
 
 interface ConnectedListener extends Listener {
   readonly peers: Set<NodeId>;
+  /** How often the process has withdrawn its proposals from each peer. */
+  readonly withdrawals: Map<NodeId, number>;
 }
 
 /**
@@ -30,6 +32,8 @@ export interface NetworkConditions {
 }
 
 const LINK_LATENCY_MS = 3;
+/** TCP's first retransmission timeout. Each later one is twice as long. */
+const RETRANSMISSION_MS = 200;
 
 /** The network between all members. It delays, reorders and drops messages, and can partition members. */
 export class SimulatedNetwork {
@@ -41,6 +45,8 @@ export class SimulatedNetwork {
    * link is down.
    */
   readonly #links = new Map<string, number>();
+  /** The time until which each directed link delays its messages. */
+  readonly #heldUntilMs = new Map<string, number>();
   /** The processes whose machine has lost power. They close no connection. */
   readonly #vanished = new WeakSet<SimulatedProcess>();
   readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
@@ -64,6 +70,13 @@ export class SimulatedNetwork {
     else if (!isUp) this.#links.set(link, Infinity);
   }
 
+  /** Cuts a link in both directions too briefly to close its connections. TCP delivers everything at a later attempt. */
+  interrupt(one: string, other: string, lengthMs: number): void {
+    let delayMs = RETRANSMISSION_MS;
+    while (delayMs < lengthMs) delayMs = 2 * delayMs + RETRANSMISSION_MS;
+    for (const link of [`${one} ${other}`, `${other} ${one}`]) this.#heldUntilMs.set(link, this.#time.nowMs + delayMs);
+  }
+
   /** Makes `from` see its connections to `to` closed, and a new one refused. A firewall can do that to a living process. */
   refuse(from: string, to: string): void {
     const [caller, callee] = [from, to].map((url) =>
@@ -83,7 +96,7 @@ export class SimulatedNetwork {
 
   connect(newListener: Listener, knownPeers: readonly PeerAddress[]): Network {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
-    const listener: ConnectedListener = { ...newListener, peers };
+    const listener: ConnectedListener = { ...newListener, peers, withdrawals: new Map() };
     this.#listeners.set(listener.handlers.selfId, listener);
     for (const id of peers) void this.#openStreams(listener, id);
     listener.process.death.catch(() => {
@@ -100,7 +113,7 @@ export class SimulatedNetwork {
         this.#sendSnapshot(listener, message, body).catch(() => undefined);
       },
       canSendNow: () => true,
-      withdrawProposals: () => undefined,
+      withdrawProposals: () => this.#withdrawProposals(listener),
       afterPause: () => undefined,
       addPeer: ({ id }) => void peers.add(id),
       updatePeer: () => undefined,
@@ -145,6 +158,15 @@ export class SimulatedNetwork {
     };
   }
 
+  /** Discards the proposals that wait in the sockets of paused peers. */
+  #withdrawProposals({ withdrawals, handlers }: ConnectedListener): void {
+    for (const [id, peer] of this.#listeners) {
+      if (!peer.process.isPaused) continue;
+      withdrawals.set(id, (withdrawals.get(id) ?? 0) + 1);
+      peer.process.run(() => peer.handlers.onPeerDisconnected(handlers.selfId));
+    }
+  }
+
   #reportGone(caller: Listener, callee: Listener): void {
     this.#time.after(LINK_LATENCY_MS + this.#delayMs(), () => {
       caller.process.run(() => caller.handlers.onPeerGone(callee.handlers.selfId));
@@ -167,7 +189,7 @@ export class SimulatedNetwork {
     timeoutMs: number,
     request: (handlers: PeerHandlers) => Promise<T>,
   ): Promise<T> {
-    await this.#time.sleep(this.#delayMs());
+    await this.#time.sleep(this.#heldMs(ownUrls, urls) + this.#delayMs());
     const target = [...this.#listeners.values()].find(
       (candidate) => candidate.process.isAlive && candidate.peerUrls.some((url) => urls.includes(url)),
     );
@@ -204,12 +226,17 @@ export class SimulatedNetwork {
       });
       return;
     }
-    this.#time.after(this.#delayMs(), () => {
+    const withdrawals = from.withdrawals.get(message.to);
+    // Messages that TCP has held arrive in their order.
+    this.#time.after(this.#heldMs(from.peerUrls, to.peerUrls) || this.#delayMs(), () => {
       // Look up the target again. A member that has restarted in the meantime also receives the message, which may have
       // been delayed in the network.
       const target = this.#listeners.get(message.to);
       if (message.type === MessageType.Announce && target?.hasEarlyCommit !== true) return;
-      target?.process.run(() => this.#deliver(from, target, message));
+      target?.process.run(() => {
+        const isWithdrawn = message.type === MessageType.Prop && from.withdrawals.get(message.to) !== withdrawals;
+        if (!isWithdrawn) this.#deliver(from, target, message);
+      });
     });
   }
 
@@ -282,6 +309,11 @@ export class SimulatedNetwork {
 
   #isCut(from: readonly string[], to: readonly string[]): boolean {
     return this.#links.get(linkKey(from, to)) === Infinity;
+  }
+
+  #heldMs(from: readonly string[], to: readonly string[]): number {
+    if (this.#heldUntilMs.size === 0) return 0;
+    return Math.max(0, (this.#heldUntilMs.get(linkKey(from, to)) ?? 0) - this.#time.nowMs);
   }
 
   #delayMs(): number {

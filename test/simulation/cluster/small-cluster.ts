@@ -29,6 +29,7 @@ export class SmallCluster {
       planted: {},
       circumstances: {
         ...randomCircumstances(random),
+        flippedGate: undefined,
         snapshotCount: 10_000,
         earlyCommitPercent: 100,
         walSegmentBytes: 1 << 20,

@@ -30,6 +30,8 @@ const RETAINED_REVISIONS = 15;
  * blocked.
  */
 const RENEW_EVERY_MS = 700;
+/** A late owner renews between this long before its lease's end and twice as long after it. */
+const LAST_MOMENT_MS = 250;
 
 export interface WorkloadOptions {
   readonly time: VirtualTime;
@@ -109,7 +111,7 @@ export class Workload {
     const { time, random } = this.#options;
     const roll = random.below(100);
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !this.#isStopped; attempt++) {
-      const member = this.#randomMember();
+      const member = this.randomMember();
       if (!member) return;
       const fault = await this.#call(clientName, member, (call) => this.#runOperation(call, roll), followsRedirects);
       if (fault !== "not-submitted") return;
@@ -121,7 +123,7 @@ export class Workload {
     this.#options.time.after(RENEW_EVERY_MS, () => {
       if (this.#isStopped) return;
       for (const id of this.#heldLeases) {
-        const member = this.#randomMember();
+        const member = this.randomMember();
         if (!member) continue;
         this.#call("lease owner", member, (call) => this.#renewLease(call, id)).catch((error: unknown) => {
           this.unexpectedError ??= error;
@@ -131,7 +133,7 @@ export class Workload {
     });
   }
 
-  #randomMember(): SimulatedMember | undefined {
+  randomMember(): SimulatedMember | undefined {
     const running = this.#options.members().filter(({ node }) => node !== undefined && !node.isLearner);
     return running[this.#options.random.below(running.length)];
   }
@@ -166,6 +168,7 @@ export class Workload {
     };
     const timeout = Promise.withResolvers<undefined>();
     const timer = time.after(CLIENT_TIMEOUT_MS, () => {
+      this.faults["no response"] = (this.faults["no response"] ?? 0) + 1;
       timeout.resolve(undefined);
     });
     try {
@@ -258,7 +261,8 @@ export class Workload {
     leases.recordGrant(id, ttl, call.calledMs);
     await this.#write("grant", call, { leaseGrant: { ID: id, TTL: BigInt(ttl) } }, () => []);
     if (!call.canReceiveResponse()) return;
-    this.#heldLeases.push(id);
+    if (random.below(2) === 0) this.#heldLeases.push(id);
+    else this.#renewAtLastMoment(id, ttl * 1000);
     if (this.#heldLeases.length > 5) this.#heldLeases.shift();
     // A client must be able to use a lease immediately after the grant, regardless of which member granted it.
     this.#followUp(call, (next) => this.#renewLease(next, id));
@@ -266,9 +270,24 @@ export class Workload {
     this.#followUp(call, (next) => this.#useLease(next, id, this.#attach(next, id)));
   }
 
+  #renewAtLastMoment(id: bigint, ttlMs: number): void {
+    const { time, random } = this.#options;
+    time.after(ttlMs - LAST_MOMENT_MS + random.below(3 * LAST_MOMENT_MS), () => {
+      const member = this.randomMember();
+      if (!member || this.#isStopped) return;
+      this.#call("late owner", member, async (call) => {
+        await this.#renewLease(call, id);
+        this.#count("late renewal");
+        this.#renewAtLastMoment(id, ttlMs);
+      }).catch((error: unknown) => {
+        this.unexpectedError ??= error;
+      });
+    });
+  }
+
   /** Starts a call on a random member at the moment at which `previous` has its response. */
   #followUp(previous: Call, operation: (call: Call) => Promise<void>): void {
-    const member = this.#randomMember();
+    const member = this.randomMember();
     if (!member || !previous.canReceiveResponse()) return;
     this.#call("next caller", member, operation).catch((error: unknown) => {
       this.unexpectedError ??= error;
