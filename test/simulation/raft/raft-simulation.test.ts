@@ -11,7 +11,7 @@ function runSeed(seed: number): SimulationStats {
   try {
     return new SimulatedCluster(seed).run(STEPS);
   } catch (error) {
-    throw new Error(`seed ${seed}`, { cause: error });
+    throw new Error(`seed ${seed}: ${String(error)}`, { cause: error });
   }
 }
 
