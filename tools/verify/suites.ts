@@ -28,6 +28,8 @@ export const SUITES = {
   "memory-limit": "test/integration/memory-limit.ts",
   "mixed-clusters": "test/integration/mixed-clusters.ts",
   mixin: "test/integration/mixin.ts",
+  models: "test/models/run.ts",
+  mutants: "test/mutants/run.ts",
   "operator-idle": "test/integration/operator-idle.ts",
   permits: "test/integration/permits.ts",
   "pin-base": "tools/release/pin-base.ts",

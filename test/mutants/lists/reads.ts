@@ -1,0 +1,77 @@
+import type { Mutant } from "../mutant.ts";
+
+/** Bugs that allow a stale read. */
+export const READ_MUTANTS: readonly Mutant[] = [
+  {
+    name: "read-ignores-announced",
+    rule: "A read index covers the announced entries.",
+    file: "server/raft/read-index.ts",
+    find: "raft.log.possibleCommit",
+    replace: "raft.log.committed",
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "forget-own-announcement",
+    rule: "A leader remembers what it has announced.",
+    file: "server/raft/early-commit.ts",
+    find: "    raft.log.announced = index;\n",
+    replace: "",
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "read-before-first-commit",
+    rule: "A leader serves reads only after it has committed an entry of its term.",
+    file: "server/raft/read-index.ts",
+    find: "return raft.log.term(raft.log.committed) === raft.term;",
+    replace: "return true;",
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "read-with-any-follower",
+    rule: "A read skips the heartbeat only if the leader and the requester are a quorum.",
+    file: "server/raft/read-index.ts",
+    find: '=== "won"',
+    replace: '!== "lost"',
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "sole-incoming-voter-reads-alone",
+    rule: "A joint configuration confirms a read with both majorities.",
+    file: "server/raft/progress-tracker.ts",
+    find: " && this.#configuration.outgoing.size === 0",
+    replace: "",
+    tests: "test/unit/raft/read-index.test.ts",
+  },
+  {
+    name: "confirm-later-reads",
+    rule: "A heartbeat response confirms only the reads that preceded the heartbeat.",
+    file: "server/raft/read-queue.ts",
+    find: "this.#confirmed.set(id, count);",
+    replace: "this.#confirmed.set(id, this.#count);",
+    tests: "test/unit/raft/read-index.test.ts",
+  },
+  {
+    name: "trust-count-beyond-reads",
+    rule: "A heartbeat response cannot confirm reads that do not exist yet.",
+    file: "server/raft/read-queue.ts",
+    find: "count <= this.#count && ",
+    replace: "",
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "read-response-without-term",
+    rule: "A follower that has seen a later term ignores the leader's read response.",
+    file: "server/raft/read-index.ts",
+    find: "MessageType.ReadIndexResp, to, index, entries });",
+    replace: "MessageType.ReadIndexResp, to, index, entries, term: 0 });",
+    tests: "test/unit/raft/",
+  },
+  {
+    name: "release-uncommitted-read",
+    rule: "A read is held until its announced index is committed.",
+    file: "server/raft/read-index.ts",
+    find: "if (logTerm === 0) raft.readStates",
+    replace: "if (logTerm >= 0) raft.readStates",
+    tests: "test/simulation/raft/",
+  },
+];

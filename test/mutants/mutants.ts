@@ -1,0 +1,15 @@
+import { COMMIT_MUTANTS } from "./lists/commits.ts";
+import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
+import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
+import { READ_MUTANTS } from "./lists/reads.ts";
+import { VOTE_MUTANTS } from "./lists/votes.ts";
+import type { Mutant } from "./mutant.ts";
+
+/** The bugs that `npm run suite -- mutants` plants. */
+export const MUTANTS: readonly Mutant[] = [
+  ...COMMIT_MUTANTS,
+  ...EARLY_COMMIT_MUTANTS,
+  ...VOTE_MUTANTS,
+  ...READ_MUTANTS,
+  ...PROPOSAL_MUTANTS,
+];
