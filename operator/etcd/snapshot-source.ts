@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { FOLLOWS_REDIRECTS } from "../../server/client/calls.ts";
 import { RpcError } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
@@ -132,7 +133,8 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: Us
   const idleTimer = new IdleTimer(() => stream?.cancel());
   try {
     if (user) await client.connect();
-    stream = client.maintenance.snapshot({});
+    // A member with a stalled disk then refuses, and the backup uses another one.
+    stream = client.maintenance.snapshot({}, { metadata: FOLLOWS_REDIRECTS });
     idleTimer.start(FIRST_CHUNK_TIMEOUT_MS);
     for await (const { blob } of stream) {
       // The timeout covers only the wait for the member, and not the time that the consumer spends on a chunk.

@@ -119,6 +119,9 @@ async function connect(channel: Channel, deadline: number): Promise<void> {
   throw new ConnectTimeoutError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
 }
 
+/** The metadata of a stream whose caller tries another member if an impaired one refuses it. */
+export const FOLLOWS_REDIRECTS: Readonly<Record<string, string>> = { [REDIRECT_MARK]: "true" };
+
 /** Returns the deadline for one attempt. The remaining time is divided so that every endpoint can be tried. */
 function nextAttemptDeadline(deadline: number, endpointCount: number): number {
   const nowMs = Date.now();

@@ -6,10 +6,9 @@ import type {
   LeaseKeepAliveResponse,
   LeaseRevokeRequestSchema,
 } from "../proto/gen/rpc_pb.js";
-import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { Backoff } from "./backoff.ts";
-import type { CallOptions, DuplexStream } from "./calls.ts";
+import { FOLLOWS_REDIRECTS, type CallOptions, type DuplexStream } from "./calls.ts";
 import { isTransientFailure } from "./transient-failure.ts";
 import { renewalPeriodMs } from "./renewal-period.ts";
 import { realTiming, type Timing } from "./timing.ts";
@@ -131,7 +130,7 @@ export class KeptLease {
 
   /** Sends renewals on one stream, one at a time, until the stream closes or a response is late. */
   async #renewOnOneStream(onRenewed: () => void): Promise<void> {
-    const stream = this.#client.lease.leaseKeepAlive({ metadata: { [REDIRECT_MARK]: "true" } });
+    const stream = this.#client.lease.leaseKeepAlive({ metadata: FOLLOWS_REDIRECTS });
     const cancel = (): void => stream.cancel();
     this.lost.addEventListener("abort", cancel);
     try {

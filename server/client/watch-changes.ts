@@ -1,8 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../proto/gen/rpc_pb.js";
-import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
-import type { CallOptions, DuplexStream } from "./calls.ts";
+import { FOLLOWS_REDIRECTS, type CallOptions, type DuplexStream } from "./calls.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { isRateRefusal, isTokenRejection, isWatchLimitRefusal } from "./transient-failure.ts";
 import { resumingStream } from "./resuming-stream.ts";
@@ -46,7 +45,7 @@ export interface WatchClient {
  * Call metadata that makes a member cancel the watch when it has no leader or is impaired. Otherwise the watch would receive no events
  * for as long as that member is partitioned.
  */
-const WATCH_METADATA = { hasleader: "true", [REDIRECT_MARK]: "true" };
+const WATCH_METADATA = { hasleader: "true", ...FOLLOWS_REDIRECTS };
 
 /**
  * Yields every change exactly once and in order. If the connection breaks, the watch resumes after the last delivered

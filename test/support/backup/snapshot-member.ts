@@ -10,6 +10,7 @@ export async function snapshotMember(
   failsAtEnd = false,
   id = 2n,
 ) {
+  const snapshotMetadata: Record<string, unknown>[] = [];
   const fake = await fakeEtcd({
     maintenance: {
       status: () => ({
@@ -19,7 +20,8 @@ export async function snapshotMember(
         version: "3.6.16",
         dbSize: 4096n,
       }),
-      async *snapshot() {
+      async *snapshot(_, metadata) {
+        snapshotMetadata.push(metadata);
         for (let offset = 0; offset < bytes.length; offset += 5000)
           yield { blob: bytes.subarray(offset, offset + 5000) };
         if (failsAtEnd) throw new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
@@ -27,5 +29,5 @@ export async function snapshotMember(
     },
     kv: { range: () => ({}) },
   });
-  return { ...fake, source: { endpoint: fake.endpoint, peerUrl: "http://127.0.0.1:1" } };
+  return { ...fake, snapshotMetadata, source: { endpoint: fake.endpoint, peerUrl: "http://127.0.0.1:1" } };
 }

@@ -28,7 +28,7 @@ type MethodHandler<M> = M extends {
   ? K extends "unary"
     ? (request: MessageShape<I>) => MessageInitShape<O> | Promise<MessageInitShape<O>>
     : K extends "server_streaming"
-      ? (request: MessageShape<I>) => AsyncIterable<MessageInitShape<O>>
+      ? (request: MessageShape<I>, metadata: Record<string, unknown>) => AsyncIterable<MessageInitShape<O>>
       : never
   : never;
 type ServiceHandlers<S> = S extends GenService<infer M> ? { readonly [K in keyof M]?: MethodHandler<M[K]> } : never;
@@ -124,13 +124,13 @@ function unary(
 
 function stream(
   method: DescMethod,
-  handler: (request: unknown) => unknown,
+  handler: (request: unknown, metadata: object) => unknown,
   calls: string[],
 ): handleServerStreamingCall<unknown, unknown> {
   return (call) => {
     calls.push(method.name);
     const send = async (): Promise<void> => {
-      for await (const response of handler(call.request) as AsyncIterable<unknown>) {
+      for await (const response of handler(call.request, call.metadata.getMap()) as AsyncIterable<unknown>) {
         if (call.cancelled) return;
         if (!call.write(response)) await new Promise((resolve) => call.once("drain", resolve));
       }

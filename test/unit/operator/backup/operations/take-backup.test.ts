@@ -125,6 +125,8 @@ test("uses another member if the preferred one refuses the snapshot as unavailab
   const manifest = await takeBackup({ location, endpoints, store, workFolder, dependencies });
   expect(manifest.memberID).toBe("2");
   expect(members.map(({ calls }) => calls.filter((call) => call === "Snapshot").length)).toEqual([1, 1]);
+  // A member refuses only a client that has announced that it tries another.
+  expect(members[0]!.snapshotMetadata).toMatchObject([{ "kvorum-redirect": "true" }]);
 });
 
 test("stores nothing if no member can send a complete snapshot", async () => {
