@@ -23,7 +23,9 @@ export interface Circumstances {
   /** Whether the run has only faults that etcd rides out, and no membership changes. No client may then notice. */
   readonly isMild: boolean;
   readonly maxFaultIntervalMs: number;
-  /** The percentage of faults that are process pauses. */
+  /** The percentage of faults that cut a living leader off. Its majority is otherwise rarely healthy enough to go on. */
+  readonly handoverPercent: number;
+  /** The percentage of the other faults that are process pauses. */
   readonly pausePercent: number;
   /** The percentage of the other faults that are slow or stalled disks. */
   readonly diskFaultPercent: number;
@@ -51,6 +53,7 @@ export function randomCircumstances(random: Random): Circumstances {
     flippedGate: random.below(4) === 0 ? pick(GATES) : undefined,
     isMild: random.below(6) === 0,
     maxFaultIntervalMs: pick([1000, 2000, 6000, 20_000]),
+    handoverPercent: pick([0, 0, 0, 90]),
     pausePercent: pick([5, 5, 70]),
     diskFaultPercent: pick([10, 10, 60]),
     strictReconfigCheck: pick([true, false, false]),

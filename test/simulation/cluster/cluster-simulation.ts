@@ -119,18 +119,17 @@ export class ClusterSimulation {
 
   /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
-    const { members, isMild, maxFaultIntervalMs, pausePercent, diskFaultPercent } = this.#circumstances;
+    const { members, isMild } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
     const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
     const nemesis = new (isMild ? MildNemesis : Nemesis)({
+      ...this.#circumstances,
       time: this.#time,
       random: this.#random,
       network: this.#network,
       members: () => this.#members,
-      maxFaultIntervalMs,
-      pausePercent,
-      diskFaultPercent,
+      onPause: (lengthMs) => this.#failedWrites.recordPause(this.#time.nowMs, this.#time.nowMs + lengthMs),
     });
     const driver = new MembershipDriver({
       time: this.#time,

@@ -6,6 +6,11 @@ import { Violation, type History } from "./history.ts";
  * slow network or in socket buffers.
  */
 const MAX_IN_FLIGHT_MS = 2500;
+/**
+ * A proposal also waits in the socket of a paused leader, as long as another proposal on that connection is awaited.
+ * After a request timeout, none is.
+ */
+const MAX_PAUSED_MS = 7000;
 
 /**
  * Checks that a write is not proposed after it has failed.
@@ -23,6 +28,12 @@ export class FailedWriteChecker {
   readonly #callTimeByRevision = new Map<Revision, number>();
 
   readonly #refusedValues = new Set<string>();
+
+  readonly #pauses: { readonly fromMs: number; readonly toMs: number }[] = [];
+
+  recordPause(fromMs: number, toMs: number): void {
+    this.#pauses.push({ fromMs, toMs });
+  }
 
   recordRefusal(value: string): void {
     this.#refusedValues.add(value);
@@ -44,11 +55,20 @@ export class FailedWriteChecker {
           throw new Violation(`${key}=${value.slice(0, 12)} was applied, although its client was told to repeat it`);
         const failedMs = this.#failureTimeByValue.get(value) ?? Infinity;
         if (failedMs + MAX_IN_FLIGHT_MS >= latestCallMs) continue;
+        if (failedMs + MAX_IN_FLIGHT_MS + this.#pausedMs(failedMs, latestCallMs) >= latestCallMs) continue;
         throw new Violation(
           `${key}=${value.slice(0, 12)} had failed at ${failedMs.toFixed(0)} ms and was begun later: it came after a write of ${latestCallMs.toFixed(0)} ms`,
         );
       }
       latestCallMs = Math.max(latestCallMs, this.#callTimeByRevision.get(revision) ?? 0);
     }
+  }
+
+  #pausedMs(startMs: number, endMs: number): number {
+    const overlaps = this.#pauses.map(({ fromMs, toMs }) => Math.min(toMs, endMs) - Math.max(fromMs, startMs));
+    return Math.min(
+      MAX_PAUSED_MS,
+      overlaps.reduce((sum, overlapMs) => sum + Math.max(0, overlapMs), 0),
+    );
   }
 }

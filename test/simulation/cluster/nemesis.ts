@@ -7,6 +7,8 @@ import type { VirtualTime } from "./virtual-time.ts";
 
 const MAX_DOWNTIME_MS = 3000;
 const MAX_NETWORK_FAULT_MS = 6000;
+/** Long enough for the old leader to step down by itself. */
+const HANDOVER_CUT_MS = 3500;
 const MAX_CALLS_BEFORE_CRASH = 120;
 const MAX_DISK_FAULT_MS = 9000;
 const MAX_SLOW_WRITE_MS = 200;
@@ -18,10 +20,13 @@ export interface NemesisOptions {
   readonly network: SimulatedNetwork;
   readonly members: () => readonly SimulatedMember[];
   readonly maxFaultIntervalMs: number;
-  /** The percentage of faults that are process pauses. */
+  /** The percentage of faults that cut the leader off. */
+  readonly handoverPercent: number;
+  /** The percentage of the other faults that are process pauses. */
   readonly pausePercent: number;
   /** The percentage of the other faults that are slow or stalled disks. */
   readonly diskFaultPercent: number;
+  readonly onPause: (lengthMs: number) => void;
 }
 
 /** Injects random faults into the members' environment, and repairs each one after a while. */
@@ -57,7 +62,9 @@ export class Nemesis {
   }
 
   #injectFault(): void {
-    const { random, pausePercent, diskFaultPercent } = this.#options;
+    const { random, handoverPercent, pausePercent, diskFaultPercent } = this.#options;
+    if (random.below(100) < handoverPercent)
+      return this.#withMember("handover", (member) => this.#isolateLeader(member, HANDOVER_CUT_MS), true);
     if (random.below(100) < pausePercent) return this.#pauseProcess();
     if (random.below(100) < diskFaultPercent) return this.#impairDisk();
     const roll = random.below(100);
@@ -95,18 +102,18 @@ export class Nemesis {
   }
 
   /** Half of the isolated leaders are also asked to transfer their leadership, which delays their quorum check. */
-  #isolateLeader(member: SimulatedMember): void {
+  #isolateLeader(member: SimulatedMember, lengthMs?: number): void {
     const { time, random } = this.#options;
-    this.#isolateMember(member);
+    this.#isolateMember(member, lengthMs);
     if (random.below(2) === 0) time.after(random.below(2000), () => this.#transferFrom(member));
   }
 
-  /** Cuts a member's links. Half of the time, they all return at once. */
-  #isolateMember(member: SimulatedMember): void {
+  /** Cuts a member's links. Without a length, each link may return at its own time. */
+  #isolateMember(member: SimulatedMember, givenMs?: number): void {
     const { members, network, random } = this.#options;
     const isRefusing = random.below(2) === 0;
     if (isRefusing) this.#count("refusing firewall");
-    const lengthMs = random.below(2) === 0 ? faultLengthMs(random, MAX_NETWORK_FAULT_MS) : undefined;
+    const lengthMs = givenMs ?? (random.below(2) === 0 ? faultLengthMs(random, MAX_NETWORK_FAULT_MS) : undefined);
     for (const other of members()) {
       if (other === member) continue;
       if (isRefusing) network.refuse(other.peerUrl, member.peerUrl);
@@ -150,6 +157,7 @@ export class Nemesis {
   #pauseProcess(): void {
     const { random, members } = this.#options;
     const lengthMs = faultLengthMs(random, MAX_PAUSE_MS);
+    this.#options.onPause(lengthMs);
     const roll = random.below(5);
     if (roll > 0) return this.#withMember("process pause", ({ process }) => process?.pause(lengthMs), roll <= 2);
     this.#count("pause of all followers");

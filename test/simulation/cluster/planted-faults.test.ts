@@ -20,7 +20,7 @@ async function findViolation(planted: PlantedFaults, expected = "", circumstance
       await new ClusterSimulation({
         seed,
         planted,
-        circumstances: { isMild: false, ...circumstances },
+        circumstances: { isMild: false, handoverPercent: 0, flippedGate: undefined, ...circumstances },
         lengthMs: 20_000,
       }).run();
     } catch (error) {
@@ -132,7 +132,21 @@ const moveAtOnce = (node: Node): Node => {
   return node;
 };
 
+/** Makes a new leader add no time for the renewals that its predecessor may still acknowledge. */
+const skipLeaseHandover = (node: Node): Node => {
+  const { lessor } = node.machine;
+  const promote = lessor.promote.bind(lessor);
+  lessor.promote = (nowMs) => promote(nowMs, 0);
+  return node;
+};
+
 describe("the simulation's checkers", () => {
+  test("a renewal that the next leader does not honor is detected", async () => {
+    const circumstances = { members: 5, handoverPercent: 90, maxFaultIntervalMs: 12_000 };
+    const expected = "after its renewal";
+    expect(await findViolation({ injectBug: skipLeaseHandover }, expected, circumstances)).toContain(expected);
+  });
+
   test.each([
     ["a commit that no quorum has synced", { doesSkipSyncWait: true }, "no quorum has synced", {}],
     ["a move that loses a watch's place", { injectBug: forgetPlaces }, "lost its place", { members: 3 }],

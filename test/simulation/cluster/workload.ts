@@ -32,6 +32,8 @@ const RETAINED_REVISIONS = 15;
 const RENEW_EVERY_MS = 700;
 /** A late owner renews between this long before its lease's end and twice as long after it. */
 const LAST_MOMENT_MS = 250;
+/** How often, and how many times, a sticky owner renews on the member that led at its grant. */
+const STICKY = { everyMs: 250, renewals: 16 };
 
 export interface WorkloadOptions {
   readonly time: VirtualTime;
@@ -261,8 +263,10 @@ export class Workload {
     leases.recordGrant(id, ttl, call.calledMs);
     await this.#write("grant", call, { leaseGrant: { ID: id, TTL: BigInt(ttl) } }, () => []);
     if (!call.canReceiveResponse()) return;
-    if (random.below(2) === 0) this.#heldLeases.push(id);
-    else this.#renewAtLastMoment(id, ttl * 1000);
+    const roll = random.below(3);
+    if (roll === 0) this.#heldLeases.push(id);
+    else if (roll === 1) this.#renewAtLastMoment(id, ttl * 1000);
+    else this.#renewOnLeader(id, ttl * 1000).catch((error: unknown) => (this.unexpectedError ??= error));
     if (this.#heldLeases.length > 5) this.#heldLeases.shift();
     // A client must be able to use a lease immediately after the grant, regardless of which member granted it.
     this.#followUp(call, (next) => this.#renewLease(next, id));
@@ -283,6 +287,29 @@ export class Workload {
         this.unexpectedError ??= error;
       });
     });
+  }
+
+  /**
+   * Renews a lease on the current leader until that member loses its role, which is the worst case for a handover. The
+   * owner then stops, and looks for the lease just before its TTL is over.
+   */
+  async #renewOnLeader(id: bigint, ttlMs: number): Promise<void> {
+    const { time, members } = this.#options;
+    const leader = members().find(({ node }) => node?.leadership.isLeader);
+    let renewedMs = time.nowMs;
+    for (let count = 0; count < STICKY.renewals && leader?.node?.leadership.isLeader && !this.#isStopped; count++) {
+      const renewal = this.#call("sticky owner", leader, async (call) => {
+        await this.#renewLease(call, id);
+        renewedMs = call.calledMs;
+      });
+      await Promise.all([renewal, time.sleep(STICKY.everyMs)]);
+    }
+    await time.sleep(Math.max(0, renewedMs + 0.95 * ttlMs - time.nowMs));
+    const member = this.randomMember();
+    if (!member || this.#isStopped) return;
+    await this.#call("sticky owner", member, (call) =>
+      this.#useLease(call, id, call.node.leases.timeToLive(id, false, call.context)),
+    );
   }
 
   /** Starts a call on a random member at the moment at which `previous` has its response. */
