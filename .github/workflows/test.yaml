@@ -1,4 +1,4 @@
-# Runs the checks, the first test tier and the long simulations for each pull request. .ci/run runs the longer tiers.
+# Runs the checks, the first test tier and the long simulations for each pull request. nightly.yaml runs the rest.
 name: test
 
 on:

@@ -12,6 +12,8 @@ export interface Step {
   readonly command: readonly string[];
   /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
   readonly isSetUp?: boolean;
+  /** The reason why the nightly workflow leaves the step out. It runs every other step of `verify`. */
+  readonly notNightly?: "judges time" | "needs cgroup v1";
   /**
    * Set if the step has parts that are recorded singly. With `--list`, its command prints one line per part, which
    * begins with the part's name. `flag` selects parts by a list with commas.

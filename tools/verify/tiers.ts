@@ -25,18 +25,33 @@ const bench = (...args: readonly string[]): readonly string[] => [
   `--out=${join(cacheFolder(), "bench-results")}`,
 ];
 
+/** A test that needs etcd's programs must fail even if another tier has fetched them. */
+const withoutEtcd = (command: readonly string[]): readonly string[] => withEnv("KVORUM_ETCD_BIN=/nonexistent", command);
+
+/** Marks steps whose purpose is a time or a rate, which a shared machine cannot measure. */
+const judgingTime = (steps: readonly Step[]): readonly Step[] =>
+  steps.map((step) => ({ ...step, notNightly: "judges time" }));
+
+const unitAndCheck: readonly Step[] = [
+  { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
+  { name: "check", command: ["npm", "run", "--silent", "check"] },
+];
+
+const shortSuites: readonly Step[] = [
+  { name: "crash-short", command: suite("crash", "--kills", "12") },
+  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0") },
+  { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
+];
+
 /** The integration tier. It needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
   build,
   { name: "long-simulations", command: testFiles("test/simulation/") },
-  // A test that needs etcd's programs must fail here even if another tier has fetched them.
-  { name: "processes", command: withEnv("KVORUM_ETCD_BIN=/nonexistent", testFiles("test/integration/")) },
+  { name: "processes", command: withoutEtcd(testFiles("test/integration/")) },
   { name: "package", command: testFiles("test/package/tarball") },
   { name: "permits", command: suite("permits") },
-  { name: "crash-short", command: suite("crash", "--kills", "12") },
   { name: "membership", command: suite("membership") },
-  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0") },
-  { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
+  ...shortSuites,
 ];
 
 /** The compatibility tier. It tests against real etcd and real API servers, which it downloads or builds. */
@@ -63,33 +78,54 @@ const e2e: readonly Step[] = [
   },
 ];
 
+/** The files of `long-simulations`, `processes` and `beside-etcd` that guard the data and etcd's main behavior. */
+export const CORE_FILES = {
+  simulations: ["test/simulation/cluster/", "test/simulation/operator/operator-exploration"],
+  processes: [
+    "test/integration/damage/detection",
+    "test/integration/emergency/failed-entry",
+    "test/integration/membership/concurrent-changes",
+    "test/integration/operator/unapplied-entries",
+    "test/integration/overload/leases",
+    "test/integration/promises/",
+    "test/integration/services/impaired-member",
+    "test/integration/start/wiped-data-dirs",
+  ],
+  // These need only etcd 3.6, because a cold run has to build each release.
+  besideEtcd: [
+    "test/conformance/auth/same-responses",
+    "test/conformance/cli/etcdctl-comparison",
+    "test/conformance/peer/real-etcd",
+    "test/conformance/services/leader-lost",
+    "test/conformance/services/lock-election",
+    "test/conformance/services/watch-history",
+    "test/conformance/snapshot/",
+    "test/conformance/wal/",
+  ],
+} as const;
+
 /**
- * The unit tests, the static checks and the three tiers above. None of these steps makes assertions about wall-clock
- * time, so none is retried.
+ * The steps that `.ci/run` runs. They must take less than 30 minutes on two slow cores with empty caches. Each is a step
+ * of `verify` or a part of one. None makes assertions about wall-clock time, so none is retried.
  */
-const timingIndependentSteps: readonly Step[] = [
-  { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
-  { name: "check", command: ["npm", "run", "--silent", "check"] },
-  ...new Set([...integration, ...compat, ...e2e]),
+const ci: readonly Step[] = [
+  ...unitAndCheck,
+  build,
+  { name: "core-simulations", command: testFiles(...CORE_FILES.simulations) },
+  { name: "core-processes", command: withoutEtcd(testFiles(...CORE_FILES.processes)) },
+  ...shortSuites,
+  { name: "core-programs", command: [...programs.command, "--core"], isSetUp: true },
+  { name: "core-beside-etcd", command: testFiles(...CORE_FILES.besideEtcd) },
+  { name: "core-scenarios", command: suite("e2e", "--scenario", "create,lose-disk") },
 ];
-
-/** The steps that CI skips. Together they take half an hour on two slow cores. */
-const TOO_SLOW_FOR_CI = new Set(["package", "membership", "etcd-common", "control-plane-short"]);
-
-/** The steps that `.ci/run` runs. */
-const ci = timingIndependentSteps.filter(({ name }) => !TOO_SLOW_FOR_CI.has(name));
 
 /**
  * The full verification. It adds the long form of every suite, and every test that makes assertions about wall-clock
  * time.
  */
 const verify: readonly Step[] = [
-  ...timingIndependentSteps,
-  { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
-  {
-    name: "timed-unit",
-    command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
-  },
+  ...unitAndCheck,
+  ...new Set([...integration, ...compat, ...e2e]),
   { name: "random-seeds", command: withRandomSeed(["vitest", "run", "--reporter=default", "test/unit/"]) },
   { name: "package-libraries", command: testFiles("test/package/bundled-libraries") },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
@@ -105,8 +141,6 @@ const verify: readonly Step[] = [
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
   { name: "mixed-clusters", command: suite("mixed-clusters") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
-  { name: "event-loop", command: suite("event-loop") },
-  { name: "heartbeats", command: suite("heartbeats") },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
   { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },
   { name: "etcd-e2e-3.7", command: suite("conformance", "--suite", "e2e-3.7") },
@@ -120,15 +154,11 @@ const verify: readonly Step[] = [
   { name: "applications-1.34", command: withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")) },
   { name: "every-kubernetes", command: suite("every-kubernetes", "--all") },
   { name: "chart-upgrade", command: suite("chart-upgrade") },
-  { name: "cost", command: suite("cost") },
   { name: "control-plane", command: withRandomSeed(suite("control-plane")) },
   { name: "control-plane-faults", command: suite("control-plane-faults") },
   { name: "shared-control-planes", command: suite("shared-control-planes") },
-  { name: "login-time", command: suite("login-time") },
   { name: "promises", command: testFiles("test/integration/promises/", "test/package/release") },
-  { name: "list-times", command: suite("list-times") },
   { name: "backup", command: suite("backup") },
-  { name: "archive", command: suite("archive") },
   { name: "archive-seeds", command: withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")) },
   {
     name: "archive-windows",
@@ -149,14 +179,30 @@ const verify: readonly Step[] = [
   { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "demo", command: testFiles("test/package/demo") },
-  { name: "memory-limit", command: suite("memory-limit") },
+  { name: "memory-limit", command: suite("memory-limit"), notNightly: "needs cgroup v1" },
   { name: "foreign-data-dir", command: testFiles("test/package/foreign-data-dir") },
   { name: "full-disk", command: suite("full-disk") },
-  { name: "bench", command: bench() },
-  { name: "bench-production", command: bench("production", "--also", BASELINE_COMMIT) },
-  { name: "bench-steady", command: bench("steady", "--also", BASELINE_COMMIT) },
-  { name: "bench-growth", command: bench("growth") },
-  { name: "bench-faults", command: bench("faults") },
+  { name: "models", command: suite("models") },
+  { name: "mutants", command: suite("mutants") },
+  { name: "mild-faults", command: bench("faults", "--mild") },
+  ...judgingTime([
+    { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
+    {
+      name: "timed-unit",
+      command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
+    },
+    { name: "event-loop", command: suite("event-loop") },
+    { name: "heartbeats", command: suite("heartbeats") },
+    { name: "cost", command: suite("cost") },
+    { name: "login-time", command: suite("login-time") },
+    { name: "list-times", command: suite("list-times") },
+    { name: "archive", command: suite("archive") },
+    { name: "bench", command: bench() },
+    { name: "bench-production", command: bench("production", "--also", BASELINE_COMMIT) },
+    { name: "bench-steady", command: bench("steady", "--also", BASELINE_COMMIT) },
+    { name: "bench-growth", command: bench("growth") },
+    { name: "bench-faults", command: bench("faults") },
+  ]),
 ];
 
 /** The steps of each tier. A tier is a named list of test steps that `tools/tier.ts` runs. */

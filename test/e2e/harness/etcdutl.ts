@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
+import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 
@@ -54,5 +54,5 @@ async function hashKv(database: Buffer, revision = 0): Promise<HashKv> {
 }
 
 async function etcdutl(cwd: string, ...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(join(etcdBinaries(), "etcdutl"), args, { cwd })).stdout;
+  return (await promisify(execFile)(join(releasedEtcdBinaries(), "etcdutl"), args, { cwd })).stdout;
 }

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
+import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
 import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
 import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
@@ -32,7 +32,7 @@ export async function runCommands(
   // The wrapper is a script and not a shell function, so that `kill $!` stops a port-forward.
   const kubectl = `#!/bin/sh\nexec "${kubectlPath}" --namespace=${test.namespace} "$@"\n`;
   writeFileSync(join(folder.path, "kubectl"), kubectl, { mode: 0o755 });
-  const PATH = `${folder.path}:${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
+  const PATH = `${folder.path}:${releasedEtcdBinaries()}:${process.env["PATH"] ?? ""}`;
   const env = { HOME: folder.path, PATH, KUBECONFIG: kubeconfigPath, NAME: "x", ...variables };
   const { stdout } = await promisify(execFile)("sh", ["-euc", commands], {
     env,

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { etcd37, etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
+import { etcd37, releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 /** A server that a harness can start. The same tests run against Kvorum and against real etcd. */
@@ -30,7 +30,7 @@ export function serverBinary(name: string): ServerBinary {
       return { name: "kvorum", command: [process.execPath, "--no-warnings", main], isKvorum: true };
     }
     case "etcd":
-      return { name: "etcd", command: [join(etcdBinaries(), "etcd")], isKvorum: false };
+      return { name: "etcd", command: [join(releasedEtcdBinaries(), "etcd")], isKvorum: false };
     case "etcd-3.7":
       return { name: "etcd", command: [etcd37("etcd")], isKvorum: false };
     default:

@@ -1,0 +1,91 @@
+# Runs each step of `npm run verify` in its own job, except those that judge time. See CONTRIBUTING.md.
+name: nightly
+run-name: nightly of ${{ inputs.ref || github.sha }}
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      ref:
+        description: The branch, tag or full commit hash to test. Defaults to the head of the workflow's branch.
+        type: string
+
+permissions:
+  contents: read
+
+jobs:
+  plan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      commit: ${{ steps.commit.outputs.commit }}
+      steps: ${{ steps.list.outputs.steps }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          ref: ${{ inputs.ref || github.sha }}
+          persist-credentials: false
+      # A branch can move during the run, so the other jobs get the commit.
+      - id: commit
+        run: echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          package-manager-cache: false
+      - id: list
+        run: |
+          steps=$(node tools/verify/nightly-jobs.ts)
+          echo "steps=$steps" >> "$GITHUB_OUTPUT"
+
+  verify:
+    name: ${{ matrix.step }}
+    needs: plan
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.plan.outputs.steps) }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          ref: ${{ needs.plan.outputs.commit }}
+          # Some steps build earlier commits.
+          fetch-depth: 0
+          persist-credentials: false
+      # The tested commit may be unreviewed, so it writes no cache that another workflow reads.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          package-manager-cache: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      # The runner has the other programs, such as gcc, Java and cargo. The throwaway Kubernetes installs its own.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends spin strace
+      - run: npm ci
+      - name: Run the step
+        env:
+          STEP: ${{ matrix.step }}
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" npm run verify -- programs "$STEP"
+
+  # The run itself belongs to the commit of the workflow's branch, so the tested commit gets a status. This is a separate
+  # job, so that the tested code never has a token that can write one.
+  report:
+    if: ${{ !cancelled() && needs.plan.outputs.commit != '' }}
+    needs: [plan, verify]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      statuses: write
+    steps:
+      - name: Set the status of the tested commit
+        env:
+          GH_TOKEN: ${{ github.token }}
+          COMMIT: ${{ needs.plan.outputs.commit }}
+          STATE: ${{ needs.verify.result == 'success' && 'success' || 'failure' }}
+        run: |
+          gh api "repos/$GITHUB_REPOSITORY/statuses/$COMMIT" --raw-field context=nightly --raw-field "state=$STATE" \
+            --raw-field "target_url=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
