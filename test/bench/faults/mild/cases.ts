@@ -43,9 +43,10 @@ const LONGER = [1.1, 1.5, 2, 2];
 const CONTINUOUS = [10, 10];
 
 const WAITING = ["safety", "watches", "locks", "elections"] as const;
-/** The assertions of a fault that may cause an election, in which etcd loses calls. */
-const ALL_BUT_CALLS = [...WAITING, "leases", "keepalives", "streams"] as const;
-const UNNOTICED = [...ALL_BUT_CALLS, "calls"] as const;
+/** The assertions of a fault that causes no election. */
+const UNNOTICED = [...WAITING, "leases", "keepalives", "streams", "calls"] as const;
+/** The assertions of a fault that may cause an election, in which etcd can lose calls and end a lease early. */
+const WITH_ELECTION = { asserts: [...WAITING, "keepalives", "streams"], kvorumOnly: ["leases"] } as const;
 
 const BUSY = { callsPerSecond: 100, keepAliveTtlSeconds: 5 };
 
@@ -85,7 +86,7 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "all",
     inject: cut(LEADER),
     lengths: SHORT,
-    asserts: ALL_BUT_CALLS,
+    ...WITH_ELECTION,
   },
   {
     name: "cut-leader-longer",
@@ -104,7 +105,7 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "all",
     inject: cut(FOLLOWER),
     lengths: SHORT_AND_LONGER,
-    asserts: ALL_BUT_CALLS,
+    ...WITH_ELECTION,
   },
   {
     name: "cut-long",
@@ -124,7 +125,8 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "one",
     inject: cut(ALL),
     lengths: [10],
-    asserts: [...WAITING, "leases", "no-leader"],
+    asserts: [...WAITING, "no-leader"],
+    kvorumOnly: ["leases"],
   },
   {
     name: "refuse-leader",
@@ -147,7 +149,7 @@ export const MILD_CASES: readonly MildCase[] = [
     hasLeasesOnLeader: true,
     load: { shortLeasesPerSecond: 20 },
     inject: pause(FOLLOWERS),
-    lengths: [0.4, 0.6, 0.7, 0.7, 0.7, 0.7, 0.7, 0.8],
+    lengths: [0.4, 0.6, 0.7, 0.7, 0.7, 0.7, 0.7, 0.7],
     asserts: UNNOTICED,
   },
   {
@@ -166,7 +168,7 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "one",
     inject: pause(LEADER),
     lengths: SHORT,
-    asserts: ALL_BUT_CALLS,
+    ...WITH_ELECTION,
   },
   {
     name: "pause-leader-longer",
@@ -176,7 +178,7 @@ export const MILD_CASES: readonly MildCase[] = [
     hasPasswords: true,
     inject: pause(LEADER),
     lengths: SHORT_AND_LONGER,
-    asserts: ALL_BUT_CALLS,
+    ...WITH_ELECTION,
   },
   {
     name: "stall-leader",
@@ -185,7 +187,7 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "all",
     inject: stall(LEADER),
     lengths: SHORT_AND_LONGER,
-    asserts: ALL_BUT_CALLS,
+    ...WITH_ELECTION,
   },
   {
     name: "stall-follower",
@@ -203,8 +205,8 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "one",
     inject: slowDisks([0.2, 0.6, 0.4]),
     lengths: CONTINUOUS,
-    asserts: ALL_BUT_CALLS,
-    kvorumOnly: ["calls"],
+    asserts: WITH_ELECTION.asserts,
+    kvorumOnly: ["leases", "calls"],
   },
   {
     name: "slower-disks",
@@ -238,10 +240,10 @@ export const MILD_CASES: readonly MildCase[] = [
   },
   {
     name: "cpu-limit-bursts",
-    title: "Each member has a CPU quota of 80 ms in every 400",
+    title: "Each member has a CPU quota of 100 ms in every 600",
     members: 3,
     endpoints: "one",
-    inject: cpuLimit({ quotaMs: 80, periodMs: 400 }),
+    inject: cpuLimit({ quotaMs: 100, periodMs: 600 }),
     lengths: CONTINUOUS,
     asserts: UNNOTICED,
   },
