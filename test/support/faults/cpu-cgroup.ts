@@ -25,6 +25,9 @@ export class CpuCgroup {
     if (!this.#isV1) writeFileSync(join(V2_FOLDER, "cgroup.subtree_control"), "+cpu");
     mkdirSync(this.#folder);
     changes.undoWith("sh", "-c", REMOVE, this.#folder);
+    // With the highest weight, the processes get their quota at the start of a period, however busy the machine is.
+    if (this.#isV1) this.#write("cpu.shares", "262144");
+    else this.#write("cpu.weight", "10000");
   }
 
   /** The number of periods in which the kernel has stopped the processes. */
