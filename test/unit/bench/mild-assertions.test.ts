@@ -6,8 +6,13 @@ const SHORT_ROUND = { startMs: 1000, endMs: 4000, outageMs: 900 };
 const LONG_ROUND = { startMs: 4000, endMs: 8000, outageMs: 1010 };
 const APPLICATIONS = [0, 1];
 const NO_LEADER = "etcdserver: no leader";
+const FIRST_STREAM_ENDS = [
+  leaderStreamEnd(0, "Watch", NO_LEADER),
+  leaderStreamEnd(0, "LeaseKeepAlive", NO_LEADER),
+  leaderStreamEnd(1, "Watch", NO_LEADER),
+];
 
-/** What the clients of one member observe if nothing goes wrong. */
+/** What the clients observe if nothing goes wrong. */
 const CORRECT: readonly Observation[] = [
   { kind: "granted", lease: 0, sentMs: 0, ttlSeconds: 3, atMs: 10 },
   { kind: "attached", lease: 0, atMs: 20 },
@@ -16,8 +21,8 @@ const CORRECT: readonly Observation[] = [
   { kind: "deleted", lease: 0, atMs: 5000 },
   streamEnd("Watch", 5000),
   { kind: "empty-response", application: 0, atMs: 5000 },
-  leaderStreamEnd("Watch", NO_LEADER),
-  leaderStreamEnd("LeaseKeepAlive", NO_LEADER),
+  ...FIRST_STREAM_ENDS,
+  leaderStreamEnd(1, "LeaseKeepAlive", NO_LEADER),
   ...APPLICATIONS.map((application) => ({ kind: "releasing" as const, application, atMs: 8000 })),
   ...APPLICATIONS.flatMap((application) =>
     WAITS.map((wait) => ({ kind: "wait-ended" as const, application, wait, atMs: 8100 })),
@@ -28,8 +33,8 @@ function streamEnd(method: string, atMs: number): Observation {
   return { kind: "stream-ended", application: 0, method, error: "impaired", atMs };
 }
 
-function leaderStreamEnd(method: string, error: string): Observation {
-  return { kind: "leader-stream-ended", member: 0, method, error, atMs: 6000 };
+function leaderStreamEnd(member: number, method: string, error: string): Observation {
+  return { kind: "leader-stream-ended", member, method, error, atMs: 6000 };
 }
 
 function adding(...added: readonly Observation[]): Partial<Evidence> {
@@ -121,14 +126,10 @@ describe("the assertions of the mild faults", () => {
     [
       "no-leader",
       "another error",
-      without(
-        "leader-stream-ended",
-        leaderStreamEnd("Watch", "impaired"),
-        leaderStreamEnd("LeaseKeepAlive", NO_LEADER),
-      ),
-      'the Watch stream on m0 ended with "impaired"',
+      without("leader-stream-ended", ...FIRST_STREAM_ENDS, leaderStreamEnd(1, "LeaseKeepAlive", "impaired")),
+      'the LeaseKeepAlive stream on m1 ended with "impaired"',
     ],
-    ["no-leader", "an open stream", without("leader-stream-ended", leaderStreamEnd("Watch", NO_LEADER)), "stayed open"],
+    ["no-leader", "an open stream", without("leader-stream-ended", ...FIRST_STREAM_ENDS), "stayed open"],
   ])("%s finds %s", (assertion, _title, changes, expected) => {
     expect(violations(assertion, changes)).toEqual([expect.stringContaining(expected)]);
   });

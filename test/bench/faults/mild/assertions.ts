@@ -1,6 +1,6 @@
 import { safetyViolations, type StoredKey } from "../safety.ts";
 import { callHistory, ofKind, type Observation, type Round, type Wait } from "./observations.ts";
-import { APPLICATIONS_PER_MEMBER, ELECTION_TIMEOUT_MS } from "./workload.ts";
+import { APPLICATIONS_PER_MEMBER, ELECTION_TIMEOUT_MS, MEMBERS_WITH_LEADER_STREAMS } from "./workload.ts";
 
 const NO_LEADER = "etcdserver: no leader";
 
@@ -137,9 +137,9 @@ function* missingMove({ rounds, observations }: Evidence): Generator<string> {
   if (!ends.some(({ method }) => method === "Watch")) yield "no Watch stream ended";
 }
 
-function* wrongStreamEnds({ observations, members }: Evidence): Generator<string> {
+function* wrongStreamEnds({ observations }: Evidence): Generator<string> {
   const ends = ofKind(observations, "leader-stream-ended");
-  for (let member = 0; member < members; member++) {
+  for (let member = 0; member < MEMBERS_WITH_LEADER_STREAMS; member++) {
     for (const method of ["Watch", "LeaseKeepAlive"]) {
       const end = ends.find((each) => each.member === member && each.method === method);
       if (end === undefined) yield `the ${method} stream on m${member} stayed open`;

@@ -6,6 +6,7 @@ import {
   dutyCycle,
   FOLLOWER,
   FOLLOWERS,
+  kill,
   LEADER,
   pause,
   refuseAfterCommit,
@@ -13,7 +14,7 @@ import {
   stall,
   type Injection,
 } from "./injections.ts";
-import type { Load } from "./workload.ts";
+import { MEMBERS_WITH_LEADER_STREAMS, type Load } from "./workload.ts";
 
 export interface MildCase {
   readonly name: string;
@@ -62,7 +63,7 @@ export const MILD_CASES: readonly MildCase[] = [
   },
   {
     name: "cut-follower-passwords",
-    title: "The same, for clients with one endpoint and a password",
+    title: "The same, for clients that log in",
     members: 3,
     endpoints: "one",
     hasPasswords: true,
@@ -120,12 +121,23 @@ export const MILD_CASES: readonly MildCase[] = [
   },
   {
     name: "lose-quorum",
-    title: "All members lose each other, with streams that require a leader",
+    title: "All members lose each other",
     members: 3,
     endpoints: "one",
     inject: cut(ALL),
     lengths: [10],
-    asserts: [...WAITING, "no-leader"],
+    asserts: WAITING,
+    kvorumOnly: ["leases"],
+  },
+  {
+    name: "kill-quorum",
+    title: "Three of five members are killed, and the others have streams that require a leader",
+    members: 5,
+    endpoints: "one",
+    inject: kill(({ members }) => members.slice(MEMBERS_WITH_LEADER_STREAMS)),
+    lengths: [12],
+    // A quiet watch on a killed member resumes at a compacted revision, in etcd too.
+    asserts: ["safety", "no-leader"],
     kvorumOnly: ["leases"],
   },
   {
@@ -245,6 +257,7 @@ export const MILD_CASES: readonly MildCase[] = [
     endpoints: "one",
     inject: cpuLimit({ quotaMs: 100, periodMs: 600 }),
     lengths: CONTINUOUS,
-    asserts: UNNOTICED,
+    asserts: WAITING,
+    kvorumOnly: ["leases", "keepalives", "streams", "calls"],
   },
 ];

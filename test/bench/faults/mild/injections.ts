@@ -55,6 +55,18 @@ export function stall(victims: Victims): Injection {
   return (scene, lengthMs) => longest(victims(scene).map((member) => stallDisk(scene, member, lengthMs)));
 }
 
+/** Kills the victims, and starts them again. */
+export function kill(victims: Victims): Injection {
+  return (scene, lengthMs) => {
+    const members = victims(scene);
+    const begin = async (): Promise<void> => void (await Promise.all(members.map((member) => member.kill())));
+    return outage(begin, lengthMs, async () => {
+      for (const member of members) member.start();
+      await Promise.all(members.map((member) => member.ready()));
+    });
+  };
+}
+
 /** Stalls each disk again and again, for these numbers of election timeouts in turn. Each starts with another one. */
 export function slowDisks(stalls: readonly number[]): Injection {
   return (scene, lengthMs) =>

@@ -62,8 +62,8 @@ async function runOnNewCluster(
     hasPassed = !verdicts.hasFailed;
     return found;
   } finally {
-    for (const { name, exit } of cluster.members)
-      if (exit !== undefined) verdicts.report(`${name} exited with ${exit}`);
+    for (const { name, isRunning, exit } of cluster.members)
+      if (!isRunning) verdicts.report(`${name} exited with ${String(exit)}`);
     cancelRemoval();
     await machines.repair();
     await cluster.destroy(keepsLogs || !hasPassed);

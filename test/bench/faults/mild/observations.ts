@@ -59,5 +59,8 @@ export function ofKind<K extends keyof Fields>(
 
 /** Returns the puts and gets, in the form that the checks of the hard faults take. */
 export function callHistory(observations: readonly Observation[]): History {
-  return { calls: observations.filter((each) => each.kind === "put" || each.kind === "get"), holders: [] };
+  return {
+    calls: observations.filter((each): each is Call => each.kind === "put" || each.kind === "get"),
+    holders: [],
+  };
 }

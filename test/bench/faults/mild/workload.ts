@@ -3,6 +3,8 @@ import type { MildCase } from "./cases.ts";
 /** The default of --election-timeout, which the members keep. */
 export const ELECTION_TIMEOUT_MS = 1000;
 export const APPLICATIONS_PER_MEMBER = 2;
+/** The assertion `no-leader` opens its streams on this many members: the first leader, and one follower. */
+export const MEMBERS_WITH_LEADER_STREAMS = 2;
 /** The prefix of the keys of the puts. */
 export const CALL_PREFIX = "/calls/";
 /** The user of the cases with passwords. */
@@ -42,7 +44,7 @@ export function applicationsCommand(
     renewal: load.renewal,
     "one-endpoint": mildCase.endpoints === "one",
     "leases-on-first": mildCase.hasLeasesOnLeader === true,
-    "leader-streams": mildCase.asserts.includes("no-leader"),
+    "leader-streams": mildCase.asserts.includes("no-leader") ? MEMBERS_WITH_LEADER_STREAMS : 0,
     ...(mildCase.hasPasswords === true && { user: USER.name, password: USER.password }),
   };
   return [driverProgram, ...Object.entries(flags).map(([name, value]) => `-${name}=${String(value)}`), "applications"];

@@ -14,14 +14,14 @@ import (
 
 // applicationSettings describes the clients of a mild fault.
 type applicationSettings struct {
-	oneEndpoint      bool
-	user             string
-	password         string
-	keepAliveTTL     int64
-	shortLeaseRate   int
-	renewal          string
-	leasesOnFirst    bool
-	hasLeaderStreams bool
+	oneEndpoint    bool
+	user           string
+	password       string
+	keepAliveTTL   int64
+	shortLeaseRate int
+	renewal        string
+	leasesOnFirst  bool
+	leaderStreams  int
 }
 
 // recordApplications runs the clients of a mild fault. test/bench/faults/mild/observations.ts describes its records.
@@ -56,7 +56,7 @@ func (s *store) recordApplications() error {
 		if err := h.watchDeletions(ctx, client, member); err != nil {
 			return err
 		}
-		if s.hasLeaderStreams {
+		if member < s.leaderStreams {
 			if err := h.openLeaderStreams(ctx, client, member); err != nil {
 				return err
 			}

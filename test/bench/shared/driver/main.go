@@ -102,7 +102,7 @@ func main() {
 	flag.IntVar(&s.shortLeaseRate, "short-lease-rate", 0, "short leases that are granted per second")
 	flag.StringVar(&s.renewal, "renewal", "", "when a short lease is renewed: early or late")
 	flag.BoolVar(&s.leasesOnFirst, "leases-on-first", false, "grant and renew all short leases through the first member's client")
-	flag.BoolVar(&s.hasLeaderStreams, "leader-streams", false, "also open raw streams that require a leader")
+	flag.IntVar(&s.leaderStreams, "leader-streams", 0, "the number of members that also get raw streams that require a leader")
 	flag.Parse()
 	if step, ok := localSteps[flag.Arg(0)]; ok {
 		if err := step(s); err != nil {
