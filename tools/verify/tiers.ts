@@ -100,7 +100,6 @@ export const CORE_FILES = {
     "test/conformance/services/lock-election",
     "test/conformance/services/watch-history",
     "test/conformance/snapshot/",
-    "test/conformance/wal/",
   ],
 } as const;
 
