@@ -125,16 +125,22 @@ function toSnapshotSource(endpoint: string, member: RunningMember): SnapshotSour
 /**
  * Streams a snapshot in chunks without buffering it, in the format that `etcdctl snapshot save` writes. Verifies the
  * SHA-256 while streaming, and throws a SnapshotSourceError if the snapshot is corrupt or incomplete.
+ *
+ * With `hasAlternative`, a member whose disk has stalled refuses at once. Otherwise the call waits for that disk.
  */
-export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: UserLogin): AsyncGenerator<Uint8Array> {
+export async function* readSnapshot(
+  endpoint: string,
+  tls?: ClientTls,
+  user?: UserLogin,
+  hasAlternative = false,
+): AsyncGenerator<Uint8Array> {
   const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
   const check = new TrailerCheck();
   const idleTimer = new IdleTimer(() => stream?.cancel());
   try {
     if (user) await client.connect();
-    // A member with a stalled disk then refuses, and the backup uses another one.
-    stream = client.maintenance.snapshot({}, { metadata: FOLLOWS_REDIRECTS });
+    stream = client.maintenance.snapshot({}, { metadata: hasAlternative ? FOLLOWS_REDIRECTS : {} });
     idleTimer.start(FIRST_CHUNK_TIMEOUT_MS);
     for await (const { blob } of stream) {
       // The timeout covers only the wait for the member, and not the time that the consumer spends on a chunk.

@@ -188,7 +188,8 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     dependencies.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
     let spooled: SpooledFile | undefined;
     try {
-      spooled = await spool(dependencies.disk, path, readSnapshot(source.endpoint, tls, user));
+      const chunks = readSnapshot(source.endpoint, tls, user, source !== sources.at(-1));
+      spooled = await spool(dependencies.disk, path, chunks);
       const name = `the snapshot of ${source.endpoint}`;
       const summary = await checkContent(spooled.file, { name });
       return { source, startedAt, spooled, summary };

@@ -127,6 +127,8 @@ test("uses another member if the preferred one refuses the snapshot as unavailab
   expect(members.map(({ calls }) => calls.filter((call) => call === "Snapshot").length)).toEqual([1, 1]);
   // A member refuses only a client that has announced that it tries another.
   expect(members[0]!.snapshotMetadata).toMatchObject([{ "kvorum-redirect": "true" }]);
+  // The backup waits for the last member, so that it succeeds if every disk is slow.
+  expect(members[1]!.snapshotMetadata[0]).not.toHaveProperty("kvorum-redirect");
 });
 
 test("stores nothing if no member can send a complete snapshot", async () => {
