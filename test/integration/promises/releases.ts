@@ -18,6 +18,8 @@ export interface Release {
   readonly hasValueFiles?: boolean;
   /** Whether the release reads a policy file and writes audit lines. */
   readonly hasPolicy?: boolean;
+  /** Whether the release saves its findings of damage in the data directory. */
+  readonly savesFindings?: boolean;
 }
 
 /**
@@ -43,6 +45,16 @@ export const RELEASES: readonly Release[] = [
     hasArchive: true,
     hasValueFiles: true,
     hasPolicy: true,
+  },
+  {
+    name: "8b92159a",
+    commit: "8b92159aab42478c4ebdffe6b779ef071f0fa2e4",
+    install: "ci",
+    opensCurrentData: true,
+    hasArchive: true,
+    hasValueFiles: true,
+    hasPolicy: true,
+    savesFindings: true,
   },
 ];
 
