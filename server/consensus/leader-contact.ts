@@ -13,11 +13,13 @@ const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set([
   MessageType.Heartbeat,
   MessageType.ReadIndexResp,
 ]);
-/** The messages that show a follower that their sender has no leader either. */
+/** Unless they are rejections, these messages show a follower that their sender has no leader either. */
 const LOSS_REPORTS: ReadonlySet<MessageType> = new Set([
   MessageType.HeartbeatResp,
   MessageType.PreVote,
+  MessageType.PreVoteResp,
   MessageType.Vote,
+  MessageType.VoteResp,
 ]);
 
 /**
@@ -38,10 +40,10 @@ export class LeaderContact {
   constructor(selfId: NodeId, leadership: Leadership) {
     this.#selfId = selfId;
     this.#leadership = leadership;
-    leadership.onChange((previous) => {
-      const hasLeader = leadership.leader !== NO_NODE;
-      if (hasLeader || previous === selfId) this.#peerTicks.clear();
-      if (hasLeader) this.#contactTick = this.#tick;
+    leadership.onChange(() => {
+      if (leadership.leader === NO_NODE) return;
+      this.#peerTicks.clear();
+      this.#contactTick = this.#tick;
     });
   }
 
@@ -49,13 +51,15 @@ export class LeaderContact {
     return this.#tick - this.#contactTick;
   }
 
-  onMessage({ type, from, term }: Message): void {
+  onMessage({ type, from, term, reject }: Message): void {
     const { isLeader, lastKnown } = this.#leadership;
     if (isLeader) {
       const isResponse = type === MessageType.HeartbeatResp || type === MessageType.AppResp;
-      if (isResponse && term === lastKnown?.term) this.#peerTicks.set(from, this.#tick);
+      // A request for a vote ends this term. The former leader must then know that it is not cut off.
+      if ((isResponse || type === MessageType.Vote) && term >= (lastKnown?.term ?? 0))
+        this.#peerTicks.set(from, this.#tick);
     } else if (from === lastKnown?.leader && LEADER_MESSAGES.has(type)) this.#contactTick = this.#tick;
-    else if (LOSS_REPORTS.has(type)) this.#peerTicks.set(from, this.#tick);
+    else if (LOSS_REPORTS.has(type) && !reject) this.#peerTicks.set(from, this.#tick);
   }
 
   tick(configuration: Configuration): void {

@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { WatchRequestSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { MessageType } from "../../../server/proto/raft-message.ts";
 import { bytes } from "../../support/storage/test-machine.ts";
 import { FailingCluster } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
@@ -46,6 +47,16 @@ describe.each([1, 2, 3])("with seed %i", (seed) => {
     await cluster.advance(6000);
     expect(streams.flatMap(({ fault }) => fault ?? [])).toEqual([]);
     expect(streams.flatMap(({ responses }) => responses)).toHaveLength(3);
+  });
+
+  test("a leader that a short cut has deposed moves no stream while the votes are split", async () => {
+    const cluster = await FailingCluster.started(seed);
+    const { leader, network } = cluster;
+    const stream = watch(leader, ["quiet"]);
+    network.isDropped = ({ type }) => type === MessageType.VoteResp;
+    for (const { peerUrl } of cluster.members) network.interrupt(leader.peerUrl, peerUrl, 990);
+    await cluster.advance(6000);
+    expect([leader.node!.leadership.leader, stream.fault]).toEqual([0n, undefined]);
   });
 
   test("streams move after two election timeouts of silence, and only a quiet watcher gets its place", async () => {
