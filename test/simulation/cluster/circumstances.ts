@@ -40,6 +40,12 @@ export interface Circumstances {
   readonly savedIndexRecords: number;
 }
 
+/**
+ * The settings of a mild run. With a tiny log, a short fault would end in a snapshot transfer or in many new segments,
+ * which takes much longer than the fault.
+ */
+export const MILD_SETTINGS: Partial<Circumstances> = { snapshotCatchUpEntries: 5000, walSegmentBytes: 1 << 21 };
+
 /** Returns a feature gate's value in a run. */
 export function isGateOn({ flippedGate }: Circumstances, gate: Gate): boolean {
   return FEATURE_GATES[gate].default !== (gate === flippedGate);

@@ -3,7 +3,7 @@ import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap
 import type { Node } from "../../../server/node/node.ts";
 import type { LogFields } from "../../../server/ports/logger.ts";
 import type { ConfState, Entry } from "../../../server/proto/raft-message.ts";
-import { randomCircumstances, type Circumstances } from "./circumstances.ts";
+import { MILD_SETTINGS, randomCircumstances, type Circumstances } from "./circumstances.ts";
 import { ConfigurationChecker } from "./configuration-checker.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import { FailedWriteChecker } from "./failed-write-checker.ts";
@@ -92,7 +92,8 @@ export class ClusterSimulation {
   constructor(options: SimulationOptions) {
     this.#options = options;
     this.#random = seededRandom(options.seed);
-    this.#circumstances = { ...randomCircumstances(this.#random), ...options.circumstances };
+    const circumstances = { ...randomCircumstances(this.#random), ...options.circumstances };
+    this.#circumstances = circumstances.isMild ? { ...circumstances, ...MILD_SETTINGS } : circumstances;
     const time = this.#time;
     const random = this.#random;
     const history = this.#history;
