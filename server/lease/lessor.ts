@@ -81,7 +81,7 @@ export class Lessor {
   readonly #expiries = new ExpiryQueue<"expiryPosition", Lease>("expiryPosition");
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
   /** The leases whose checkpoint is on its way through the log. */
-  readonly #pendingCheckpoints = new Set<LeaseId>();
+  #pendingCheckpoints = new IdMap<true>();
   #spreader = new ExpirySpreader(0);
   #promotedMs = 0;
   /** The end of the extra time that the leases from before the promotion received. */
@@ -283,7 +283,7 @@ export class Lessor {
     this.#isPrimary = false;
     this.#expiries.unscheduleAll();
     this.#checkpoints.unscheduleAll();
-    this.#pendingCheckpoints.clear();
+    this.#pendingCheckpoints = new IdMap();
   }
 
   /** Postpones all expiries by `byMs`, a period in which the primary could not receive renewals. */
@@ -331,7 +331,7 @@ export class Lessor {
       .map((lease) => ({ lease, left: Math.ceil((this.#expiryMs(lease) - nowMs) / 1000) }))
       .filter(({ lease, left: remainingSeconds }) => remainingSeconds > 0 && remainingSeconds < lease.ttlSeconds)
       .map(({ lease, left: remainingSeconds }) => ({ id: lease.id, remainingTtlSeconds: remainingSeconds }));
-    for (const { id } of due) this.#pendingCheckpoints.add(id);
+    for (const { id } of due) this.#pendingCheckpoints.set(id, true);
     return due;
   }
 
