@@ -21,6 +21,11 @@ const STORE_STALL_ELECTION_TIMEOUTS = 5;
  * so such a cut can silence a connection for almost twice its length.
  */
 const MOVE_STREAMS_ELECTION_TIMEOUTS = 2;
+/**
+ * How long peers that refuse connections count as dead. By then, streams that require a leader have got etcd's error.
+ * Later, the streams move, because a firewall can refuse connections too.
+ */
+const GONE_ELECTION_TIMEOUTS = 7;
 /** The pause between two attempts to resign. A failed transfer blocks writes for one election timeout. */
 const RESIGN_ELECTION_TIMEOUTS = 3;
 
@@ -102,15 +107,25 @@ export class ImpairmentDetector {
     onChange(cause, Math.max(this.contact.silentTicks, this.wal.stalledTicks, this.store.stalledTicks), movesStreams);
   }
 
-  /** If the other voters cannot form a quorum, no member is better, and the streams stay or fail as they do in etcd. */
-  #shouldMoveStreams(cause: ImpairmentCause, { id, configuration }: Status): boolean {
+  #shouldMoveStreams(cause: ImpairmentCause, status: Status): boolean {
     const limitTicks = MOVE_STREAMS_ELECTION_TIMEOUTS * this.#options.electionTicks;
     if (cause === "store-stalled") return true;
     if (cause === "wal-stalled") return this.wal.stalledTicks >= limitTicks;
-    const mayVote = (voter: NodeId): number => Number(voter !== id && !this.#gonePeers.has(voter));
     // A former leader gets no reports, so only the rounds of a slow election show it that it is not cut off.
-    const isCutOff = this.contact.silentTicks >= limitTicks && !this.contact.isLossShared(configuration, limitTicks);
-    return isCutOff && jointCommittedIndex(configuration, mayVote) > 0;
+    const isCutOff =
+      this.contact.silentTicks >= limitTicks && !this.contact.isLossShared(status.configuration, limitTicks);
+    return isCutOff && this.#mayOthersHaveQuorum(status, limitTicks);
+  }
+
+  /** If the other voters have no quorum, no member is better, and the streams stay or fail as they do in etcd. */
+  #mayOthersHaveQuorum({ id, configuration }: Status, recentTicks: number): boolean {
+    const { electionTicks, isConnected } = this.#options;
+    const others = [...jointVoters(configuration)].filter((voter) => voter !== id);
+    // A connected voter that reports no loss has a leader, whatever the ports of the other peers say.
+    const hasLeader = (voter: NodeId): boolean => isConnected(voter) && !this.contact.hasHeardFrom(voter, recentTicks);
+    const trustsRefusals = this.contact.silentTicks < GONE_ELECTION_TIMEOUTS * electionTicks && !others.some(hasLeader);
+    const mayVote = (voter: NodeId): number => Number(voter !== id && !(trustsRefusals && this.#gonePeers.has(voter)));
+    return jointCommittedIndex(configuration, mayVote) > 0;
   }
 
   #findSilence({ role, configuration }: Status): ImpairmentCause | undefined {

@@ -73,6 +73,11 @@ export class LeaderContact {
     return !this.#leadership.isLeader && this.#tick - this.#quorumTick(configuration) <= ticks;
   }
 
+  /** Checks whether a peer has responded to this leader, or has reported a loss to this follower, in the last `ticks`. */
+  hasHeardFrom(id: NodeId, ticks: number): boolean {
+    return this.#tick - (this.#peerTicks.get(id) ?? -Infinity) <= ticks;
+  }
+
   /**
    * Returns the reports of this member's loss. A report is a heartbeat response in the lost leader's term, to a member
    * other than that leader. Raft ignores such a message.

@@ -178,8 +178,9 @@ export class Lessor {
         this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_INTERVAL_MS);
       }
       lease.remainingTtlSeconds = remainingTtlSeconds;
-      if (remainingTtlSeconds > 0) this.#pendingCheckpoints.delete(lease.id);
     }
+    for (const { id, remainingTtlSeconds } of checkpoints)
+      if (remainingTtlSeconds > 0) this.#pendingCheckpoints.delete(id);
     return updates.length === checkpoints.length;
   }
 

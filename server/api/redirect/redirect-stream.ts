@@ -17,12 +17,15 @@ interface StreamRule {
   readonly isFinite?: boolean;
 }
 
+const SILENCES: readonly ImpairmentCause[] = ["no-leader", "no-quorum"];
+const STALLS: readonly ImpairmentCause[] = ["wal-stalled", "store-stalled"];
+
 const RULES: Readonly<Record<string, StreamRule>> = {
-  "/etcdserverpb.Watch/Watch": { causes: ["no-leader", "no-quorum", "wal-stalled", "store-stalled"], hasHistory: true },
+  "/etcdserverpb.Watch/Watch": { causes: [...SILENCES, ...STALLS], hasHistory: true },
   // A renewal needs the leader, but no disk.
-  "/etcdserverpb.Lease/LeaseKeepAlive": { causes: ["no-leader", "no-quorum"] },
+  "/etcdserverpb.Lease/LeaseKeepAlive": { causes: SILENCES },
   // A snapshot begins with a flush, but needs no leader.
-  "/etcdserverpb.Maintenance/Snapshot": { causes: ["wal-stalled", "store-stalled"], isFinite: true },
+  "/etcdserverpb.Maintenance/Snapshot": { causes: STALLS, isFinite: true },
   "/v3electionpb.Election/Observe": { causes: [] },
   "/grpc.health.v1.Health/Watch": { causes: [] },
 };
@@ -48,12 +51,11 @@ class MovableStream extends InterruptibleStream {
   }
 
   override async run(handle: StreamHandler<unknown, unknown>): Promise<void> {
-    const { node, electionTimeoutMs, holdMs } = this.#redirector;
+    const { node, graceMs, holdMs } = this.#redirector;
     if (this.#mustStop) throw new DomainError("stopped");
     const stopListening = node.impairment.onChange(this.#check);
     // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
-    const graceMs = this.#rule.hasHistory ? electionTimeoutMs / 4 : holdMs;
-    const timer = this.#mustMove ? node.clock.after(graceMs, this.#check) : undefined;
+    const timer = this.#mustMove ? node.clock.after(this.#rule.hasHistory ? graceMs : holdMs, this.#check) : undefined;
     try {
       await super.run(handle);
     } finally {
@@ -93,8 +95,11 @@ class MovableStream extends InterruptibleStream {
   }
 
   async #move(): Promise<void> {
+    const { node, graceMs } = this.#redirector;
+    // A watcher that is behind needs a flush, so it cannot catch up during a stall.
+    const isStalled = node.impairment.cause !== undefined && STALLS.includes(node.impairment.cause);
     this.#isMoving = true;
-    await this.#prepareWithin(requestTimeoutMs(this.#redirector.node.config), "impairment", () => this.#mustMove);
+    await this.#prepareWithin(isStalled ? graceMs : requestTimeoutMs(node.config), "impairment", () => this.#mustMove);
     this.#isMoving = false;
     if (this.#mustMove) this.interrupt(this.#redirector.refuse(this, "impaired"));
   }

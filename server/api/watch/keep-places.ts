@@ -20,16 +20,20 @@ export interface KeepPlacesOptions {
  * Brings the client of each watcher beyond `revision`, so that it can resume on a member that has compacted that far.
  *
  * A client resumes after its last event or progress notification. Some programs do not expect an empty response, so a
- * watcher that is beyond `revision` gets none. A watcher that is behind first catches up.
+ * watcher that is beyond `revision` gets none. A watcher that is behind first catches up, without delaying the others.
  */
 export async function keepPlaces(revision: Revision, options: KeepPlacesOptions): Promise<void> {
-  const { clock, watchers, resumeRevision, notifyProgress, isWanted } = options;
+  const { clock, resumeRevision, notifyProgress, isWanted } = options;
   const pace = new Pace();
-  for (const watcher of watchers) {
-    while (isWanted() && resumeRevision(watcher) <= revision) {
+  for (let { watchers } = options; isWanted(); await pause(clock, POLL_MS)) {
+    const behind: Watcher[] = [];
+    for (const watcher of watchers) {
+      if (pace.shouldYield()) await nextIteration(clock);
+      if (resumeRevision(watcher) > revision) continue;
       if (watcher.handle?.isSynced) notifyProgress(watcher);
-      else await pause(clock, POLL_MS);
+      else behind.push(watcher);
     }
-    if (pace.shouldYield()) await nextIteration(clock);
+    if (behind.length === 0) return;
+    watchers = behind;
   }
 }

@@ -13,7 +13,7 @@ import { serverBinary } from "../../support/members/server-binary.ts";
 const WAIT = { timeout: 30_000, interval: 50 };
 const GO_CLIENT = { "client-api-version": "3.7" };
 
-/** Opens a watch, and returns a function that waits for the error with which it ends. */
+/** Opens a watch, and returns a function that waits for its next response or error. */
 async function openWatch(client: Client, metadata = {}) {
   const stream = client.watch.watch({ metadata });
   const createRequest = { case: "createRequest", value: { key: bytes("unchanged") } } as const;
@@ -35,10 +35,11 @@ test("a member without peers reports its impairment and sends clients away, unti
   onTestFinished(() => void [client.close(), endpoints.close()]);
   const health = async () => (await callUnary(endpoints, methodCodec(Health.method.check), {}, {})).status;
   const get = (path: string) => fetch(member.clientUrl + path);
-  const [goWatchEnd, otherWatchEnd] = [await openWatch(client, GO_CLIENT), await openWatch(client)];
+  const [nextOfGoWatch, nextOfOtherWatch] = [await openWatch(client, GO_CLIENT), await openWatch(client)];
 
   for (const peer of peers) peer.signal("SIGSTOP");
-  expect(await goWatchEnd()).toMatch("this member is impaired");
+  expect(await nextOfGoWatch()).toMatchObject({ value: { events: [], canceled: false, header: { revision: 1n } } });
+  expect(await nextOfGoWatch()).toMatch("this member is impaired");
   await member.logged("this member is impaired: it hears from no leader");
   const refused = client.kv.put({ key: bytes("refused") }, { metadata: GO_CLIENT });
   await expect(refused).rejects.toThrow(/^there is no connection available$/);
@@ -58,5 +59,5 @@ test("a member without peers reports its impairment and sends clients away, unti
   const startMs = performance.now();
   await member.stop();
   checkFigure(performance.now() - startMs < 1000, "a member with an open watch stops within 1 s");
-  expect(await otherWatchEnd()).toBe("etcdserver: server stopped");
+  expect(await nextOfOtherWatch()).toBe("etcdserver: server stopped");
 });

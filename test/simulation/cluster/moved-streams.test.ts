@@ -122,8 +122,55 @@ test("if the other members have exited, a stream that requires a leader ends wit
   const metadata = { ...GO_CLIENT, hasleader: "true" };
   const streams = [watch(member, ["k"], metadata), open(member, "LeaseKeepAlive", metadata), watch(member, ["k"])];
   for (const other of cluster.members) if (other !== member) other.kill();
-  await cluster.advance(8000);
+  await cluster.advance(6700);
   expect(streams.map(({ fault }) => fault)).toEqual(["no-leader", "no-leader", undefined]);
+});
+
+test.each([
+  ["the leader", 1750, 2200],
+  ["both peers", 6700, 7300],
+])(
+  "a firewall that refuses a follower's connections to %s moves its streams between %i and %i ms",
+  async (peers, fromMs, toMs) => {
+    const cluster = await FailingCluster.started(1);
+    const [member, other] = cluster.followers;
+    const refusing = peers === "the leader" ? [cluster.leader] : [cluster.leader, other!];
+    const stream = watch(member!, ["k"]);
+    cluster.setLinks(member!, false, refusing);
+    for (const { peerUrl } of refusing) cluster.network.refuse(member!.peerUrl, peerUrl);
+    await cluster.advance(fromMs);
+    expect(stream.fault).toBeUndefined();
+    await cluster.advance(toMs - fromMs);
+    expect(stream.fault).toBe("impaired");
+  },
+);
+
+test.each([1, 2, 3])(
+  "if three of five members have exited, the leader and its follower give etcd's error (seed %i)",
+  async (seed) => {
+    const cluster = new FailingCluster(5, seededRandom(seed), { preVote: true });
+    await cluster.start();
+    await cluster.advance(1000 + seed * 300);
+    const [follower, ...others] = cluster.followers;
+    const streams = [cluster.leader, follower!].map((member) =>
+      watch(member, ["k"], { ...GO_CLIENT, hasleader: "true" }),
+    );
+    for (const other of others) other.kill();
+    await cluster.advance(10_000);
+    expect(streams.map(({ fault }) => fault)).toEqual(["no-leader", "no-leader"]);
+  },
+);
+
+test("a watcher that cannot catch up during a stall neither delays the move nor costs another its place", async () => {
+  const cluster = await FailingCluster.started(1);
+  const member = cluster.followers[0]!;
+  await putTimes(cluster, 3);
+  member.process!.impairDisk({ lengthMs: 20_000 });
+  await putTimes(cluster, 1);
+  const stream = watch(member, ["k"], GO_CLIENT, 1n);
+  stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key: bytes("quiet") } } }));
+  await cluster.advance(2400);
+  expect([stream.fault, stream.responses.at(-1)!.watchId, stream.progress().length]).toEqual(["impaired", 1n, 1]);
 });
 
 test("streams move again after the members that had exited have returned", async () => {
