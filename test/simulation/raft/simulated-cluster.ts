@@ -1,4 +1,5 @@
 import { assert, must } from "../../../server/base/assert.ts";
+import { NO_NODE } from "../../../server/base/ids.ts";
 import type { Index, NodeId } from "../../../server/base/ids.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import type { Random } from "../../../server/base/prng.ts";
@@ -144,6 +145,7 @@ export class SimulatedCluster {
 
   /** Most followers forget this leader, and some of them campaign at once. The leader keeps running, unheard. */
   #refuseConnections(leader: NodeId): void {
+    if (leader === NO_NODE) return;
     for (const member of this.#members) {
       if (!member.isRunning) continue;
       if (this.#random.below(4) > 0 && member.onPeerGone(leader)) this.#count("goneLeaders");
