@@ -1,6 +1,6 @@
 /*
- * The handover of one lease from leader to leader, in discrete time. The names are those of server/lease and
- * server/replica.
+ * The handover of one lease from leader to leader, in discrete time. The names are those of Lessor, LeaseExpiry,
+ * LeaseRequests, Leadership and LeaderConfirmation. server/lease/handover.ts has the two periods.
  *
  * Rule
  * - Unless a client revokes it, a lease lasts for its TTL from the moment when an acknowledged renewal was sent.
@@ -28,7 +28,7 @@
 #define TTL 3
 #endif
 
-/* How long after the start of a successful quorum check a leader acknowledges renewals. */
+/* How long after the start of a successful confirmation a leader acknowledges renewals. */
 #ifdef BUG_RENEW_UNTIL_STEP_DOWN
 /* After a failed transfer, Raft lets a leader without a quorum stay for up to three election timeouts. */
 #define RENEWAL_WINDOW (3 * ELECTION_TIMEOUT)
@@ -38,9 +38,9 @@
 
 /* The time that a new leader adds to every lease. */
 #if defined(BUG_EXTEND_BY_ONE_TIMEOUT)
-#define EXTENSION ELECTION_TIMEOUT
-#elif !defined(EXTENSION)
-#define EXTENSION (2 * ELECTION_TIMEOUT)
+#define HANDOVER ELECTION_TIMEOUT
+#elif !defined(HANDOVER)
+#define HANDOVER (2 * ELECTION_TIMEOUT)
 #endif
 
 /* The indexes of the two entries. */
@@ -71,10 +71,11 @@ typedef Leader {
   bool isPrimary;
   byte expiresIn;
   byte extensionEndsIn;
+  /* Whether `expired` has handed the lease out for revocation. */
   bool isRevoking;
 
-  /* The ages of the quorum check whose response is on its way, and of the latest one that has succeeded. */
-  byte checkAge = NEVER;
+  /* LeaderConfirmation: the ages of the confirmation in flight, and of the latest one that has succeeded. */
+  byte pendingAge = NEVER;
   byte confirmedAge = NEVER
 }
 
@@ -127,7 +128,7 @@ inline stepDown() {
 #ifndef BUG_REVOKE_IN_LATER_TERM
   self.isRevoking = false;
 #endif
-  self.checkAge = NEVER;
+  self.pendingAge = NEVER;
   self.confirmedAge = NEVER
 }
 
@@ -161,18 +162,18 @@ inline commitFirstEntry() {
 
 /* ---- Lessor ---- */
 
-#define isEstablished (self.hasCommittedInTerm && self.applied >= self.inherited)
+#define isConfirmedLeader (self.hasCommittedInTerm && self.applied >= self.inherited)
 
 #ifdef BUG_PROMOTE_AT_ELECTION
 #define mayPromote self.isLeader
 #else
-#define mayPromote isEstablished
+#define mayPromote isConfirmedLeader
 #endif
 
 inline promote() {
   self.isPrimary = true;
-  self.extensionEndsIn = EXTENSION;
-  self.expiresIn = (hasLease -> EXTENSION + TTL : 0)
+  self.extensionEndsIn = HANDOVER;
+  self.expiresIn = (hasLease -> HANDOVER + TTL : 0)
 }
 
 inline applyEntry() {
@@ -190,7 +191,7 @@ inline renew() {
 #ifdef BUG_RENEWAL_ENDS_EXTENSION
   self.expiresIn = TTL
 #else
-  self.expiresIn = self.extensionEndsIn + TTL
+  self.expiresIn = max(0, min(self.expiresIn - TTL, self.extensionEndsIn)) + TTL
 #endif
 }
 
@@ -208,22 +209,22 @@ end:
   :: d_step { self.isLeader && self.applied < self.lastIndex && self.applied < committed -> applyEntry() }
   :: d_step { mayPromote && !self.isPrimary -> promote() }
 
-  /* A quorum check succeeds only if it starts before a successor is elected. Its response may take any time. */
-  :: d_step { self.hasCommittedInTerm && latest == id && self.checkAge == NEVER -> self.checkAge = 0 }
+  /* A confirmation succeeds only if it starts before a successor is elected. Its response may take any time. */
+  :: d_step { self.hasCommittedInTerm && latest == id && self.pendingAge == NEVER -> self.pendingAge = 0 }
   :: d_step {
-    self.checkAge != NEVER ->
+    self.pendingAge != NEVER ->
 #ifdef BUG_WINDOW_STARTS_AT_RESPONSE
     self.confirmedAge = 0;
 #else
-    self.confirmedAge = self.checkAge;
+    self.confirmedAge = self.pendingAge;
 #endif
-    self.checkAge = NEVER
+    self.pendingAge = NEVER
   }
 
   /* A client's grant. */
   :: d_step { mayAppend && self.lastIndex == 0 -> append(GRANT) }
 
-  /* A renewal restarts the TTL even if it has to wait for a quorum check. */
+  /* A renewal restarts the TTL even if it has to wait for a confirmation. */
   :: d_step { self.isPrimary && hasLease && !isExpired -> renew() }
   :: d_step {
     self.isPrimary && hasLease && !isExpired && youngestRenewalAge < TTL ->
@@ -254,7 +255,7 @@ proctype Clock() {
     for (i : 0 .. MEMBERS - 1) {
       countDown(members[i].expiresIn);
       countDown(members[i].extensionEndsIn);
-      age(members[i].checkAge);
+      age(members[i].pendingAge);
       age(members[i].confirmedAge)
     }
     countDown(promised)

@@ -14,7 +14,7 @@ const SEARCHES: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ["MAX_TERM=2", "MAX_INDEX=3"],
   ],
   // In the second search, a successor's election timeout is three quarters of its predecessor's.
-  "lease-handover": [[], ["EXTENSION=3"]],
+  "lease-handover": [[], ["HANDOVER=3"]],
 };
 
 /** `npm run suite -- models`: checks the Promela models in this folder with spin. */
