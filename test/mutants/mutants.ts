@@ -1,5 +1,6 @@
 import { COMMIT_MUTANTS } from "./lists/commits.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
+import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
 import { VOTE_MUTANTS } from "./lists/votes.ts";
@@ -12,4 +13,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...VOTE_MUTANTS,
   ...READ_MUTANTS,
   ...PROPOSAL_MUTANTS,
+  ...LEASE_MUTANTS,
 ];

@@ -122,4 +122,28 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     replace: "entries.some(",
     tests: "test/simulation/raft/",
   },
+  {
+    name: "revoke-early",
+    rule: "The leader is the first to commit a revocation.",
+    file: "server/replica/may-commit-early.ts",
+    find: "txn, leaseGrant].map",
+    replace: "txn, leaseGrant, InternalRaftRequestSchema.field.leaseRevoke].map",
+    tests: "test/unit/replica/may-commit-early.test.ts",
+  },
+  {
+    name: "check-first-field-only",
+    rule: "Every field of a request must allow an early commit.",
+    file: "server/replica/may-commit-early.ts",
+    find: "while (!reader.done) {",
+    replace: "if (!reader.done) {",
+    tests: "test/unit/replica/may-commit-early.test.ts",
+  },
+  {
+    name: "commit-malformed-early",
+    rule: "A request that cannot be decoded does not commit early.",
+    file: "server/replica/may-commit-early.ts",
+    find: "if (error instanceof WireError) return false;",
+    replace: "if (error instanceof WireError) return true;",
+    tests: "test/unit/replica/may-commit-early.test.ts",
+  },
 ];

@@ -123,4 +123,20 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     replace: "",
     tests: "test/unit/raft/unsynced-state.test.ts",
   },
+  {
+    name: "write-vote-without-sync",
+    rule: "A vote within a known term is synced too.",
+    file: "server/consensus/ready-loop.ts",
+    find: " || hardState.vote !== this.#hardState.vote",
+    replace: "",
+    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+  },
+  {
+    name: "write-term-without-sync",
+    rule: "A new term is synced.",
+    file: "server/consensus/ready-loop.ts",
+    find: "hardState.term !== this.#hardState.term || ",
+    replace: "",
+    tests: "test/unit/consensus/ready-loop.test.ts",
+  },
 ];
