@@ -96,7 +96,7 @@ class MovableStream extends InterruptibleStream {
 
   async #move(): Promise<void> {
     const { node, graceMs } = this.#redirector;
-    // A watcher that is behind needs a flush, so it cannot catch up during a stall.
+    // A watcher that is far behind needs a flush, which a stalled disk does not complete.
     const isStalled = node.impairment.cause !== undefined && STALLS.includes(node.impairment.cause);
     this.#isMoving = true;
     await this.#prepareWithin(isStalled ? graceMs : requestTimeoutMs(node.config), "impairment", () => this.#mustMove);

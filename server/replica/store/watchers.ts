@@ -275,7 +275,8 @@ export class Watchers {
 
   /**
    * Runs one catch-up pass for a batch of unsynced watchers. The pass delivers the history in the store, and then the
-   * history in the write buffer.
+   * history in the write buffer. It waits for a flush only if the buffer holds too much, so that a slow or stalled disk
+   * does not keep a watcher behind until its history is compacted.
    */
   async #catchUp(distance: Distance): Promise<void> {
     const batch = this.#dropCompacted(this.#nextBatch(distance));
@@ -285,15 +286,14 @@ export class Watchers {
     const unpin = this.#pins.pin();
     for (const { sink } of batch) sink.onCatchUpPass?.("begun");
     try {
-      await this.#flusher.flush();
-      if (generation !== this.#generation) return;
       // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest
       // are in the buffer or in a later flush.
       const scannedRevision = this.#flusher.flushedRevision;
       const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;
       for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
-      if (this.#flusher.flushedRevision === scannedRevision) this.#syncFromBuffer(completed);
+      if (this.#flusher.flushedRevision === scannedRevision && !this.#trySyncFromBuffer(completed))
+        await this.#flusher.flush();
     } catch (error) {
       // The next pass continues from the position that each watcher has reached.
       if (!(error instanceof ScanAbortedError)) throw error;
@@ -338,13 +338,13 @@ export class Watchers {
   }
 
   /**
-   * Delivers the buffered rows and registers the watchers with the hub, all in one event-loop iteration. If the buffer
-   * holds too many rows for that, the next pass reads them from the store.
+   * Delivers the buffered rows and registers the watchers with the hub, all in one event-loop iteration. Returns false
+   * if the buffer holds too many rows for that. The next pass must then read them from the store.
    */
-  #syncFromBuffer(batch: readonly Watcher[]): void {
+  #trySyncFromBuffer(batch: readonly Watcher[]): boolean {
     const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_BUFFERED_ROWS + 1);
-    if (rows.length > MAX_BUFFERED_ROWS) return;
+    if (rows.length > MAX_BUFFERED_ROWS) return false;
     const reading = new Set(batch);
     removeBusyWatchers(reading);
     const events = this.#createHistoryEvents(reading);
@@ -355,6 +355,7 @@ export class Watchers {
       watcher.minRevision = Math.max(watcher.minRevision, this.currentRevision + 1);
       this.#addSynced(watcher);
     }
+    return true;
   }
 
   /**

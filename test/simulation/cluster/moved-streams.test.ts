@@ -161,16 +161,15 @@ test.each([1, 2, 3])(
   },
 );
 
-test("a watcher that cannot catch up during a stall neither delays the move nor costs another its place", async () => {
+test("a member whose disk has stalled still serves a watcher's history", async () => {
   const cluster = await FailingCluster.started(1);
   const member = cluster.followers[0]!;
   await putTimes(cluster, 3);
   member.process!.impairDisk({ lengthMs: 20_000 });
   await putTimes(cluster, 1);
   const stream = watch(member, ["k"], GO_CLIENT, 1n);
-  stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key: bytes("quiet") } } }));
-  await cluster.advance(2400);
-  expect([stream.fault, stream.responses.at(-1)!.watchId, stream.progress().length]).toEqual(["impaired", 1n, 1]);
+  await cluster.advance(100);
+  expect(stream.responses.flatMap(({ events }) => events)).toHaveLength(4);
 });
 
 test("streams move again after the members that had exited have returned", async () => {
