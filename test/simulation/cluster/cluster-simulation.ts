@@ -33,7 +33,9 @@ const RECOVERY_MS = 90_000;
  */
 const EXPIRY_SLACK_MS = 20_000;
 /** The counters that must stay at zero under mild faults. */
-const NOTICED = ["moved watch", "moved keepalive", "lost session", "answered no response", "answered timeout"];
+const MOVES = ["moved watch", "moved keepalive"];
+/** So must these, except without pre-vote. A short cut can then cause a series of elections, as it does in etcd. */
+const FAILURES = ["lost session", "answered no response", "answered timeout"];
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -120,7 +122,7 @@ export class ClusterSimulation {
 
   /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
-    const { members, isMild } = this.#circumstances;
+    const { members, isMild, preVote } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
     const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
@@ -152,7 +154,7 @@ export class ClusterSimulation {
     await this.#waitForRecovery(driver);
     this.#checkAll();
     const stats = this.#collectStats(nemesis, driver);
-    const noticed = NOTICED.filter((name) => name in stats.details);
+    const noticed = [...MOVES, ...(preVote ? FAILURES : [])].filter((name) => name in stats.details);
     if (isMild && noticed.length > 0) throw new Violation(`clients noticed mild faults: ${noticed.join(", ")}`);
     return stats;
   }
