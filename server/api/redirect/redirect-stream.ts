@@ -1,6 +1,6 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { ImpairmentCause } from "../../base/impairment-cause.ts";
-import { requestTimeoutMs } from "../../node/node-options.ts";
+import { pause } from "../../ports/pause.ts";
 import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
 import { followsRedirects } from "./follows-redirects.ts";
@@ -51,11 +51,12 @@ class MovableStream extends InterruptibleStream {
   }
 
   override async run(handle: StreamHandler<unknown, unknown>): Promise<void> {
-    const { node, graceMs, holdMs } = this.#redirector;
+    const { node, electionTimeoutMs, holdMs } = this.#redirector;
     if (this.#mustStop) throw new DomainError("stopped");
     const stopListening = node.impairment.onChange(this.#check);
     // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
-    const timer = this.#mustMove ? node.clock.after(this.#rule.hasHistory ? graceMs : holdMs, this.#check) : undefined;
+    const graceMs = this.#rule.hasHistory ? electionTimeoutMs / 4 : holdMs;
+    const timer = this.#mustMove ? node.clock.after(graceMs, this.#check) : undefined;
     try {
       await super.run(handle);
     } finally {
@@ -90,25 +91,16 @@ class MovableStream extends InterruptibleStream {
   };
 
   async #stop(): Promise<void> {
-    await this.#prepareWithin(this.#redirector.holdMs, "stop", () => true);
+    const { node, holdMs } = this.#redirector;
+    if (this.#prepare) await Promise.race([this.#prepare("stop", () => true), pause(node.clock, holdMs)]);
     this.interrupt(new DomainError("stopped"));
   }
 
+  /** A stream that cannot be prepared stays, as it does in etcd, because its client might be unable to resume. */
   async #move(): Promise<void> {
-    const { node, graceMs } = this.#redirector;
-    // A watcher that is far behind needs a flush, which a stalled disk does not complete.
-    const isStalled = node.impairment.cause !== undefined && STALLS.includes(node.impairment.cause);
     this.#isMoving = true;
-    await this.#prepareWithin(isStalled ? graceMs : requestTimeoutMs(node.config), "impairment", () => this.#mustMove);
+    await this.#prepare?.("impairment", () => this.#mustMove);
     this.#isMoving = false;
     if (this.#mustMove) this.interrupt(this.#redirector.refuse(this, "impaired"));
-  }
-
-  async #prepareWithin(limitMs: number, reason: "stop" | "impairment", isWanted: () => boolean): Promise<void> {
-    if (!this.#prepare) return;
-    const timeout = Promise.withResolvers<void>();
-    const timer = this.#redirector.node.clock.after(limitMs, timeout.resolve);
-    await Promise.race([this.#prepare(reason, isWanted), timeout.promise]);
-    timer.cancel();
   }
 }

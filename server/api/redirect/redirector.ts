@@ -19,8 +19,6 @@ export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "mac
 export class Redirector {
   readonly node: RedirectSource;
   readonly electionTimeoutMs: number;
-  /** How long a watch may go on delivering history before it is moved. */
-  readonly graceMs: number;
   /** How long a new call waits for its refusal. A client's attempts then outlast a request's timeout, and do not spin. */
   readonly holdMs: number;
   /** The time after which each refused connection is drained. */
@@ -29,7 +27,6 @@ export class Redirector {
   constructor(node: RedirectSource) {
     this.node = node;
     this.electionTimeoutMs = node.config.tickMs * node.config.electionTicks;
-    this.graceMs = this.electionTimeoutMs / 4;
     this.holdMs = requestTimeoutMs(node.config) / GO_CLIENT_ATTEMPTS;
   }
 

@@ -37,7 +37,14 @@ function setUp() {
   /** Starts a call. Its `outcome` is "open", "OK" or the error's message. */
   const start = (name: string, kind: string, metadata: object, request: object = {}, origin = connect()) => {
     const [service, method] = name.split("/");
-    const handle = kind === "unary" ? () => "OK" : (stream) => new Promise(() => request.isAnswered && stream.send({}));
+    const handle =
+      kind === "unary"
+        ? () => "OK"
+        : (stream) =>
+            new Promise(() => {
+              if (request.prepare) stream.beforeMove(request.prepare);
+              if (request.isAnswered) stream.send({});
+            });
     const bound = { kind, service, name: method, path: `/${name}`, handle };
     const [wrapped] = requireLeader(node, redirectCalls(node, [bound]));
     const context = { metadata: (key) => metadata[key], origin, requests: [], send: () => true };
@@ -131,6 +138,17 @@ describe("an impaired member", () => {
     impairment.update("wal-stalled", 2000, true);
     await advance(1000);
     expect(call.outcome).toBe("open");
+  });
+
+  test("keeps a watch until its places are sent, but only briefly if the member stops", async () => {
+    const { impairment, start, advance } = setUp();
+    const call = start(WATCH, "bidi_streaming", GO, { prepare: () => new Promise(() => undefined) });
+    impairment.update("store-stalled", 5000, true);
+    await advance(60_000);
+    expect(call.outcome).toBe("open");
+    impairment.beginStop();
+    await advance(70);
+    expect(call.outcome).toBe("etcdserver: server stopped");
   });
 
   test("serves a new watch briefly, so that it can read history", async () => {
