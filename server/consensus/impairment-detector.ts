@@ -111,7 +111,7 @@ export class ImpairmentDetector {
     const limitTicks = MOVE_STREAMS_ELECTION_TIMEOUTS * this.#options.electionTicks;
     if (cause === "store-stalled") return true;
     if (cause === "wal-stalled") return this.wal.stalledTicks >= limitTicks;
-    // A former leader gets no reports, so only the rounds of a slow election show it that it is not cut off.
+    // A former leader gets reports late, so any recent sign of a shared loss counts.
     const isCutOff =
       this.contact.silentTicks >= limitTicks && !this.contact.isLossShared(status.configuration, limitTicks);
     return isCutOff && this.#mayOthersHaveQuorum(status, limitTicks);

@@ -34,6 +34,8 @@ export class LeaderContact {
   readonly #leadership: Leadership;
   #tick = 0;
   #contactTick = 0;
+  /** Whether the last leader has reported a loss itself, which shows that it has stepped down. */
+  #hasLeaderResigned = false;
   /** The tick of each peer's last response on a leader, and of its last report on a follower. */
   readonly #peerTicks = new Map<NodeId, number>();
 
@@ -44,6 +46,7 @@ export class LeaderContact {
       if (leadership.leader === NO_NODE) return;
       this.#peerTicks.clear();
       this.#contactTick = this.#tick;
+      this.#hasLeaderResigned = false;
     });
   }
 
@@ -59,7 +62,11 @@ export class LeaderContact {
       if ((isResponse || type === MessageType.Vote) && term >= (lastKnown?.term ?? 0))
         this.#peerTicks.set(from, this.#tick);
     } else if (from === lastKnown?.leader && LEADER_MESSAGES.has(type)) this.#contactTick = this.#tick;
-    else if (LOSS_REPORTS.has(type) && !reject) this.#peerTicks.set(from, this.#tick);
+    else if (LOSS_REPORTS.has(type) && !reject) {
+      this.#peerTicks.set(from, this.#tick);
+      if (from === lastKnown?.leader && type === MessageType.HeartbeatResp && term === lastKnown.term)
+        this.#hasLeaderResigned = true;
+    }
   }
 
   tick(configuration: Configuration): void {
@@ -79,15 +86,15 @@ export class LeaderContact {
   }
 
   /**
-   * Returns the reports of this member's loss. A report is a heartbeat response in the lost leader's term, to a member
-   * other than that leader. Raft ignores such a message.
+   * Returns the reports of this member's loss. A report is a heartbeat response in the lost leader's term, which Raft
+   * ignores on any member but the leader. That leader therefore gets reports only after it has stepped down.
    */
   lossReports(configuration: Configuration): readonly Message[] {
     const { isLeader, lastKnown } = this.#leadership;
     if (isLeader || !lastKnown) return [];
     const fields = { type: MessageType.HeartbeatResp, from: this.#selfId, term: lastKnown.term };
     return [...jointVoters(configuration), ...configuration.learners]
-      .filter((id) => id !== this.#selfId && id !== lastKnown.leader)
+      .filter((id) => id !== this.#selfId && (id !== lastKnown.leader || this.#hasLeaderResigned))
       .map((to) => makeMessage({ ...fields, to }));
   }
 

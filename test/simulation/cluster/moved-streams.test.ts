@@ -59,6 +59,19 @@ describe.each([1, 2, 3])("with seed %i", (seed) => {
     expect([leader.node!.leadership.leader, stream.fault]).toEqual([0n, undefined]);
   });
 
+  test("a leader of five that has stepped down learns that the others have no leader either", async () => {
+    const cluster = new FailingCluster(5, seededRandom(seed), { preVote: true });
+    await cluster.start();
+    await cluster.advance(1000);
+    const { leader, network } = cluster;
+    network.isDropped = ({ type }) => type === MessageType.PreVote;
+    cluster.setLinks(leader, false);
+    await cluster.advanceUntil(() => !leader.node!.leadership.isLeader);
+    cluster.setLinks(leader, true);
+    await cluster.advance(3000);
+    expect([leader.node!.leadership.leader, leader.node!.impairment.cause]).toEqual([0n, undefined]);
+  });
+
   test("streams move after two election timeouts of silence, and only a quiet watcher gets its place", async () => {
     const cluster = await FailingCluster.started(seed);
     const member = cluster.followers[0]!;
