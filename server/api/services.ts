@@ -23,6 +23,7 @@ import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
 import { decodeRange } from "../proto/range-codec.ts";
 import { bindService, type BoundMethod } from "../rpc/service.ts";
 import { IdGenerator } from "../base/id-generator.ts";
+import { requestTimeoutMs } from "../node/node-options.ts";
 import type { Node } from "../node/node.ts";
 import type { ActivePolicy } from "../policy/active-policy.ts";
 import type { PasswordHasher } from "../ports/password-hasher.ts";
@@ -75,7 +76,7 @@ export function clientServices(
   const access = new Access({ node, tokens, trustsCertificates });
   const ids = new IdGenerator(node.selfId, node.clock.unixMs());
   const serving = new ServingState();
-  const reportImpairment = (): void => serving.setImpaired(node.impairment.cause !== undefined);
+  const reportImpairment = (): void => serving.setImpaired(node.impairment.movesStreams);
   node.impairment.onChange(reportImpairment);
   reportImpairment();
   const kv = kvService(node, access, { maxTxnOps: limits.maxTxnOps }, policy);
@@ -109,7 +110,7 @@ export function clientServices(
     ...bindService(Election, electionService({ node, kv, lease })),
     ...bindService(Membership, membershipService(node, access)),
     ...bindService(Auth, authService({ node, access, hasher })),
-    ...bindService(Health, healthService(serving)),
+    ...bindService(Health, healthService(serving, node.clock, requestTimeoutMs(node.config))),
   ];
   return wrapCalls(methods, { node, maxTxnOps: limits.maxTxnOps, tracer, auditLog, limiter });
 }

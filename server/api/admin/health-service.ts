@@ -6,16 +6,36 @@ import {
   type HealthCheckRequest,
   type HealthCheckResponse,
 } from "../../proto/gen/health_pb.js";
+import type { Clock } from "../../ports/clock.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import type { ServingState } from "./serving-state.ts";
 
-/** The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services. */
-export function healthService(serving: ServingState): Implementation<typeof Health> {
+/**
+ * The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services.
+ *
+ * A member learns only after a delay that its fault has ended, whereas etcd passes a check at once. An impaired member
+ * therefore lets a check wait for its recovery, for at most `maxWaitMs`.
+ */
+export function healthService(
+  serving: ServingState,
+  clock: Pick<Clock, "after">,
+  maxWaitMs: number,
+): Implementation<typeof Health> {
+  const checkAfterChange = (): Promise<HealthCheckResponse> =>
+    new Promise((resolve) => {
+      const respond = (): void => {
+        unsubscribe();
+        timer.cancel();
+        resolve(currentStatus(serving));
+      };
+      const unsubscribe = serving.onChange(respond);
+      const timer = clock.after(maxWaitMs, respond);
+    });
   return {
     check({ service }) {
       if (service !== "") throw new RpcError(Code.NOT_FOUND, "unknown service");
-      return currentStatus(serving);
+      return serving.isImpaired ? checkAfterChange() : currentStatus(serving);
     },
     async watch(call) {
       for await (const { service } of call.requests) {

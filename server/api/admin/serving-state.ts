@@ -9,6 +9,10 @@ export class ServingState {
     return this.#isServing;
   }
 
+  get isImpaired(): boolean {
+    return this.#isImpaired;
+  }
+
   /** Calls `listener` at every change. Returns a function that removes the listener. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);

@@ -7,8 +7,11 @@ import {
   type HealthCheckResponse,
 } from "../../../../server/proto/gen/health_pb.js";
 import type { StreamCall } from "../../../../server/rpc/service.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const request = (service: string) => ({ service }) as HealthCheckRequest;
+const MAX_WAIT_MS = 7000;
+const serviceOf = (serving: ServingState, clock = new ManualClock()) => healthService(serving, clock, MAX_WAIT_MS);
 
 /** Creates a fake client that watches one service and records the statuses it receives. */
 function watchClient(service: string) {
@@ -32,13 +35,13 @@ function settle(): Promise<void> {
 test("a watcher receives the current status and every change until it disconnects", async () => {
   const serving = new ServingState();
   const { call, statuses, leave } = watchClient("");
-  const watching = healthService(serving).watch(call);
+  const watching = serviceOf(serving).watch(call);
   await settle();
   expect(statuses).toEqual([ServingStatus.SERVING]);
   await serving.suspendDuring(async () => {
     await settle();
     expect(statuses).toEqual([ServingStatus.SERVING, ServingStatus.NOT_SERVING]);
-    expect(healthService(serving).check(request(""), call)).toMatchObject({ status: ServingStatus.NOT_SERVING });
+    expect(serviceOf(serving).check(request(""), call)).toMatchObject({ status: ServingStatus.NOT_SERVING });
   });
   expect(statuses.at(-1)).toBe(ServingStatus.SERVING);
   leave();
@@ -55,10 +58,22 @@ test("serving resumes after a task fails during a suspension", async () => {
 
 test("an unknown service is reported as SERVICE_UNKNOWN by Watch and rejected by Check", async () => {
   const { call, statuses, leave } = watchClient("other");
-  const watching = healthService(new ServingState()).watch(call);
+  const watching = serviceOf(new ServingState()).watch(call);
   await settle();
   expect(statuses).toEqual([ServingStatus.SERVICE_UNKNOWN]);
   leave();
   await watching;
-  expect(() => healthService(new ServingState()).check(request("other"), call)).toThrow("unknown service");
+  expect(() => serviceOf(new ServingState()).check(request("other"), call)).toThrow("unknown service");
+});
+
+test.each([
+  [MAX_WAIT_MS - 1, ServingStatus.SERVING],
+  [MAX_WAIT_MS + 1, ServingStatus.NOT_SERVING],
+])("a check of a member that recovers after %i ms gets the status %i", async (recoveryMs, status) => {
+  const [serving, clock] = [new ServingState(), new ManualClock()];
+  serving.setImpaired(true);
+  const response = serviceOf(serving, clock).check(request(""), watchClient("").call);
+  clock.advance(recoveryMs);
+  serving.setImpaired(false);
+  expect(await response).toMatchObject({ status });
 });
