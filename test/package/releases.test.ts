@@ -13,9 +13,14 @@ import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
 import { layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
-import { listInterfaces, interfaceListPath } from "../integration/promises/interfaces.ts";
+import { listInterfaces } from "../integration/promises/interfaces.ts";
 import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, startBuiltMember } from "../integration/promises/members.ts";
 import { runUnderPolicy } from "../integration/promises/policy-sample.ts";
+import {
+  formatInterfaces,
+  PROMISED_INTERFACES_PATH,
+  promisedInterfaces,
+} from "../integration/promises/promised-interfaces.ts";
 import { RELEASES, type Release } from "../integration/promises/releases.ts";
 import { readContents, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
@@ -158,8 +163,9 @@ describe.each(RELEASES)("release $name", (release) => {
   const [released, current] = [(): string => releaseFolder(release), (): string => repositoryRoot];
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
-  test("the release's interfaces match its committed list", async () => {
-    await expect(`${(await listInterfaces(released())).join("\n")}\n`).toMatchFileSnapshot(interfaceListPath(release));
+  test("the release's interfaces match the committed list", async () => {
+    const interfaces = new Map(promisedInterfaces()).set(release.name, await listInterfaces(released()));
+    await expect(formatInterfaces(interfaces)).toMatchFileSnapshot(PROMISED_INTERFACES_PATH);
   });
 
   test("the current chart renders with the release's values", () => {

@@ -1,13 +1,12 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
-import { breakingChanges, listInterfaces, interfaceListPath } from "./interfaces.ts";
-import { RELEASES } from "./releases.ts";
+import { breakingChanges, listInterfaces } from "./interfaces.ts";
+import { formatInterfaces, parseInterfaces, promisedInterfaces } from "./promised-interfaces.ts";
 
 /**
- * The interfaces of the current build. This quick test compares them with the committed list of each release, whereas
+ * The interfaces of the current build. This quick test compares them with the committed list, whereas
  * `test/package/releases.test.ts` builds the releases.
  */
 const current = forAll(() => listInterfaces(repositoryRoot));
@@ -17,9 +16,7 @@ function isUndefinedFlag(...args: readonly string[]): boolean {
   return loaded.kind === "refused" && loaded.message.includes("not defined");
 }
 
-describe.each(RELEASES)("interfaces of release $name", (release) => {
-  const released = readFileSync(interfaceListPath(release), "utf8").trimEnd().split("\n");
-
+describe.each([...promisedInterfaces()])("interfaces of release %s", (_, released) => {
   test("every command, flag, route, metric, chart value, CRD field and client export still exists", () => {
     expect(breakingChanges(released, current())).toEqual([]);
   });
@@ -45,3 +42,21 @@ test("a removal and a newly required field are breaking changes, but an addition
   ];
   expect(breakingChanges(released, currentLines)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
 });
+
+test("the list has each interface once, with the releases that added and removed it", () => {
+  const interfaces = new Map([
+    ["a", ["gone", "kept", "returns"]],
+    ["b", ["added", "kept"]],
+    ["c", ["added", "kept", "returns"]],
+  ]);
+  const text = "+b added\n+a-b gone\n+a kept\n+a-b+c returns\n";
+  expect(formatInterfaces(interfaces)).toBe(text);
+  expect(parseInterfaces(text, ["a", "b", "c"])).toEqual(interfaces);
+});
+
+test.each(["+b flag etcd --name", "flag etcd --name"])(
+  "the line %j is refused, because no release would check it",
+  (row) => {
+    expect(() => parseInterfaces(row, ["a"])).toThrow(row);
+  },
+);

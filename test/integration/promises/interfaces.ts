@@ -1,7 +1,5 @@
-import { join } from "node:path";
 import { commandInterfaces } from "./command-interfaces.ts";
 import { fileInterfaces } from "./file-interfaces.ts";
-import type { Release } from "./releases.ts";
 import { servedInterfaces } from "./served-interfaces.ts";
 
 /** Changes that were made on purpose. Each has an upgrade step in the changelog. */
@@ -20,11 +18,6 @@ export async function listInterfaces(root: string): Promise<readonly string[]> {
     ...(await fileInterfaces(root)),
   ];
   return [...new Set(lines)].toSorted();
-}
-
-/** Returns the path of the committed list of a release's interfaces. */
-export function interfaceListPath({ name }: Release): string {
-  return join(import.meta.dirname, `interfaces-${name}.txt`);
 }
 
 /** Returns the interfaces of a release that have been removed, and the inputs that have since become required. */

@@ -2,7 +2,7 @@ import { must } from "../../../server/base/assert.ts";
 
 /** A released commit whose interfaces and data must keep working. */
 export interface Release {
-  /** The abbreviated hash, which also names the release's files. */
+  /** The abbreviated hash, which names the release in `interfaces.txt`. */
   readonly name: string;
   readonly commit: string;
   /** The npm command that installs its dependencies. */
