@@ -5,6 +5,7 @@ import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/cluster/running-member.ts";
+import { fetchIdentity } from "./identity.ts";
 import { maintenanceClient } from "./maintenance-client.ts";
 import { memberHealth } from "./member-health.ts";
 import { withPeerTls, peerRequest } from "./peer-request.ts";
@@ -39,6 +40,8 @@ export interface SnapshotSource {
   readonly etcdVersion: string;
   /** An estimate of the snapshot's size, which is also an upper bound. */
   readonly dbSize: number;
+  /** Whether the member reports damage in its data. */
+  readonly isDamaged: boolean;
 }
 
 /** The error for a snapshot that could not be obtained. Its message gives the reason. */
@@ -50,8 +53,8 @@ export class SnapshotSourceError extends Error {
 export class LoginRequiredError extends SnapshotSourceError {}
 
 /**
- * A member's client endpoint, and the peer URL at which it reports its Kvorum version. `peerUrl` is omitted for an
- * external etcd.
+ * A member's client endpoint, and the peer URL at which it reports its Kvorum version and its damage. `peerUrl` is
+ * omitted for an external etcd.
  */
 export interface SourceEndpoint {
   readonly endpoint: string;
@@ -61,7 +64,7 @@ export interface SourceEndpoint {
 /**
  * Returns the healthy voters among the endpoints, best first. Followers come before the leader, unless the leader is
  * preferred. Ties go to the member with the highest Raft index. With the preference `AllowWithoutQuorum`, the result
- * also includes unhealthy members and learners.
+ * also includes unhealthy members and learners. Damaged members are included only if no other member qualifies.
  *
  * Throws a SnapshotSourceError if no member qualifies, or if the qualifying members belong to different clusters.
  */
@@ -72,9 +75,9 @@ export async function findSnapshotSources(
   user?: UserLogin,
 ): Promise<readonly SnapshotSource[]> {
   const results = await Promise.all(endpoints.map((endpoint) => checkEndpoint(endpoint, tls, user)));
-  const candidates = results.flatMap(({ endpoint, health }) =>
+  const candidates = results.flatMap(({ endpoint, health, isDamaged }) =>
     health.kind === "Running" && (preference === "AllowWithoutQuorum" || (health.healthy && !health.isLearner))
-      ? [{ endpoint, member: health }]
+      ? [{ endpoint, member: health, isDamaged }]
       : [],
   );
   if (candidates.length === 0) {
@@ -88,9 +91,10 @@ export async function findSnapshotSources(
     throw new SnapshotSourceError(`the endpoints belong to several clusters: ${[...clusters].join(", ")}`);
   }
   const rank = ({ isLeader }: RunningMember): number => (isLeader === (preference === "Leader") ? 0 : 1);
-  return candidates
+  const intact = candidates.filter(({ isDamaged }) => !isDamaged);
+  return (intact.length > 0 ? intact : candidates)
     .toSorted((a, b) => rank(a.member) - rank(b.member) || b.member.raftIndex - a.member.raftIndex)
-    .map(({ endpoint, member }) => toSnapshotSource(endpoint, member));
+    .map(({ endpoint, member, isDamaged }) => toSnapshotSource(endpoint, member, isDamaged));
 }
 
 async function checkEndpoint(
@@ -100,11 +104,14 @@ async function checkEndpoint(
 ) {
   const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   const versionOptions = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
+  const sendRequest = withPeerTls(peerRequest, tls);
   try {
-    return {
-      endpoint,
-      health: await memberHealth({ client, ...versionOptions, sendRequest: withPeerTls(peerRequest, tls) }),
-    };
+    const [health, report] = await Promise.all([
+      memberHealth({ client, ...versionOptions, sendRequest }),
+      peerUrl === undefined ? undefined : fetchIdentity(peerUrl, sendRequest),
+    ]);
+    const isDamaged = report?.kind === "Identity" && (report.identity.damage ?? []).length > 0;
+    return { endpoint, health, isDamaged };
   } finally {
     client.close();
   }
@@ -117,9 +124,9 @@ function describeUnusableMember(health: Awaited<ReturnType<typeof memberHealth>>
   return `is not healthy (${health.errors.join(", ") || "no leader"})`;
 }
 
-function toSnapshotSource(endpoint: string, member: RunningMember): SnapshotSource {
+function toSnapshotSource(endpoint: string, member: RunningMember, isDamaged: boolean): SnapshotSource {
   const { memberId, clusterId, isLeader, version, etcdVersion, dbSize } = member;
-  return { endpoint, memberId, clusterId, isLeader, serverVersion: version, etcdVersion, dbSize };
+  return { endpoint, memberId, clusterId, isLeader, serverVersion: version, etcdVersion, dbSize, isDamaged };
 }
 
 /**

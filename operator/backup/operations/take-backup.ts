@@ -10,7 +10,7 @@ import {
 import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupLocation } from "../../types/backup/backup-layout.ts";
 import type { HexId } from "../../types/hex-id.ts";
-import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../../types/backup/manifest.ts";
+import { DAMAGED_SOURCE_NOTE, formatManifest, MANIFEST_FORMAT, type Manifest } from "../../types/backup/manifest.ts";
 import { isVersionAtLeast } from "../../types/version-order.ts";
 import { checkContent, type CheckedSnapshot } from "../snapshot/check-snapshot.ts";
 import { shortRecipient } from "../encryption/detect-encryption.ts";
@@ -192,7 +192,12 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
       spooled = await spool(dependencies.disk, path, chunks);
       const name = `the snapshot of ${source.endpoint}`;
       const summary = await checkContent(spooled.file, { name });
-      return { source, startedAt, spooled, summary };
+      return {
+        source: { ...source, ...(source.isDamaged && { note: DAMAGED_SOURCE_NOTE }) },
+        startedAt,
+        spooled,
+        summary,
+      };
     } catch (error) {
       await spooled?.file.close();
       await dependencies.disk.remove(path);

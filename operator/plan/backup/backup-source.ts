@@ -37,8 +37,9 @@ export const ARCHIVE_SOURCE: BackupSource = {
 };
 
 /**
- * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader. A
- * member that the backup names (`requestedMember`) need not be healthy, because it may be the only one left.
+ * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader.
+ * Damaged members are chosen only if no healthy member is intact. A member that the backup names (`requestedMember`)
+ * need not be healthy, because it may be the only one left.
  */
 export function backupSource(name: string, cluster: EtcdCluster | undefined, requestedMember?: string): BackupSource {
   if (!cluster) return unavailable("ClusterNotFound", `EtcdCluster ${name} does not exist in this namespace`);
@@ -48,6 +49,8 @@ export function backupSource(name: string, cluster: EtcdCluster | undefined, req
   if (status?.clusterID === undefined) return unavailable("NotFounded", `EtcdCluster ${name} is not bootstrapped yet`);
   if (requestedMember !== undefined) return singleMemberSource(cluster, status, requestedMember);
   const quorum = findCondition(status.conditions, "QuorumHealthy");
+  if (quorum?.status === "Unknown")
+    return unavailable(quorum.reason, `the state of EtcdCluster ${name} is unknown: ${quorum.message}`);
   if (quorum?.status !== "True")
     return unavailable(
       "QuorumLost",
@@ -58,9 +61,11 @@ export function backupSource(name: string, cluster: EtcdCluster | undefined, req
       "LoginRequired",
       `EtcdCluster ${name} has authentication enabled, and the backup Job cannot log in`,
     );
-  const members = (status.members ?? [])
+  const serving = (status.members ?? [])
     .filter(({ healthy, phase, role }) => healthy && phase === "Running" && (role === "Follower" || role === "Leader"))
     .toSorted((a, b) => rank(a) - rank(b) || (b.raftIndex ?? 0) - (a.raftIndex ?? 0));
+  const intact = serving.filter(({ damage }) => !damage);
+  const members = intact.length > 0 ? intact : serving;
   const [first] = members;
   if (!first) return unavailable("NoHealthyMember", `EtcdCluster ${name} has no healthy member`);
   return {
@@ -111,9 +116,7 @@ function hasTls({ tls }: EtcdClusterStatus): boolean {
   return tls !== undefined && tls.mode !== "Disabled";
 }
 
-/** A damaged member comes last, because a snapshot that reaches the damaged record makes it exit. */
-function rank({ role, damage }: MemberStatus): number {
-  if (damage) return 2;
+function rank({ role }: MemberStatus): number {
   return role === "Leader" ? 1 : 0;
 }
 

@@ -1,6 +1,9 @@
 import type { Command } from "commander";
 import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { DAMAGED_SOURCE_NOTE } from "../../types/backup/manifest.ts";
+import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
+import { findCondition } from "../../types/condition.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
@@ -26,6 +29,8 @@ export function addBackup(program: Command, open: OpenSession): void {
     const session = await open();
     const stored = await session.cluster(cluster);
     await warnIfStale(session, stored);
+    const damage = findCondition(stored.status?.conditions, "DataDamaged");
+    if (damage) session.printNote(`warning: ${damage.message}`);
     const metadata = session.key(flags.name ?? timestampedName(cluster, BACKUP_NAME_MAX));
     const spec = {
       clusterRef: { name: cluster },
@@ -35,16 +40,18 @@ export function addBackup(program: Command, open: OpenSession): void {
     await makeChange(session, flags, {
       cluster: stored,
       writes: [{ kind: backupKind, object }],
-      progress: async () => backupProgress(await session.client.get(backupKind, metadata)),
+      progress: async () => backupProgress(await session.client.get(backupKind, metadata), stored.status?.members),
     });
   });
 }
 
-/** Returns the progress of an EtcdBackup. */
-export function backupProgress({ status = {} }: EtcdBackup): Progress {
-  const { phase, message = "", revision = 0, sizeBytes = 0, uri = "" } = status;
+/** Returns the progress of an EtcdBackup. The result has a warning if its source is a damaged one of `members`. */
+export function backupProgress({ status = {} }: EtcdBackup, members: readonly MemberStatus[] = []): Progress {
+  const { phase, message = "", revision = 0, sizeBytes = 0, uri = "", member } = status;
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the backup failed: ${message}` };
   if (phase !== "Verified") return { state: "Running", message: `${phase}: ${message}` };
-  return { state: "Done", message: `verified revision ${String(revision)}, ${formatBytes(sizeBytes)}, at ${uri}` };
+  const verified = `verified revision ${String(revision)}, ${formatBytes(sizeBytes)}, at ${uri}`;
+  const isSourceDamaged = members.some(({ name, damage }) => name === member && damage);
+  return { state: "Done", message: isSourceDamaged ? `${verified}. ${DAMAGED_SOURCE_NOTE}` : verified };
 }

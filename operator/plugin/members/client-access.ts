@@ -29,7 +29,7 @@ export interface Certificate {
  * port-forwards.
  */
 export interface ClientAccess extends Disposable {
-  /** The local URLs of the members, with the followers first. */
+  /** The local URLs of the members, with the followers first and the damaged members last. */
   readonly endpoints: readonly string[];
   readonly certificate: Certificate | undefined;
 }
@@ -74,8 +74,8 @@ export function loginAdvice(
 }
 
 /**
- * Selects the pods to connect to, followers first. A pod that is not ready is used only if `member` names it, or if no
- * pod is ready.
+ * Selects the pods to connect to, followers first and damaged members last. A pod that is not ready is used only if
+ * `member` names it, or if no pod is ready.
  */
 function selectPods(
   cluster: EtcdCluster,
@@ -88,8 +88,10 @@ function selectPods(
     throw new PluginError(`${cluster.metadata.name} has no pod ${member}: set --member to a pod that "status" lists`);
   }
   const ready = pods.filter(({ status }) => isTrue(status?.conditions as never, "Ready"));
-  const leaderRank = ({ metadata }: MemberPod): number => Number(metadata.name === cluster.status?.leader);
-  return (ready.length > 0 ? ready : pods).toSorted((a, b) => leaderRank(a) - leaderRank(b));
+  const { leader, members = [] } = cluster.status ?? {};
+  const rank = ({ metadata }: MemberPod): number =>
+    members.some(({ name, damage }) => name === metadata.name && damage) ? 2 : Number(metadata.name === leader);
+  return (ready.length > 0 ? ready : pods).toSorted((a, b) => rank(a) - rank(b));
 }
 
 async function readCertificate(

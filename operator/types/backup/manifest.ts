@@ -31,7 +31,10 @@ export interface Manifest {
   readonly endpoint: string;
   /** For a backup of a volume, the reason why the member's last writes may be missing. */
   readonly logTrouble?: string;
-  /** For a snapshot that was rebuilt from the archive, a description of its sources and of the data that it lacks. */
+  /**
+   * For a snapshot that was rebuilt from the archive, a description of its sources and of the data that it lacks. For a
+   * snapshot of a damaged member, a warning.
+   */
   readonly note?: string;
   readonly revision: number;
   /** The revision of the last compaction, or -1 if the data was never compacted. */
@@ -155,3 +158,7 @@ function parseJsonObject(text: string): Readonly<Record<string, unknown>> | unde
     return undefined;
   }
 }
+
+/** The `note` of a snapshot that was taken from a damaged member. */
+export const DAMAGED_SOURCE_NOTE =
+  "The member has damaged data, and the backup's checks cannot detect a value that was already wrong there: keep an earlier backup too";

@@ -1,3 +1,7 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { onTestFinished } from "vitest";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
 import { fakeEtcd } from "../operator/fake-etcd.ts";
 import { goldenFile } from "../harness/golden.ts";
@@ -30,4 +34,16 @@ export async function snapshotMember(
     kv: { range: () => ({}) },
   });
   return { ...fake, snapshotMetadata, source: { endpoint: fake.endpoint, peerUrl: "http://127.0.0.1:1" } };
+}
+
+/** Starts a fake member like `snapshotMember`, whose peer port reports a damaged file. The ID 1 makes it the leader. */
+export async function damagedSnapshotMember(id: bigint) {
+  const member = await snapshotMember(undefined, false, id);
+  const damage = [{ file: "000001.val", reason: "corrupt" }];
+  const identity = { podName: "x", podUid: "p", clusterUid: "u", phase: "Running", volume: "Owned", damage };
+  const peer = createServer((_, response) => response.end(JSON.stringify(identity))).listen(0, "127.0.0.1");
+  onTestFinished(() => void peer.close());
+  await once(peer, "listening");
+  const peerUrl = `http://127.0.0.1:${(peer.address() as AddressInfo).port}`;
+  return { ...member, source: { ...member.source, peerUrl } };
 }

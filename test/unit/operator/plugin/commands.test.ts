@@ -272,6 +272,23 @@ describe("backup", () => {
     });
   });
 
+  test.each([
+    ["x-0", false],
+    ["x-1", true],
+  ])("warns of damage in x-1, and of a backup from %s only if that is the damaged member", async (source, isWarned) => {
+    const [intact, damaged] = HEALTHY_STATUS.members;
+    objects.setStatus("clusters", "x", {
+      ...HEALTHY_STATUS,
+      members: [intact, { ...damaged, damage: { since: "", findings: [] } }],
+      conditions: [READY, { type: "DataDamaged", status: "True", message: "x-1 has damaged data" }],
+    });
+    setStatusOnCreate("EtcdBackup", "backups", { phase: "Verified", revision: 7, member: source });
+    const { stdout, stderr } = await run("backup x");
+    expect(stderr).toContain("warning: x-1 has damaged data");
+    expect(stdout).toContain("verified revision 7");
+    expect(stdout.includes("keep an earlier backup")).toBe(isWarned);
+  });
+
   test("a failure and a timeout exit with 1, and --wait=false does not wait", async () => {
     for (const name of ["x-0", "x-1"]) createReadyPod(name);
     expect(await run("backup x --name a --wait=false")).toEqual({

@@ -12,7 +12,7 @@ import { VolumeStore } from "../../../../../operator/backup/store/volume-store.t
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { goldenFile } from "../../../../support/harness/golden.ts";
 import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { snapshotMember as member } from "../../../../support/backup/snapshot-member.ts";
+import { damagedSnapshotMember, snapshotMember as member } from "../../../../support/backup/snapshot-member.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
@@ -129,6 +129,29 @@ test("uses another member if the preferred one refuses the snapshot as unavailab
   expect(members[0]!.snapshotMetadata).toMatchObject([{ "kvorum-redirect": "true" }]);
   // The backup waits for the last member, so that it succeeds if every disk is slow.
   expect(members[1]!.snapshotMetadata[0]).not.toHaveProperty("kvorum-redirect");
+});
+
+test.each([
+  ["succeeds", false, "1"],
+  ["fails", true, "NoHealthyMember"],
+])("asks no damaged follower for a snapshot if that of the intact leader %s", async (_, failsAtEnd, outcome) => {
+  const { workFolder, store, dependencies } = fixture();
+  const leader = await member(goldenSnapshot, failsAtEnd, 1n);
+  const members = [leader, await damagedSnapshotMember(2n), await damagedSnapshotMember(3n)];
+  const endpoints = members.map(({ source }) => source);
+  const result = await takeBackup({ location, endpoints, store, workFolder, dependencies }).then(
+    ({ memberID, note }) => note ?? memberID,
+    ({ code }) => code,
+  );
+  expect(result).toBe(outcome);
+  expect(members.map(({ calls }) => calls.includes("Snapshot"))).toEqual([true, false, false]);
+});
+
+test("uses a damaged member if no other is healthy, and notes that in the manifest", async () => {
+  const { workFolder, store, dependencies } = fixture();
+  const { source } = await damagedSnapshotMember(1n);
+  const { note } = await takeBackup({ location, endpoints: [source], store, workFolder, dependencies });
+  expect(note).toContain("has damaged data");
 });
 
 test("stores nothing if no member can send a complete snapshot", async () => {

@@ -44,11 +44,20 @@ test("reports why a named member cannot provide a snapshot", () => {
   expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknownPodMessage });
 });
 
-test("a backup prefers the leader to a follower with damaged data", () => {
-  const members = [
-    { name: "x-0", role: "Follower", damage: { since: "", findings: [] } },
-    { name: "x-1", role: "Leader" },
-  ].map((member) => ({ ...member, phase: "Running", healthy: true }));
+test.each([
+  ["only the intact leader", ["x-0", "x-2"], ["x-1"]],
+  ["every member if all are damaged", ["x-0", "x-1", "x-2"], ["x-0", "x-2", "x-1"]],
+])("with damaged followers, the Job gets %s", (_, damaged, expected) => {
+  const members = ["x-0", "x-1", "x-2"].map((name) => ({
+    name,
+    role: name === "x-1" ? "Leader" : "Follower",
+    phase: "Running",
+    healthy: true,
+    ...(damaged.includes(name) && { damage: { since: "", findings: [] } }),
+  }));
   const status = { clusterID: "c0de", members, conditions: [{ type: "QuorumHealthy", status: "True" }] };
-  expect(backupSource("x", { ...cluster, status } as unknown as EtcdCluster)).toMatchObject({ member: "x-1" });
+  expect(backupSource("x", { ...cluster, status } as unknown as EtcdCluster)).toMatchObject({
+    member: expected[0],
+    endpoints: expected.map((name) => `http://${name}.x-peers.ns.svc:2379`),
+  });
 });
