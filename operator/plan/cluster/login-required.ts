@@ -1,5 +1,6 @@
 import { RETRY_MS, act, operationFor, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
+import { restartObstacle } from "./known-damage.ts";
 import { unhealthyPodMessage } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
 import { canRestartWithoutDataLoss } from "./lifecycle/restart-outdated.ts";
@@ -26,9 +27,11 @@ export function restartForLogin(observation: Observation): Decision | undefined 
     return ready && !terminating && (process.kind === "LoginRequired" || process.kind === "Running") && process.healthy;
   });
   if (!areAllServing || healthyPodsRequiringLogin(observation).length === 0) return undefined;
-  const pod = pods.find((candidate) => !candidate.upToDate && canRestartWithoutDataLoss(observation, candidate));
+  const outdated = pods.filter((candidate) => !candidate.upToDate && canRestartWithoutDataLoss(observation, candidate));
+  const pod = outdated.find((candidate) => restartObstacle(observation, candidate) === undefined) ?? outdated[0];
   if (!pod) return undefined;
-  if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
+  const obstacle = pod.replacementRefusal ?? restartObstacle(observation, pod);
+  if (obstacle !== undefined) return blockRestart(observation, obstacle);
   const message = `restarting ${pod.name} with TLS: authentication is enabled, and the operator needs a certificate to log in`;
   const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);

@@ -5,9 +5,8 @@ import { faultsOf, hasFreshVolume, podAt, volumeMemberId } from "./member-pod.ts
 import type { Observation } from "./observation.ts";
 
 /**
- * Returns the known damage in the data of the member at an ordinal. A member exits when it reads a damaged record, and
- * reports nothing until it has started again. The recorded damage therefore stays until the member runs without a
- * finding, or until the pod has another volume.
+ * Returns the known damage in the data of the member at an ordinal. A member reports nothing while it is down, so the
+ * recorded damage stays until the member runs without a finding, or until the pod has another volume.
  */
 export function memberDamage(observation: Observation, ordinal: number | undefined): MemberDamage | undefined {
   if (ordinal === undefined) return undefined;

@@ -84,5 +84,5 @@ async function checkEvents(test: TestCase, cluster: ClusterUnderTest): Promise<v
   await waitUntil("MemberReplaced is reported", async () => (await cluster.events("MemberReplaced"))[0]);
   const [damaged, verified] = [await cluster.events("DataDamaged"), await cluster.events("VerificationStarted")];
   const notes = [...damaged, ...verified].map(({ note }) => note).join("; ");
-  test.check(damaged.length === 1 && verified.length === 2, `the events show the finding and both proofs: ${notes}`);
+  test.check(damaged.length === 1 && verified.length === 3, `the events show the finding and three passes: ${notes}`);
 }

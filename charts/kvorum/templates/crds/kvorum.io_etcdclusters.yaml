@@ -283,7 +283,7 @@ spec:
                   properties:
                     damagedData:
                       type: boolean
-                      description: Replace a member that has found damage in its data, whether it runs or refuses to start. The cluster needs three voters, and every other voter must first verify all its data. If unset, the operator only reports the damage.
+                      description: Replace a member that has found damage in its data, whether it runs or refuses to start. The cluster needs three voters, of which at least one is intact. Every intact voter must first verify all its data. If unset, the operator only reports the damage.
                     nodeGoneFor:
                       type: string
                       maxLength: 32

@@ -1,6 +1,7 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { planLearner } from "../membership/learner.ts";
+import { memberDamage } from "../member-damage.ts";
 import { claimAt } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import { canRestartOnNode, isNodeDown, mayBeOnDeadNode, obstaclesBeforeStop } from "./node-obstacles.ts";
@@ -50,6 +51,7 @@ function reportHibernation(observation: Observation): Decision {
 /**
  * Stops the pods if enough claims remain to resume with a quorum. A claim that is being deleted disappears as soon as
  * its pod stops. If a dead node would keep the hibernation from finishing, a quorum must be able to resume at once.
+ * A damaged member may not start again, so that quorum must be intact.
  */
 function stopPods(observation: QuorateObservation): Decision {
   const hibernate = operationFor(observation, "Hibernate", observation.cluster.name);
@@ -57,8 +59,14 @@ function stopPods(observation: QuorateObservation): Decision {
     ({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true,
   );
   if (votersWithClaims.length >= majority(voters(observation).length)) {
+    const intact = votersWithClaims.filter(({ ordinal }) => !memberDamage(observation, ordinal));
+    if (intact.length < majority(voters(observation).length)) {
+      const cause = "the quorum depends on damaged members, which may not start again";
+      const remedy = "revert spec.replicas, and repair the damage first";
+      return wait("MembershipBlocked", `cannot hibernate, because ${cause}: ${remedy}`, RETRY_MS.pod, hibernate);
+    }
     const canFinish = !observation.pods.some((pod) => isNodeDown(pod.node) || mayBeOnDeadNode(observation, pod));
-    const resumable = votersWithClaims.filter(({ ordinal }) => canRestartOnNode(observation, ordinal));
+    const resumable = intact.filter(({ ordinal }) => canRestartOnNode(observation, ordinal));
     if (!canFinish && resumable.length < majority(voters(observation).length)) {
       const cause = `the cluster could neither stop nor resume: ${obstaclesBeforeStop(observation).join("; ")}`;
       return wait("MembershipBlocked", `cannot hibernate, because ${cause}`, RETRY_MS.pod, hibernate);

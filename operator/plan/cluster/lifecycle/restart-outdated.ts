@@ -1,5 +1,6 @@
 import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { claimAt, faultsOf, hasFreshVolume, isHealthy } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
@@ -23,6 +24,7 @@ export function restartOutdated(
       !candidate.ready &&
       !runsHealthyMember(observation, candidate) &&
       !isImpairedByOtherCause(observation, candidate) &&
+      !runsDamagedMember(observation, candidate) &&
       canRestartWithoutDataLoss(observation, candidate),
   );
   if (!pod) return undefined;
@@ -49,6 +51,11 @@ function isImpairedByOtherCause({ recorded: { operation } }: Observation, pod: P
   const isRolloutTarget =
     operation?.type === "Rollout" && operation.phase === "DeletePod" && operation.target === pod.name;
   return faultsOf(pod).impairment !== undefined && !isRolloutTarget;
+}
+
+/** Checks whether the pod's member still runs despite damage. It may not start again. */
+function runsDamagedMember(observation: Observation, { process, ordinal }: Pod): boolean {
+  return "healthy" in process && memberDamage(observation, ordinal) !== undefined;
 }
 
 function runsHealthyMember(observation: Observation, pod: Pod): boolean {

@@ -1,10 +1,10 @@
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { restartObstacle } from "../known-damage.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";
-import { MIN_VOTERS } from "../membership/replace-damaged.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
 import { canRestartWithoutDataLoss } from "./restart-outdated.ts";
@@ -90,7 +90,10 @@ function isStarting({ process, problem, unresponsiveSinceMs, terminating, upToDa
 
 function restartNext(observation: QuorateObservation, outdated: readonly OutdatedVoter[]): Decision | undefined {
   const leader = currentLeader(observation);
-  const next = outdated.find(({ voter }) => voter.id !== leader?.id) ?? outdated[0];
+  // A damaged member is not restarted, so it comes last.
+  const rank = ({ voter }: OutdatedVoter): number =>
+    memberDamage(observation, voter.ordinal) ? 2 : Number(voter.id === leader?.id);
+  const [next] = outdated.toSorted((a, b) => rank(a) - rank(b));
   if (!next) return undefined;
   const { voter, pod } = next;
   const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
@@ -98,12 +101,8 @@ function restartNext(observation: QuorateObservation, outdated: readonly Outdate
     const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
     return wait("RolloutBlocked", message, RETRY_MS.manualFix, rolling);
   }
-  if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
-  if (voters(observation).length < MIN_VOTERS && memberDamage(observation, pod.ordinal))
-    return blockRestart(
-      observation,
-      `${pod.name} has damaged data and may not start again, and the cluster has no voter to spare`,
-    );
+  const obstacle = pod.replacementRefusal ?? restartObstacle(observation, pod);
+  if (obstacle !== undefined) return blockRestart(observation, obstacle);
   const { node } = claimAt(observation, pod.ordinal) ?? {};
   if (node?.isCordoned) {
     const cause = `the volume of ${pod.name} is tied to the cordoned node ${node.name}, where a new pod cannot start`;

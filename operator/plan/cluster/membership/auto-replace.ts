@@ -1,5 +1,6 @@
 import { podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
+import { discardObstacle } from "../known-damage.ts";
 import { act, operationFor, since } from "../make-decision.ts";
 import { claimAt, faultsOf, isHealthy, podAt } from "../member-pod.ts";
 import { nodeGoneSinceMs, nodeProblem } from "../node-problem.ts";
@@ -40,6 +41,9 @@ function deleteStrandedClaim(observation: QuorateObservation): Decision | undefi
     const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
     if (!node || goneSinceMs === undefined || observation.nowMs - goneSinceMs < nodeGoneForMs) continue;
     if (!isStranded(observation, claim) || isAnotherMemberChanging(observation, ordinal)) continue;
+    // The Node may still return with the only intact copy.
+    const voter = voters(observation).find((candidate) => candidate.ordinal === ordinal);
+    if (voter && discardObstacle(observation, voter) !== undefined) continue;
     const name = podName(observation.cluster.name, ordinal);
     const message = `deleting the PVC of ${name}, because the node ${node.name} has been gone ${since(goneSinceMs)}`;
     const replacing = operationFor(observation, "Replace", name);

@@ -1,4 +1,6 @@
 import type { Decision } from "../decision.ts";
+import { damagedVoters, intactVoters } from "../known-damage.ts";
+import { RETRY_MS, wait } from "../make-decision.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { discardSuperseded } from "../storage/renew-volumes.ts";
@@ -8,6 +10,7 @@ import { foreignChanges, foreignMembers } from "./foreign-members.ts";
 import { join } from "./join.ts";
 import { planLearner } from "./learner.ts";
 import { leave } from "./leave.ts";
+import { leadFromIntact } from "./move-leader.ts";
 import { repair } from "./repair.ts";
 import { grow, shrink } from "./replicas.ts";
 
@@ -19,6 +22,7 @@ const MEMBERSHIP_RULES = {
   foreignChanges,
   replaceStatefulSet,
   grow: (observation) => unlessBackingOff(observation, grow(observation)),
+  leadFromIntact,
   learner: planLearner,
   repair,
   autoReplace: (observation) => unlessBackingOff(observation, autoReplace(observation)),
@@ -36,7 +40,15 @@ export type RuleOverrides = { readonly [Name in keyof typeof MEMBERSHIP_RULES]?:
 export function changeMembership(observation: QuorateObservation, overrides: RuleOverrides = {}): Decision | undefined {
   for (const rule of Object.values({ ...MEMBERSHIP_RULES, ...overrides })) {
     const decision = rule === "Skip" ? undefined : rule(observation);
-    if (decision) return decision;
+    if (decision) return blockWithoutSnapshot(observation, decision) ?? decision;
   }
   return undefined;
+}
+
+/** Adds no learner while every healthy voter is damaged, because each leader in turn would fail to send it a snapshot. */
+function blockWithoutSnapshot(observation: QuorateObservation, { step }: Decision): Decision | undefined {
+  if (step.kind !== "AddLearner" && step.kind !== "StartReplace") return undefined;
+  if (damagedVoters(observation).length === 0 || intactVoters(observation).length > 0) return undefined;
+  const message = "no member can join, because no healthy voter has intact data to send: repair the damage first";
+  return wait("MembershipBlocked", message, RETRY_MS.pod, observation.recorded.operation);
 }

@@ -3,21 +3,24 @@ import { faultsOf, podAt } from "../member-pod.ts";
 import type { Member, Observation } from "../observation.ts";
 import type { VerifyData } from "../step.ts";
 
-/** How long after its request a clean pass counts as proof. It is far longer than a pass over 100 GB takes. */
+/** How long after its request a pass counts as proof. It is far longer than a pass over 100 GB takes. */
 const PROOF_LIFETIME_MS = 24 * 3_600_000;
 /** How long after its request a pass that has failed is requested again. */
 const RETRY_FAILED_MS = 600_000;
 
-/** How far a member has got in proving that it can read all its data. */
+/** How far a member has got in proving that it can read all its data, or that its damage is still there. */
 export type CopyProof =
-  | { readonly kind: "Unsupported" | "Running" | "Clean" }
+  | { readonly kind: "Unsupported" | "Running" | "Proven" }
   | { readonly kind: "Due"; readonly step: VerifyData }
   | { readonly kind: "Failed"; readonly error: string };
 
 /**
- * Evaluates the last verification of `other`. Only a pass that was requested for this damage counts, so it began after
- * the finding. The request's ID names the damage and the time of the request, and the member reports that ID with the
- * result. A new operator therefore continues where the last one stopped, and a restarted member is asked again.
+ * Evaluates the last verification of `other`, which has to be clean. If `other` is the damaged member itself, it has to
+ * find damage instead, because a member keeps reporting a finding that a repair by hand has removed.
+ *
+ * Only a pass that was requested for this damage counts, so it began after the finding. The request's ID names the
+ * damage and the time of the request, and the member reports that ID with the result. A new operator therefore
+ * continues where the last one stopped, and a restarted member is asked again.
  */
 export function copyProof(observation: Observation, damaged: Member, other: Member): CopyProof {
   const pod = podAt(observation, other.ordinal);
@@ -28,13 +31,9 @@ export function copyProof(observation: Observation, damaged: Member, other: Memb
   const due = { kind: "Due", step: { kind: "VerifyData", pod: pod.name, podUid: pod.uid, request } } as const;
   if (!verification?.request.startsWith(prefix)) return due;
   const ageMs = observation.nowMs - Number(verification.request.slice(prefix.length));
-  switch (verification.state) {
-    case "Running":
-      return { kind: "Running" };
-    case "Clean":
-      return ageMs < PROOF_LIFETIME_MS ? { kind: "Clean" } : due;
-    case "Damaged":
-    case "Failed":
-      return ageMs < RETRY_FAILED_MS ? { kind: "Failed", error: verification.error ?? "it has found damage" } : due;
-  }
+  const { state, error = state === "Clean" ? "it has found no damage" : "it has found damage" } = verification;
+  if (state === "Running") return { kind: "Running" };
+  if (state === (other.id === damaged.id ? "Damaged" : "Clean"))
+    return ageMs < PROOF_LIFETIME_MS ? { kind: "Proven" } : due;
+  return ageMs < RETRY_FAILED_MS ? { kind: "Failed", error } : due;
 }

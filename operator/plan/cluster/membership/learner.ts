@@ -2,7 +2,16 @@ import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, since, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, unhealthyPodMessage, volumeMemberId, hasFreshVolume, isHealthy, podAt } from "../member-pod.ts";
+import { intactVoters } from "../known-damage.ts";
+import {
+  claimAt,
+  faultsOf,
+  unhealthyPodMessage,
+  volumeMemberId,
+  hasFreshVolume,
+  isHealthy,
+  podAt,
+} from "../member-pod.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
@@ -67,6 +76,9 @@ function removeIfUnableToJoin(context: LearnerContext, inFlight: Operation): Dec
   }
   if (pod && hasLostDisk(joining, pod, inFlight))
     return remove("LearnerCatchingUp", "it lost its disk before it was promoted");
+  const isDamaged = pod && volumeMemberId(pod) === joining.id && (faultsOf(pod).damage ?? []).length > 0;
+  if (isDamaged && intactVoters(observation).length > 0)
+    return remove("LearnerCatchingUp", "it has found damage in its data");
   if (isOverdue(context, inFlight)) {
     return remove(
       "LearnerStuck",

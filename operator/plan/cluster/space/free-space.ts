@@ -1,4 +1,5 @@
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { hasNoSpaceAlarm, LOW_SPACE_SHARE, shareInUse, sizedVoters, type SizedVoter } from "./member-space.ts";
 
@@ -20,7 +21,7 @@ export function freeSpace(observation: QuorateObservation, decision: Decision): 
   // Another change may wait indefinitely, and must not keep writes blocked meanwhile.
   if (decision.step.kind !== "None" && !(areWritesBlocked && decision.step.kind === "Wait")) return decision;
 
-  const due = members.filter((member) => member.healthy && isWorthDefragmenting(member, areWritesBlocked));
+  const due = members.filter((member) => member.healthy && isWorthDefragmenting(observation, member, areWritesBlocked));
   const next = due.find(({ isLeader }) => !isLeader) ?? due[0];
   if (next) return { ...decision, step: { kind: "Defragment", pod: next.pod.name, ordinal: next.pod.ordinal } };
 
@@ -31,10 +32,12 @@ export function freeSpace(observation: QuorateObservation, decision: Decision): 
     : decision;
 }
 
-function isWorthDefragmenting(member: SizedVoter, areWritesBlocked: boolean): boolean {
+function isWorthDefragmenting(observation: QuorateObservation, member: SizedVoter, areWritesBlocked: boolean): boolean {
   const { dbSize, dbSizeInUse, dbSizeQuota, space } = member;
   if (space?.hasDefragmentationFailed === true) return false;
   const unblocks = areWritesBlocked && dbSize >= DISARM_SHARE * dbSizeQuota && shareInUse(member) < DISARM_SHARE;
+  // A damaged member rewrites its files only if the cluster's writes depend on that.
+  if (memberDamage(observation, member.pod.ordinal)) return unblocks;
   return (
     unblocks || (dbSize >= LOW_SPACE_SHARE * dbSizeQuota && dbSize - dbSizeInUse >= MIN_RECLAIMABLE_SHARE * dbSize)
   );

@@ -1,5 +1,6 @@
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import type { Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { LOW_SPACE_SHARE, percentText, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
@@ -31,10 +32,17 @@ export function defragmentToFit(
   inFlight: Operation & { readonly type: Change },
   quotaBytes = Infinity,
 ): Decision | undefined {
-  const [next] = overQuota(observation, "dbSize", quotaBytes);
+  // A damaged member is not defragmented. A renewal replaces it first, so it need not fit.
+  const [next] = overQuota(observation, "dbSize", quotaBytes).filter(
+    ({ pod }) => inFlight.type !== "Renew" || !memberDamage(observation, pod.ordinal),
+  );
   if (!next) return undefined;
   const { name, ordinal } = next.pod;
   const { working, blocked } = REASONS[inFlight.type];
+  if (memberDamage(observation, ordinal)) {
+    const message = `the database of ${name} is too large for the new quota, and is damaged: replace that member first`;
+    return wait(blocked, message, RETRY_MS.pod, inFlight);
+  }
   if (next.space?.hasDefragmentationFailed !== false) {
     const message = `the database of ${name} is too large for the new quota: check its log, and run etcdctl defrag on it`;
     return wait(blocked, message, RETRY_MS.pod, inFlight);

@@ -1,10 +1,11 @@
 import { claimName, podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
+import { discardObstacle } from "../known-damage.ts";
 import { templateTooSmall } from "../lifecycle/template-fit.ts";
 import { waitForPrecedingUpgrade } from "../lifecycle/upgrade-order.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, memberName, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
+import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { isDraining } from "../membership/leave.ts";
 import { moveLeader } from "../membership/move-leader.ts";
 import { nodeProblem } from "../node-problem.ts";
@@ -121,9 +122,8 @@ function candidates(observation: QuorateObservation): readonly Candidate[] {
 function renewalObstacle(observation: QuorateObservation, next: Candidate): string | undefined {
   if (voters(observation).length < MIN_VOTERS)
     return "a renewal needs three members: set spec.replicas to 3, and scale down afterwards";
-  const damaged = voters(observation).find(({ ordinal }) => memberDamage(observation, ordinal));
-  if (damaged && !memberDamage(observation, next.ordinal))
-    return `${memberName(observation, damaged)} has damaged data: replace that member first`;
+  const damage = discardObstacle(observation, next.voter);
+  if (damage !== undefined) return damage;
   const terminatingClaim = observation.claims.find(({ ordinal, terminating }) => {
     return terminating && ordinal !== next.ordinal && voters(observation).some((voter) => voter.ordinal === ordinal);
   });

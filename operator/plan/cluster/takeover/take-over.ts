@@ -2,6 +2,7 @@ import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { adopt } from "../lifecycle/adopt.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { claimAt, hasFreshVolume, currentLeader, memberName, podAt } from "../member-pod.ts";
 import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
 import { blockOnClusterIdMismatch } from "../membership/cluster-identity.ts";
@@ -164,7 +165,9 @@ function removeLostVoter(observation: QuorateObservation): Decision | undefined 
 function takeLeadership(observation: QuorateObservation): Decision | undefined {
   const leader = currentLeader(observation);
   // The lowest ordinal leaves last when the cluster is scaled down afterwards.
-  const [transferee] = ownHealthyVoters(observation).toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
+  const [transferee] = ownHealthyVoters(observation)
+    .filter(({ ordinal }) => !memberDamage(observation, ordinal))
+    .toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
   if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.memberProcess);
   if (leader.ordinal !== undefined || transferee?.ordinal === undefined) return undefined;
   const step = {

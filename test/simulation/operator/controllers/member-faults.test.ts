@@ -58,7 +58,7 @@ test.each([false, true])(
     await untilRepaired();
     expect(member("x-1").id).not.toBe(id);
     expect(uids("claims").filter((uid) => claims.includes(uid))).toHaveLength(2);
-    expect([verifyCalls(), countEvents("MemberReplaced")]).toEqual([2, 1]);
+    expect([verifyCalls(), countEvents("MemberReplaced")]).toEqual([refusesToStart ? 2 : 3, 1]);
   },
 );
 
@@ -71,22 +71,38 @@ test("a member that restarts during its pass is asked again", async () => {
   await simulation.settle();
   faults.isSlow = false;
   await untilRepaired();
-  expect(verifyCalls()).toBe(3);
+  expect(verifyCalls()).toBe(4);
 });
 
-test.each([3, 5])("of %i members, none is replaced if the proof finds damage on a second one", async (replicas) => {
+test.each([3, 5])("of %i members, both are replaced if the proof finds damage on a second one", async (replicas) => {
   await createCluster({ replicas, ...AUTO_REPLACE });
   const claims = uids("claims");
-  faults.latentDamage.add("x-2");
-  damageDisk(simulation, "x-1");
+  faults.latentDamage.add("x-1");
+  damageDisk(simulation, "x-0");
+  await simulation.settle();
+  await untilRepaired();
+  expect(uids("claims").filter((uid) => claims.includes(uid))).toEqual(claims.slice(2));
+  expect([countEvents("MemberReplaced"), simulation.cluster().status?.leader]).toEqual([2, "x-2"]);
+});
+
+test("no member is replaced if the proofs find damage on all the others", async () => {
+  await createCluster();
+  const claims = uids("claims");
+  faults.latentDamage.add("x-1").add("x-2");
+  damageDisk(simulation, "x-0");
   await simulation.settle();
   expect(uids("claims")).toEqual(claims);
-  expect(condition("DataDamaged")?.message).toMatch(/x-2 has damaged data too.*x-1 has damaged data too/);
+  expect(condition("DataDamaged")?.message).toContain("because no other voter has intact data");
+});
 
-  simulation.objects.delete("claims", "data-x-2");
-  simulation.objects.delete("pods", "x-2");
+test("a volume that was repaired by hand is kept, although its member still reports the finding", async () => {
+  await createCluster();
+  const claims = uids("claims");
+  faults.repairedByHand.add("x-1");
+  damageDisk(simulation, "x-1");
+  await simulation.settle();
   await untilRepaired();
-  expect(countEvents("MemberReplaced")).toBe(2);
+  expect([uids("claims"), countEvents("DataDamaged")]).toEqual([claims, 1]);
 });
 
 test("an older image blocks the replacement, but not the rollout that ends the block", async () => {
@@ -96,7 +112,8 @@ test("an older image blocks the replacement, but not the rollout that ends the b
   damageDisk(simulation, "x-1");
   await simulation.settle({ env: [{ name: "TZ", value: "UTC" }] });
   expect(condition("DataDamaged")?.message).toContain("the image of x-2 is too old to verify its data");
-  expect([uids("claims"), uids("pods").filter((uid) => pods.includes(uid))]).toEqual([claims, []]);
+  // The damaged member is not restarted.
+  expect([uids("claims"), uids("pods").filter((uid) => pods.includes(uid))]).toEqual([claims, [pods[1]]]);
   faults.olderImages.clear();
   await untilRepaired();
 });
@@ -108,7 +125,7 @@ test("the only member keeps its volume, and its damage shows beside the lost quo
   await simulation.settle();
   expect(uids("claims")).toEqual(claims);
   expect(condition("Degraded")?.reason).toBe("QuorumLost");
-  expect(condition("DataDamaged")?.message).toMatch(/refuses to start.*the cluster has no quorum/);
+  expect(condition("DataDamaged")?.message).toMatch(/refuses to start.*it sees no quorum/);
 });
 
 test("an impaired member leaves the Service at once, and holds up a rollout without being restarted", async () => {

@@ -9,6 +9,8 @@ export class SimulatedFaults {
   readonly olderImages = new Set<string>();
   /** The names of the pods whose damage is found only by a requested pass. */
   readonly latentDamage = new Set<string>();
+  /** The names of the pods whose files were repaired by hand. They report their finding until a pass has ended. */
+  readonly repairedByHand = new Set<string>();
   /** The names of the impaired pods, each with whether its readiness probe has failed yet. */
   readonly impaired = new Map<string, { readonly hasProbeFailed: boolean }>();
   /** The last requested pass of each process. */
@@ -42,6 +44,7 @@ export class SimulatedFaults {
     const [process, pass] = [...this.passes].find(([, { state }]) => state === "Running") ?? [];
     if (!process || this.isSlow) return undefined;
     if (this.latentDamage.delete(process.podName)) process.disk.isDamaged = true;
+    if (this.repairedByHand.delete(process.podName)) process.disk.isDamaged = false;
     this.passes.set(process, { ...pass, state: process.disk.isDamaged ? "Damaged" : "Clean" });
     return `${process.podName} has verified its data`;
   }

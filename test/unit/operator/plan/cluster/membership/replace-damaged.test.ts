@@ -16,7 +16,14 @@ const RECORDED = {
 } as const;
 
 const request = (ageMs = 1000, since = DAMAGE.since): string => `m2/${since}/${NOW_MS - ageMs}`;
-const damagedPod = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { damage: FINDINGS }) });
+const FIRST_OF_TWO = `m1/${timestamp(NOW_MS)}/${NOW_MS}`;
+
+/** Returns a damaged pod. By default, a pass has just confirmed its damage. */
+function damagedPod(ordinal: number, overrides: Partial<Verification> = {}): Pod {
+  const verification = { request: ordinal === 1 ? FIRST_OF_TWO : request(), state: "Damaged", ...overrides } as const;
+  return pod(ordinal, { process: running(ordinal, { damage: FINDINGS, verification }) });
+}
+
 const REFUSING = pod(2, { process: { kind: "Starting", memberId: "m2", damage: FINDINGS, refusesToStart: true } });
 
 function verified(ordinal: number, overrides: Partial<Verification> = {}): Pod {
@@ -49,14 +56,6 @@ test.each([
   expect(plan(next).step).toEqual({ kind: "DeletePod", name: "x-2", uid: "p2" });
 });
 
-test.each([
-  [1, "Wait"],
-  [3, "DeletePod"],
-])("in a cluster of %i, a rolling update that reaches a damaged member plans the step %s", (size, kind) => {
-  const outdated = { ...damagedPod(size - 1), upToDate: false };
-  expect(plan(damaged([outdated], { cluster: { replacesDamaged: false } }, size)).step.kind).toBe(kind);
-});
-
 test("a damaged leader transfers leadership first", () => {
   const leader = pod(2, { process: running(2, { damage: FINDINGS, isLeader: true, raftTerm: 3 }) });
   expect(plan(damaged([leader])).step).toMatchObject({ kind: "MoveLeader", from: { ordinal: 2 } });
@@ -73,6 +72,28 @@ test.each([
   expect(plan(damaged([other], withClaim(2, { terminating: true }))).step).toEqual(step);
 });
 
+test.each([
+  ["was never asked", { request: "" }, "VerifyData"],
+  ["is verifying", { state: "Running" }, "Wait"],
+  ["has found nothing, as after a repair by hand", { state: "Clean" }, "None"],
+  ["found nothing just under ten minutes ago", { state: "Clean", request: request(599_999) }, "None"],
+  ["found nothing ten minutes ago", { state: "Clean", request: request(600_000) }, "VerifyData"],
+  ["has failed to read a file", { state: "Failed" }, "None"],
+  ["confirmed the damage just under a day ago", { request: request(24 * HOUR_MS - 1) }, "DeleteClaim"],
+  ["confirmed the damage a day ago", { request: request(24 * HOUR_MS) }, "VerifyData"],
+] as const)(
+  "the volume of a running member with a finding, which %s, is deleted only on a fresh confirmation",
+  (_, verification, kind) => {
+    const { step } = plan(damaged([damagedPod(2, verification)]));
+    expect(step).toMatchObject({ kind, ...(kind === "VerifyData" && { pod: "x-2" }) });
+  },
+);
+
+test("a member that refuses to start keeps its volume once it has withdrawn its finding", () => {
+  const repaired = pod(2, { process: { ...REFUSING.process, damage: [] } });
+  expect(plan(damaged([repaired])).step.kind).toBe("Wait");
+});
+
 test("the operator waits for a pass that is running", () => {
   expect(plan(damaged([verified(1, { state: "Running" })]))).toMatchObject({
     step: { kind: "Wait" },
@@ -86,9 +107,9 @@ const TWO_MEMBERS = observed(2, { cluster: { replacesDamaged: true }, pods: [ver
 test.each([
   ["spec.autoReplace.damagedData is not true", damaged([], { cluster: { replacesDamaged: false, nodeGoneForMs: 1 } })],
   ["spec.paused is true", damaged([], { cluster: { paused: true } })],
-  ["the cluster has no quorum", damaged([unreachable(1), REFUSING], { members: undefined })],
+  ["it sees no quorum", damaged([unreachable(1), REFUSING], { members: undefined })],
   ["the cluster has fewer than three voters", TWO_MEMBERS],
-  ["x-1 has damaged data too", damaged([damagedPod(1)])],
+  ["no other voter has intact data", damaged([damagedPod(0), damagedPod(1)])],
   ["x-1 is unhealthy", damaged([IMPAIRED])],
   ["x-1 is unhealthy", damaged([unreachable(1)], {}, 5)],
   ["the PVC of x-1 is being deleted", damaged([], withClaim(1, { terminating: true }))],
@@ -96,6 +117,7 @@ test.each([
   ["x-1 failed to verify its data (EACCES)", damaged([verified(1, { state: "Failed", error: "EACCES" })])],
   ["its pod does not report the damage at present", damaged([unreachable(2)])],
   ["its pod or its PVC is missing, or belongs to another cluster", damaged([], withClaim(2, { isOwned: false }))],
+  ["x-2 did not confirm its damage (it has found no damage)", damaged([damagedPod(2, { state: "Clean" })])],
   ["over quota", damaged([], withClaim(2, { replacementRefusal: "over quota" }))],
 ])("nothing is deleted, and the condition says that %s", (obstacle, observation) => {
   expect(["None", "Wait"]).toContain(plan(observation).step.kind);
@@ -132,14 +154,32 @@ test("a member whose node is gone is replaced before a damaged one that waits fo
   expect(plan(observation).step).toMatchObject({ kind: "DeleteClaim", ordinal: 4 });
 });
 
-test("a scale-down keeps the last intact copy", () => {
-  const observation = observed(2, { cluster: { desired: 1 }, pods: [damagedPod(0), pod(1)] });
-  expect(plan(observation)).toMatchObject({ step: { kind: "Wait" }, reason: "MembershipBlocked" });
+const PROVEN = verified(0, { request: FIRST_OF_TWO });
+
+test("with two damaged members of three, the intact one verifies its data, and the first is replaced", () => {
+  expect(plan(damaged([damagedPod(1)])).step).toMatchObject({ kind: "VerifyData", pod: "x-0", request: FIRST_OF_TWO });
+  const observation = damaged([PROVEN, damagedPod(1)]);
+  expect(plan(observation).step).toMatchObject({ kind: "DeleteClaim", ordinal: 1 });
+  expect(damageCondition(observation)[0].message).toMatch(
+    /^x-1 has .*operator replaces it.*; x-2 has .*waits for the replacement of x-1$/,
+  );
 });
 
-const renewing = (ordinal: number): Observation =>
-  damaged([], { cluster: { replacesDamaged: false }, ...withClaim(ordinal, { renewalCause: "it was requested" }) });
+test.each([
+  ["refuses to start", damaged([damagedPod(1), REFUSING]), { kind: "DeleteClaim", ordinal: 2 }],
+  ["has lost its claim", damaged([damagedPod(1)], withClaim(2, { terminating: true })), { name: "x-2" }],
+])("of two damaged members, the one that %s is replaced first", (_, observation, step) => {
+  expect(plan(observation).step).toMatchObject(step);
+});
 
-test("a renewal removes no intact member while another is damaged", () => {
-  expect([plan(renewing(1)).reason, plan(renewing(2)).reason]).toEqual(["RenewalBlocked", "RenewingVolume"]);
+test("the second damaged member waits until the first has been replaced", () => {
+  const operation = { type: "Replace", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 };
+  const observation = damaged([unreachable(1)], { recorded: { ...RECORDED, operation } });
+  expect(plan(observation).step.kind).toBe("Wait");
+  expect(damageCondition(observation)[0].message).toMatch(/waits for the replacement of x-1$/);
+});
+
+test("two members of five that refuse to start do not wait for each other", () => {
+  const refusing = pod(3, { process: { ...REFUSING.process, memberId: "m3" } });
+  expect(plan(damaged([REFUSING, refusing], {}, 5)).step).toMatchObject({ kind: "DeleteClaim", ordinal: 2 });
 });
