@@ -16,6 +16,7 @@ export const scenario: Scenario = {
     await writer.kv.put({ key: Buffer.from("other"), value: Buffer.from("intact") });
     const [claims, { clusterID }] = [await cluster.claims(), await cluster.status()];
     await damageUnreadValue(test, "x-0");
+    await cluster.waitFor("x-0 reports damage", ({ status }) => status.members[0].damage !== undefined);
 
     await followRunbook(test, "data-damaged.md#stop-the-member", VARIABLES);
     const { message } = findCondition((await cluster.status()).conditions, "DataDamaged");
