@@ -3,6 +3,7 @@ import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
+import { isUnreadable } from "../ports/damage-error.ts";
 import type { RequestContext } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
@@ -10,6 +11,8 @@ import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
 import type { CallContext } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
 import { finalizeResponse } from "./header.ts";
+import { readForWrite } from "./read-for-write.ts";
+import { refuseUnreadable, unreadableError } from "./redirect/refuse-unreadable.ts";
 
 /**
  * Replicates a client's command through the Raft log and returns its response. Permissions are checked when the command
@@ -29,11 +32,13 @@ export function write<T extends ResponseMessage>(
 export async function writeAs<T extends ResponseMessage>(
   node: Node,
   caller: Caller | undefined,
-  context: RequestContext & Pick<CallContext, "audit">,
+  context: CallContext,
   command: Command,
 ): Promise<T> {
   const quotaCheck = node.checkQuota(toRaftRequest(command));
   if (quotaCheck) await quotaCheck;
+  if (node.isDamaged)
+    await readForWrite(node, toRaftRequest(command), context).catch(refuseUnreadable(node, context, "write"));
   const { audit } = context;
   audit?.onProposed();
   const outcome = await node.propose(command, caller, context);
@@ -43,7 +48,13 @@ export async function writeAs<T extends ResponseMessage>(
   if (!response) throw new Error("invariant violated: a client's request has a response");
   const appliedContext = new AppliedWriteContext(context);
   const resolved = node.resolve(response, appliedContext);
-  return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
+  try {
+    return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    if (outcome.changes.length === 0) throw unreadableError(node, context, "write");
+    throw new DomainError("damaged", { detail: `(the write was applied, at revision ${String(outcome.revision)})` });
+  }
 }
 
 /**

@@ -1,7 +1,8 @@
 import { compareBytes } from "../base/bytes.ts";
 import type { Damage } from "../ports/damage-error.ts";
 import { KEY_PREFIX } from "./buckets.ts";
-import { decodeRevision } from "./revision.ts";
+import { decodeRevision, rowKey } from "./revision.ts";
+import type { RowStore } from "./store.ts";
 
 /** The store keys from `first` to `last`, both included. */
 export interface KeyBounds {
@@ -42,4 +43,12 @@ export interface SurvivingRow {
 export function damageOfRow(damage: Damage, storeKey: Uint8Array): Damage {
   const revision = storeKey[0] === KEY_PREFIX ? decodeRevision(storeKey, 1) : undefined;
   return revision ? { ...damage, revision: revision.main, subRevision: revision.sub } : damage;
+}
+
+/** Reads the records that these findings name. Rejects if one of them still exists and cannot be read. */
+export async function recheckRecords(store: Pick<RowStore, "getMany">, findings: readonly Damage[]): Promise<void> {
+  const keys = findings.flatMap(({ revision: main, subRevision: sub = 0 }) =>
+    main === undefined ? [] : [rowKey({ main, sub, isTombstone: false })],
+  );
+  if (keys.length > 0) await store.getMany(keys);
 }

@@ -54,7 +54,7 @@ export interface RowStore {
    */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
   scan(range: StoreRange): StoreScan;
-  /** Returns the space of deleted rows to the file system. */
+  /** Returns the space of deleted rows to the file system. It leaves damaged files alone. */
   compact(range: StoreRange): Promise<void>;
   /**
    * Checks whether the disk has free space for a write of this size. Call it before an optional write, because a failed

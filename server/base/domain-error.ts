@@ -61,6 +61,8 @@ export type Fault =
   | "impaired"
   /** The same, in the only form for which etcd's Go client repeats a write. */
   | "not-submitted"
+  /** The member cannot read a record that the request needs. */
+  | "damaged"
   | "not-leader"
   | "leader-changed"
   | "not-capable"

@@ -20,7 +20,7 @@ import type { NodeDependencies } from "../node/node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { sameUrlsByAddress, type SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import { startNode } from "../node/start-node.ts";
-import { damageOf } from "../ports/damage-error.ts";
+import { isUnreadable } from "../ports/damage-error.ts";
 import type { DiskLock } from "../ports/disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -88,10 +88,8 @@ export async function startMember({
   const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + providedConfig.electionTimeoutMs;
   const addresses = { localAddress, podAddresses: supervision?.podAddresses };
   const callClient = new PeerClient({ tls, security: peerTls.security, ...addresses, clock, dialTimeoutMs });
-  // Damage that the start meets rejects the start, so that a pod can stay up to report it.
-  const onUnreadable = (error: unknown): void => {
-    if (verifier.isStarted || !damageOf(error)) onFatal(error);
-  };
+  // An unreadable record fails only the work that needs it, which may be the start.
+  const onUnreadable = (error: unknown): void => (isUnreadable(error) ? verifier.onUnreadable(error) : onFatal(error));
   const settings = {
     localPeerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionTimeoutMs: config.electionTimeoutMs,
@@ -111,6 +109,7 @@ export async function startMember({
       clientClock: nodeClock,
       logger,
       onFatal,
+      knownDamage: verifier,
       random: cryptoRandom,
       sameUrls,
       openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable }),

@@ -115,6 +115,11 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#sizes.addedRows - this.#savedRows;
   }
 
+  /** The revision up to which the saved index covers every record, or 0 if there is none. */
+  get savedRevision(): Revision {
+    return this.#savedRevision;
+  }
+
   /** Whether a compaction has passed the saved index's revision, which makes the saved index unusable at startup. */
   get isSavedIndexObsolete(): boolean {
     return this.#compactRevision > this.#savedRevision;

@@ -17,6 +17,7 @@ import type { NodeStats } from "../replica/node-stats.ts";
 import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import type { OpenStore, Recovered } from "../data-dir/recovered.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
+import type { KnownDamage } from "../ports/known-damage.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;
@@ -131,6 +132,8 @@ export interface NodeDependencies {
   readonly openLog: (start: LogStart, components: LogComponents) => Log;
   /** Reports that long-lived buffers of this total size have become garbage. */
   readonly collectDropped?: ((bytes: number) => void) | undefined;
+  /** If it is omitted, the member knows of no damage. */
+  readonly knownDamage?: KnownDamage | undefined;
   /** Exits the process after a disk failure or a bug. It must not return to the caller. */
   readonly onFatal: (error: unknown) => void;
   /**

@@ -115,11 +115,12 @@ export class NodeRuntime {
       log: this.#log,
       applyQueue: this.#applyQueue,
       onInstalled: () => this.#requests.proposals.onSnapshotInstalled(),
+      onUnreadable: () => void this.#leaderTransfer.transferForSnapshot(2 * electionTimeoutMs).catch(() => undefined),
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
     this.#leaderTransfer = new LeaderTransfer({ ...shared, members, log: this.#log, electionTimeoutMs });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
-    this.#ticker = clock.every(config.tickMs, () => this.#redirectIfImpaired());
+    this.#ticker = clock.every(config.tickMs, () => this.#tick());
     this.#state.compactor.start();
     this.#publisher = new MemberPublisher({
       ...shared,
@@ -177,6 +178,11 @@ export class NodeRuntime {
 
   readonly #propose = (command: Command, caller?: Caller, context?: RequestContext) =>
     this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), context, operationName(command));
+
+  #tick(): void {
+    this.#redirectIfImpaired();
+    if (this.#state.knownDamage.lastDamagedRevision > 0) this.#state.indexSaver.saveIfDue();
+  }
 
   /** Sends away the clients of the requests that are waiting, and have had no effect. */
   #redirectIfImpaired(): void {
@@ -238,7 +244,7 @@ export class NodeRuntime {
       },
       onBatchApplied: () => {
         localSnapshotter.onApplied();
-        indexSaver.onApplied();
+        indexSaver.saveIfDue();
       },
       onTermApplied: (term) => this.#leadership.onTermApplied(term),
       watchStore: (operation) => this.#log.watchStore(operation),
@@ -407,7 +413,7 @@ export class NodeRuntime {
     await this.#recovered.removalMarker.stop();
     this.#failureCheck.stop();
     await this.#applyQueue.pauseWhenIdle();
-    this.#state.indexSaver.stop();
+    await this.#state.indexSaver.stop();
     await this.#state.flusher.stop();
     await this.#log.close();
     await this.#recovered.replica.store.close();

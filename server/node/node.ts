@@ -9,6 +9,7 @@ import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { WatchTarget } from "../mvcc/watch-target.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { KnownDamage } from "../ports/known-damage.ts";
 import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
@@ -65,6 +66,7 @@ export interface NodeComponents {
   readonly snapshots: SnapshotSource;
   readonly defragmenter: Defragmenter;
   readonly stats: NodeStats;
+  readonly knownDamage: KnownDamage;
   readonly openReads: () => number;
   readonly raftStatus: () => RaftStatus;
   readonly lastEntry: () => Log["lastEntry"];
@@ -122,6 +124,11 @@ export class Node {
 
   get impairment(): Impairment {
     return this.#components.impairment;
+  }
+
+  /** Whether a stored record may be unreadable. */
+  get isDamaged(): boolean {
+    return this.#components.knownDamage.lastDamagedRevision > 0;
   }
 
   get leases(): LeaseRequests {

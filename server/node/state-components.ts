@@ -21,6 +21,7 @@ import { SLICED_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
 import type { BacklogSpace } from "../consensus/log-backlog.ts";
+import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients or peers. */
 export interface StateComponents {
@@ -38,6 +39,7 @@ export interface StateComponents {
   readonly defragmenter: Defragmenter;
   readonly backlogSpace: BacklogSpace;
   readonly stats: NodeStats;
+  readonly knownDamage: KnownDamage;
   /** The number of reads in progress that keep a compaction from deleting rows. */
   readonly openReads: () => number;
 }
@@ -58,7 +60,7 @@ export function makeStateComponents(
   /** Tracks the snapshots and hashes that are scanning the store. */
   const scanPins = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const { stats = new NodeStats(), collectDropped } = dependencies;
+  const { stats = new NodeStats(), collectDropped, knownDamage = NO_KNOWN_DAMAGE } = dependencies;
   const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, () => log().syncCommitted());
   const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
@@ -71,6 +73,7 @@ export function makeStateComponents(
     watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
     hashing,
     stats,
+    knownDamage,
     openReads: () => pins.count + scanPins.count,
     compactor: new Compactor({
       ...reads,
@@ -94,9 +97,10 @@ export function makeStateComponents(
       clock,
       logger,
       onFailure,
+      knownDamage,
       minRecords: config.savedIndexRecords,
     }),
-    snapshots: new SnapshotSource({ replica, flusher, scanPins, workQueue, logger, stats }),
+    snapshots: new SnapshotSource({ replica, flusher, scanPins, workQueue, logger, stats, knownDamage }),
     installer: new SnapshotInstaller({
       ...reads,
       disk,

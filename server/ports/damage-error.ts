@@ -35,6 +35,22 @@ export function damageOf(error: unknown): Damage | undefined {
   return error instanceof Error ? damageOf(error.cause) : undefined;
 }
 
+/**
+ * Checks whether a read has failed on the stored bytes that it asked for, so that the rest of the store stays usable.
+ * A bad sector gives EIO. That is no proof of damage, because a network volume can give it for a moment.
+ */
+export function isUnreadable(error: unknown): error is DiskError {
+  if (error instanceof DamageError) return true;
+  return (
+    error instanceof DiskError && error.code === "EIO" && (error.operation === "read" || error.operation === "scan")
+  );
+}
+
+/** A handler of rejections for work that can do without unreadable data. It rethrows every other error. */
+export function unlessUnreadable(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
+}
+
 /** Formats a key for a report. Backslashes, quotes and bytes outside printable ASCII appear as `\xNN`. */
 export function printableKey(key: ByteString, maxBytes = MAX_KEY_BYTES): string {
   return key.slice(0, maxBytes).replaceAll(/[^ -~]|["\\]/g, escapeByte) + (key.length > maxBytes ? "..." : "");

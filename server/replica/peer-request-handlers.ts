@@ -1,6 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
 import { KVORUM_VERSION } from "../base/versions.ts";
+import { unlessUnreadable } from "../ports/damage-error.ts";
 import type { RemoteMember } from "../ports/network.ts";
 import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
 import type { Replica } from "../data-dir/replica.ts";
@@ -50,7 +51,8 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
     async hashKv(revision) {
       const { mvcc } = replica.machine;
       if (revision > mvcc.currentRevision) throw new DomainError("future-revision");
-      const result = await options.hashing.hashKv(revision);
+      const result = await options.hashing.hashKv(revision).catch(unlessUnreadable);
+      if (!result) throw new DomainError("damaged");
       return {
         revision: mvcc.currentRevision,
         hash: result.hash,

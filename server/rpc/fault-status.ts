@@ -70,6 +70,11 @@ export const faultStatus = {
   impaired: [Code.UNAVAILABLE, "kvorum: this member is impaired, so try another one:"],
   // The text of an old gRPC error for a call that was never sent (isSafeRetryMutableRPC in clientv3).
   "not-submitted": [Code.UNAVAILABLE, "there is no connection available"],
+  damaged: [
+    Code.DATA_LOSS,
+    "kvorum: this member's data is damaged, and it cannot read a record that the request needs; use another member " +
+      'if there is one, and see "found damaged data" in this member\'s log for the remedy',
+  ],
   "not-leader": [Code.FAILED_PRECONDITION, "etcdserver: not leader"],
   "leader-changed": [Code.UNAVAILABLE, "etcdserver: leader changed"],
   "not-capable": [Code.FAILED_PRECONDITION, "etcdserver: not capable"],

@@ -2,6 +2,7 @@ import { KEY_PREFIX } from "../backend/buckets.ts";
 import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
 import { decodePointer, encodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
 import { equalBytes } from "../base/bytes.ts";
+import { unlessUnreadable } from "../ports/damage-error.ts";
 import { DiskError, storeClosedError } from "../ports/disk-error.ts";
 import type { FileTable } from "./file-table.ts";
 import type { PointerCache } from "./pointer-cache.ts";
@@ -70,11 +71,12 @@ export class BatchWriter {
 
   /**
    * Moves records to the active file, except those whose rows have changed since they were read. Returns false if the
-   * disk is full. Nothing has moved in that case, and the store stays usable.
+   * disk is full or a row is unreadable. Nothing has moved in that case, and the store stays usable.
    */
   move(records: readonly MovedRecord[]): Promise<boolean> {
     return this.#enqueue(async () => {
-      const current = await this.#rows.getMany(records.map(({ row }) => row[0]));
+      const current = await this.#rows.getMany(records.map(({ row }) => row[0])).catch(unlessUnreadable);
+      if (!current) return false;
       const unchanged = records.filter(({ row }, index) => current[index] && equalBytes(current[index], row[1]));
       const pointers = await this.#appender.append(unchanged.map(({ record }) => record)).catch((error: unknown) => {
         if (!(error instanceof DiskError && error.isFull)) throw error;
@@ -153,8 +155,10 @@ export class BatchWriter {
       .map(({ key }) => key);
     const byLocation = new Map<string, ValuePointer>();
     for (let from = 0; from < keys.length; from += LOOKUP_ROWS) {
-      const found = await lookUpRows(this.#rows, this.#pointerCache, keys.slice(from, from + LOOKUP_ROWS));
-      for (const pointer of found.filter(isPointer))
+      const slice = keys.slice(from, from + LOOKUP_ROWS);
+      // If a row is unreadable, these records count as live until a collection takes their files.
+      const found = await lookUpRows(this.#rows, this.#pointerCache, slice).catch(unlessUnreadable);
+      for (const pointer of found?.filter(isPointer) ?? [])
         byLocation.set(`${String(pointer.file)} ${String(pointer.offset)}`, pointer);
     }
     return byLocation.values();

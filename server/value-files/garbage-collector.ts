@@ -1,6 +1,7 @@
 import type { StoreRange } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
 import { compareBytes } from "../base/bytes.ts";
+import { isUnreadable, unlessUnreadable } from "../ports/damage-error.ts";
 import { DiskError, noSpaceError } from "../ports/disk-error.ts";
 import { chooseFiles, garbageToCollect, MIN_COLLECTED_SHARE } from "./choose-files.ts";
 import type { FileTable, ValueFile } from "./file-table.ts";
@@ -18,7 +19,8 @@ const BACKGROUND_SPACE_SHARE = 1 / 2;
  * due, the collector moves the live records out of the files with the most garbage, and deletes those files too.
  *
  * A file is deleted only after a synced batch has dropped it from the file table, and after the lookups and scans from
- * before that batch have ended. The collector runs one task at a time.
+ * before that batch have ended. A file stays as long as one of its live records is unreadable. The collector runs one
+ * task at a time.
  */
 export class GarbageCollector {
   readonly #components: StoreComponents;
@@ -28,6 +30,8 @@ export class GarbageCollector {
   #lastRemoval: Promise<void> = Promise.resolve();
   /** The removals that wait for open scans. */
   readonly #deferredRemovals = new Set<Promise<void>>();
+  /** The files that could not be emptied, with their live bytes. Once those are fewer, the damaged record may be gone. */
+  readonly #unreadableFiles = new Map<number, number>();
   #isCheckQueued = false;
   /** The file table's `changedBytes` at the last check. */
   #checkedBytes = -Infinity;
@@ -86,15 +90,17 @@ export class GarbageCollector {
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
         const outcome = options.writesValueFiles
-          ? await this.#mover.moveAll({
-              matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
-              maxBytes,
-            })
+          ? await this.#mover
+              .moveAll({
+                matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
+                maxBytes,
+              })
+              .catch(unlessUnreadable)
           : "complete";
         await rows.compact(range);
         if (outcome === "disk-full" || listFiles().length > 0)
           throw new DiskError("compact", options.folder, noSpaceError());
-        isDone = outcome === "complete";
+        isDone = outcome !== "limit-reached";
       }
     });
   }
@@ -119,7 +125,11 @@ export class GarbageCollector {
   #snapshotFilesWithGarbage(): () => readonly ValueFile[] {
     const withGarbage = this.#table.files.filter(({ liveBytes, sizeBytes }) => liveBytes < sizeBytes);
     const numbers = new Set(withGarbage.map(({ number }) => number));
-    return () => this.#table.files.filter(({ number }) => numbers.has(number));
+    return () => this.#collectableFiles.filter(({ number }) => numbers.has(number));
+  }
+
+  get #collectableFiles(): readonly ValueFile[] {
+    return this.#table.files.filter(({ number, liveBytes }) => this.#unreadableFiles.get(number) !== liveBytes);
   }
 
   async #collectIfDue(): Promise<void> {
@@ -129,15 +139,15 @@ export class GarbageCollector {
     if (this.#deferredRemovals.size > 0) return;
     const sizes = { freeBytes: await options.freeBytes(), minGarbageBytes: options.limits.minGarbageBytes };
     const dueBytes = (): number =>
-      garbageToCollect(this.#table.files, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
+      garbageToCollect(this.#collectableFiles, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
     if (dueBytes() === 0) return;
     this.#rowStoreBytes = Math.max(0, (await rows.sizeOnDisk()) - this.#table.sizeBytes);
-    await this.#collect(this.#table.files, dueBytes(), BACKGROUND_SPACE_SHARE);
+    await this.#collect(this.#collectableFiles, dueBytes(), BACKGROUND_SPACE_SHARE);
   }
 
   /**
    * Frees about `bytes` of garbage from some of the files. Their live records may take `spaceShare` of the free space.
-   * Returns false if it frees none or the disk fills up.
+   * Returns false if no file fits or the disk fills up.
    */
   async #collect(files: readonly ValueFile[], bytes: number, spaceShare: number): Promise<boolean> {
     const { writer, options } = this.#components;
@@ -151,15 +161,23 @@ export class GarbageCollector {
     if (chosen.size === 0) return false;
     await writer.seal(chosen);
     const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
-    const outcome = await this.#mover.moveAll({
+    const moving = this.#mover.moveAll({
       matches: ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
       from: listChosen()
         .flatMap(({ firstKey }) => firstKey ?? [])
         .toSorted(compareBytes)[0],
       remainingBytes: () => listChosen().reduce((sum, { liveBytes }) => sum + liveBytes, 0),
     });
+    const outcome = await moving.catch((error: unknown) => this.#setAside(listChosen(), error));
     await this.#deleteFiles(outcome === "complete" ? chosen : undefined);
-    return outcome === "complete";
+    return outcome !== "disk-full";
+  }
+
+  /** Leaves out the file that a collection could not read. If rows are unreadable, they may point to any of the files. */
+  #setAside(files: readonly ValueFile[], error: unknown): void {
+    if (!isUnreadable(error)) throw error;
+    const named = files.filter(({ number }) => valueFilePath(this.#components.options.folder, number) === error.path);
+    for (const { number, liveBytes } of named.length > 0 ? named : files) this.#unreadableFiles.set(number, liveBytes);
   }
 
   /** Deletes the files without live records. If a scan is open, their removal waits for it in the background. */

@@ -3,21 +3,27 @@ import { DamageError, type Damage } from "../ports/damage-error.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import type { ValueFile } from "./file-table.ts";
-import { parseValueFileName, valueFilePath } from "./value-file-options.ts";
+import { parseValueFileName, valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 
 /**
  * Makes a folder's value files match the file table. It cuts off the bytes that no batch has committed, and removes the
- * files that the table does not list. If a listed file is missing or too short, it rejects and changes nothing.
+ * files that the table does not list. Returns the listed files that are missing or too short. A member can do without
+ * them, but a tool, which has no `onFailure`, rejects instead and changes nothing.
  */
-export async function recoverValueFiles(disk: Disk, folder: string, files: readonly ValueFile[]): Promise<void> {
+export async function recoverValueFiles(
+  { disk, folder, onFailure }: ValueFileOptions,
+  files: readonly ValueFile[],
+): Promise<ReadonlySet<number>> {
+  const lost = new Set<number>();
   const names = await disk.list(folder);
   const tooLong: ValueFile[] = [];
   for (const file of files) {
     const path = valueFilePath(folder, file.number);
     const size = await fileSize(disk, path);
     const damage = describeLoss(path, size, file);
-    if (damage) throw new DamageError("open", damage);
-    if (size !== file.sizeBytes) tooLong.push(file);
+    if (damage && !onFailure) throw new DamageError("open", damage);
+    if (damage) lost.add(file.number);
+    else if (size !== file.sizeBytes) tooLong.push(file);
   }
   for (const { number, sizeBytes } of tooLong) await truncate(disk, valueFilePath(folder, number), sizeBytes);
   const listed = new Set(files.map(({ number }) => number));
@@ -25,6 +31,7 @@ export async function recoverValueFiles(disk: Disk, folder: string, files: reado
     const number = parseValueFileName(name);
     if (number !== undefined && !listed.has(number)) await disk.remove(join(folder, name));
   }
+  return lost;
 }
 
 /** Returns the damage if a value file is missing or shorter than the file table says. */

@@ -47,8 +47,8 @@ export interface ValueFileOptions {
   /** Whether large records are written to value files. Existing value files are read either way. */
   readonly writesValueFiles: boolean;
   /**
-   * Called when a value cannot be read or a background collection fails. The store cannot be trusted after that. A
-   * store without this callback collects garbage only on request.
+   * Called when a value cannot be read or a background collection fails. Unless `isUnreadable` accepts the error,
+   * the store cannot be used after that. A store without this callback collects garbage only on request.
    */
   readonly onFailure: ((error: unknown) => void) | undefined;
 }

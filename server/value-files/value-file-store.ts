@@ -21,8 +21,10 @@ import { verifyRecords } from "./verify-records.ts";
 export async function openValueFileStore(rows: RowStore, options: ValueFileOptions): Promise<Store> {
   try {
     const table = await FileTable.load(rows);
-    await recoverValueFiles(options.disk, options.folder, table.files);
-    return new ValueFileStore(rows, table, options);
+    const lostFiles = await recoverValueFiles(options, table.files);
+    const store = new ValueFileStore(rows, table, options);
+    await store.seal(lostFiles);
+    return store;
   } catch (error) {
     await options.rangeReader.close();
     await rows.close();
@@ -53,6 +55,11 @@ class ValueFileStore implements Store {
       scanPins: new Pins(),
     };
     this.#collector = new GarbageCollector(this.#components, table);
+  }
+
+  /** Keeps new records out of these files. */
+  seal(files: ReadonlySet<number>): Promise<void> {
+    return this.#components.writer.seal(files);
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -103,7 +110,7 @@ class ValueFileStore implements Store {
       areRowsIntact &&= step.damage.length === 0;
       yield step;
     }
-    // Reading a damaged row would stop the member.
+    // The records can be found only through their rows.
     if (areRowsIntact && !this.#table.isEmpty) yield* verifyRecords(this.#components, range);
   }
 

@@ -30,6 +30,7 @@ import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import type { ServingState } from "./serving-state.ts";
+import { refuseUnreadable } from "../redirect/refuse-unreadable.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { write } from "../write.ts";
 
@@ -60,12 +61,15 @@ export function maintenanceService(
     async hash(_request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      return create(HashResponseSchema, { hash: await node.hash(call), header: headerOf(node) });
+      const hash = await node.hash(call).catch(refuseUnreadable(node, call, "never"));
+      return create(HashResponseSchema, { hash, header: headerOf(node) });
     },
     async hashKV(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      const { hash, revision, compactRevision } = await node.hashKv(Number(request.revision), call);
+      const { hash, revision, compactRevision } = await node
+        .hashKv(Number(request.revision), call)
+        .catch(refuseUnreadable(node, call, "never"));
       return create(HashKVResponseSchema, {
         header: headerOf(node),
         hash,
@@ -141,10 +145,9 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
   const startMs = node.clock.monotonicMs();
   // As in etcd, the version is read before the snapshot is taken.
   const version = node.machine.storageVersion.storedVersion ?? "";
-  const snapshotFile = await node.takeSnapshot(
-    must(call.consumer, "the call has a response consumer"),
-    () => !call.isCancelled,
-  );
+  const snapshotFile = await node
+    .takeSnapshot(must(call.consumer, "the call has a response consumer"), () => !call.isCancelled)
+    .catch(refuseUnreadable(node, call, "read"));
   try {
     const hash = createHash("sha256");
     let remainingSnapshotBytes = snapshotFile.sizeBytes;
@@ -170,6 +173,8 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
       "storage-version": version,
       took: `${(node.clock.monotonicMs() - startMs).toFixed(1)}ms`,
     });
+  } catch (error) {
+    refuseUnreadable(node, call, "never")(error);
   } finally {
     await snapshotFile.release();
   }

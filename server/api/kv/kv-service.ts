@@ -27,6 +27,7 @@ import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts
 import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 import { writeWithinQuota, type GrowingCommand } from "../policy/write-within-quota.ts";
+import { refuseUnreadable } from "../redirect/refuse-unreadable.ts";
 import { write } from "../write.ts";
 
 /** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
@@ -140,7 +141,9 @@ function executeRange(node: Node, request: RangeRequest, call: CallContext): Ran
   // Skip the single-key fast path if the client is not reading its responses, so that even small responses are subject
   // to backpressure.
   const pointResponse = call.consumer?.hasSendBacklog === true ? undefined : readPoint(node.machine.mvcc, request);
-  return pointResponse ? completeHeader(node, pointResponse) : node.read(buildRangeResponse(node, request, call), call);
+  if (pointResponse) return completeHeader(node, pointResponse);
+  const response = node.read(buildRangeResponse(node, request, call), call);
+  return response instanceof Promise ? response.catch(refuseUnreadable(node, call, "read")) : response;
 }
 
 function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
@@ -161,5 +164,9 @@ async function readTxn(node: Node, access: Access, call: CallContext, request: T
 
 async function executeReadTxn(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
   refuseIfCorrupt(node);
-  return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
+  try {
+    return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
+  } catch (error) {
+    return refuseUnreadable(node, call, "write")(error);
+  }
 }

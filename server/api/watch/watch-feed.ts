@@ -78,6 +78,9 @@ export class WatchFeed {
       onCompacted: () => {
         this.fail(new DomainError("compacted"));
       },
+      onUnreadable: () => {
+        this.fail(new DomainError("damaged"));
+      },
       isReady: () => this.#queuedBytes < MAX_QUEUED_BYTES / 2,
     };
     const target = { key: key.slice(), rangeEnd: rangeEnd.slice(), noPut: false, noDelete: false };

@@ -28,6 +28,8 @@ const CONTROL_RESPONSE_BYTES = 512;
 const MAX_CANCELED_BYTES = MAX_QUEUED_BYTES / 4;
 /** A batching delay ends early once the size of the queue exceeds this. */
 const MAX_DELAYED_BYTES = MAX_QUEUED_BYTES / 4;
+/** The watch ID in responses that belong to no watcher. */
+export const NO_WATCH = -1n;
 
 /** A queued response with events. */
 interface QueuedEvents {
@@ -85,6 +87,8 @@ export function createWatcherQueueState(id: bigint, { prevKv, fragment }: WatchC
 
 export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
+  /** Called when a previous value is unreadable. The watcher's events from `revision` on have been dropped. */
+  readonly onUnreadable: (queueState: WatcherQueueState, revision: Revision) => void;
 }
 
 /**
@@ -247,6 +251,19 @@ export class WatchQueue {
     this.#emptied?.resolve();
   }
 
+  /** Drops a watcher's events, and the progress responses that would tell its client that it has received them. */
+  #abandonWatcher(queueState: WatcherQueueState, revision: Revision): void {
+    this.#queue.retain((item) => {
+      if (item.queueState || item.response.created || item.response.canceled) return true;
+      if (item.response.watchId !== queueState.id && item.response.watchId !== NO_WATCH) return true;
+      this.#queuedBytes -= CONTROL_RESPONSE_BYTES;
+      return false;
+    });
+    queueState.progressResponsesBefore = this.#progressCount;
+    if (!queueState.isCancelled) this.cancelWatcher(queueState);
+    this.#options.onUnreadable(queueState, revision);
+  }
+
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
     if (this.#isClosed || this.#tryMerge(queueState.lastQueued, events, revision)) return;
     if (queueState.queuedEvents === 0) queueState.progressResponsesBefore = this.#progressCount;
@@ -368,9 +385,10 @@ export class WatchQueue {
       const { machine, stats } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? stats.startSending(length) : undefined;
       const sending = this.#sender.send(response, bytes, queueState);
-      if (sending) await sending;
+      const unsentRevision = sending && (await sending);
       onSent?.();
       if (this.#isClosed) return;
+      if (queueState && unsentRevision !== undefined) this.#abandonWatcher(queueState, unsentRevision);
       this.#release(head);
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#reportBacklog();

@@ -1,5 +1,7 @@
+import type { Revision } from "../../base/ids.ts";
 import type { CallMemory } from "../../memory/call-memory.ts";
 import type { Node } from "../../node/node.ts";
+import { unlessUnreadable } from "../../ports/damage-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { watchResponseSize } from "../../proto/watch-codec.ts";
@@ -67,13 +69,14 @@ export class WatchSender {
 
   /**
    * Sends a response whose estimated size is `bytes`. Returns undefined if it has been sent and the next one may follow
-   * immediately, and otherwise a promise to wait for.
+   * immediately, and otherwise a promise to wait for. If a previous value is unreadable, the promise resolves with the
+   * first revision that was not sent.
    */
   send(
     response: WatchResponse,
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
-  ): Promise<void> | undefined {
+  ): Promise<Revision | void> | undefined {
     if (responseOptions?.wantsPrevKv) return this.#sendWithPrevious(response, responseOptions);
     if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
       return this.#sendWithinBudget(response, bytes, responseOptions);
@@ -102,8 +105,12 @@ export class WatchSender {
    * Adds each key's previous value and sends the response. The values can make a response many times larger, so a
    * response that covers several revisions may be split.
    */
-  async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<void> {
+  async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<Revision | void> {
     const previousValues = PreviousValues.of(this.#options.node);
+    const load = (tryReserve: (bytes: number) => boolean, from: number) => {
+      const result = previousValues.load(response.events, tryReserve, from);
+      return result instanceof Promise ? result.catch(unlessUnreadable) : result;
+    };
     let events: Event[] = [];
     let bytes = 0;
     const flush = (): Promise<void> | undefined => {
@@ -112,14 +119,19 @@ export class WatchSender {
       return part.events.length > 0 ? this.#sendParts(part, responseOptions) : undefined;
     };
     for (let from = 0; from < response.events.length;) {
-      let group = await previousValues.load(response.events, (groupBytes) => this.#tryReserve(groupBytes), from);
+      let group = await load((groupBytes) => this.#tryReserve(groupBytes), from);
       while (typeof group === "number") {
         // Send the pending events first. Streams that keep their reservations while they wait for more memory could
         // deadlock.
         await flush();
         await this.#waitForMemory(group, response);
         if (this.#isFinished) return;
-        group = await previousValues.load(response.events, () => true, from);
+        group = await load(() => true, from);
+      }
+      if (!group) {
+        await flush();
+        this.#reserve(0);
+        return Number(response.events[from]?.kv?.modRevision);
       }
       from += group.events.length;
       try {

@@ -1,5 +1,6 @@
 import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
+import type { Revision } from "../../base/ids.ts";
 import { keyUnits, Pace } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
@@ -10,15 +11,15 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
+import { faultStatus } from "../../rpc/fault-status.ts";
 import type { StreamCall } from "../../rpc/service.ts";
+import { canSendAway, unreadableError } from "../redirect/refuse-unreadable.ts";
 import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
-import { WatchQueue } from "./watch-queue.ts";
+import { NO_WATCH, WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
-/** The watch ID in responses that belong to no watcher. */
-const NO_WATCH = -1n;
 /**
  * The progress interval is extended by up to ten percent, so that streams do not all send notifications at the same
  * time.
@@ -32,6 +33,7 @@ const ID_BYTES = 128;
 /** The state of one Watch stream: creates and cancels its watchers, and sends their progress notifications. */
 export class WatchStream {
   readonly #node: Node;
+  readonly #call: StreamCall<WatchRequest, WatchResponse>;
   readonly #stats: Node["stats"]["watches"];
   #watchers = new IdMap<Watcher>();
   /**
@@ -56,8 +58,11 @@ export class WatchStream {
       this.#compactedIds.set(watcher.queueState.id, true);
       this.#memory?.charge(ID_BYTES);
     },
+    onUnreadable: (watcher, revision) => this.#onUnreadable(watcher.queueState, revision),
   };
   #isClosed = false;
+  /** Whether a watcher has lost its events, so that the stream is about to end. */
+  #isMovingAway = false;
   #isNotifyingProgress = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
@@ -66,6 +71,7 @@ export class WatchStream {
 
   constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
     this.#node = node;
+    this.#call = call;
     this.#memory = call.consumer?.memory;
     this.#stats = node.stats.watches;
     this.#stats.streams++;
@@ -85,6 +91,7 @@ export class WatchStream {
       onBug: (error) => {
         this.#settleClosed(error);
       },
+      onUnreadable: (queueState, revision) => this.#onUnreadable(queueState, revision),
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
@@ -153,7 +160,7 @@ export class WatchStream {
     // While a large revision is being delivered, no watcher counts as synced. Checking any one watcher detects that
     // case.
     const [firstWatcher] = this.#watchers.values();
-    if (!firstWatcher?.handle?.isSynced) return;
+    if (!firstWatcher?.handle?.isSynced || this.#isMovingAway) return;
     for (const watcher of this.#unsynced) {
       if (!watcher.handle?.isSynced) return;
       this.#unsynced.delete(watcher);
@@ -191,6 +198,27 @@ export class WatchStream {
       isWanted,
     });
     await this.#queue.waitUntilSent();
+  }
+
+  /**
+   * Ends a watcher whose events from `revision` on need an unreadable record. A client resumes only whole streams, so
+   * all of its watchers move to another member. If that is impossible, only this watcher is canceled.
+   */
+  #onUnreadable(queueState: WatcherQueueState, revision: Revision): void {
+    const watcher = this.#watchers.get(queueState.id);
+    if (watcher?.queueState !== queueState) return;
+    watcher.handle?.remove();
+    this.#unregister(watcher);
+    if (!canSendAway(this.#node, this.#call))
+      return this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason: faultStatus.damaged[1] });
+    // The client's last response may precede a compaction.
+    if (this.#node.machine.mvcc.compactRevision > 0) this.#queue.push({ watchId: queueState.id }, revision - 1);
+    if (this.#isMovingAway) return;
+    this.#isMovingAway = true;
+    this.#prepareMove("stop", () => !this.#isClosed).then(
+      () => this.#settleClosed(unreadableError(this.#node, this.#call, "read")),
+      this.#settleClosed,
+    );
   }
 
   #sendProgress(watcher: Watcher): void {

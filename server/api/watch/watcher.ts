@@ -12,6 +12,8 @@ export interface WatcherOwner {
   onBehind(watcher: Watcher): void;
   /** Called when a compaction has canceled the watcher, just before its client is notified. */
   onCompacted(watcher: Watcher): void;
+  /** Called when the watcher cannot get its events from `revision` on, because a record is unreadable. */
+  onUnreadable(watcher: Watcher, revision: Revision): void;
   /** Returns the size of the previous values that the stream would add to these events. */
   previousValueBytes(events: readonly Event[]): number;
 }
@@ -80,6 +82,11 @@ export class Watcher implements WatchSink {
   onCompacted(compactRevision: Revision): void {
     this.#owner.onCompacted(this);
     this.#queue.push({ watchId: this.queueState.id, canceled: true, compactRevision: BigInt(compactRevision) }, 0);
+  }
+
+  onUnreadable(revision: Revision): void {
+    this.#queue.endHistoryScan(this.queueState);
+    this.#owner.onUnreadable(this, revision);
   }
 
   isReady(): boolean {

@@ -17,12 +17,17 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const TRAILER_BYTES = 5;
 const CHECKSUM_BYTES = 4;
 
+/** Damage to a table, with the damaged block of rows if it is limited to one. */
+export interface DamagedBlock extends DamagedRows {
+  readonly block?: Uint8Array;
+}
+
 /** A run of blocks from a table. */
 export interface TableChunk {
   readonly bytes: number;
   /** The intact blocks of rows. `blockEntries` decodes them. */
   readonly blocks: readonly Uint8Array[];
-  readonly damaged: readonly DamagedRows[];
+  readonly damaged: readonly DamagedBlock[];
 }
 
 export interface TableReadOptions {
@@ -121,11 +126,12 @@ class TableReader {
       run.reduce((sum, { length }) => sum + length + TRAILER_BYTES, 0),
     );
     const blocks: Uint8Array[] = [];
-    const damaged: DamagedRows[] = [];
+    const damaged: DamagedBlock[] = [];
     for (const { offset, length, first, last } of run) {
-      const block = this.#verify(bytes.subarray(offset - start), { offset, length });
+      const rest = bytes.subarray(offset - start);
+      const block = this.#verify(rest, { offset, length });
       if (block) blocks.push(block);
-      else damaged.push({ damage: this.#mismatch(offset), first, last });
+      else damaged.push({ damage: this.#mismatch(offset), first, last, block: rest.subarray(0, length) });
     }
     return { bytes: bytes.length, blocks, damaged };
   }

@@ -1,38 +1,48 @@
 import * as fs from "node:fs/promises";
+import type { DamagedRows } from "../../backend/damaged-rows.ts";
+import { compareBytes } from "../../base/bytes.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { readDamagedRows, writeDamagedRows } from "./damaged-rows-file.ts";
+import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
-import { readTable } from "./leveldb-table.ts";
+import { blockEntries, readTable, type DamagedBlock } from "./leveldb-table.ts";
 import { isDamageError } from "./leveldown-database.ts";
 
 /**
  * Checks a store's files before LevelDB opens them, and rejects the damage that LevelDB would not report. LevelDB would
  * serve a table's wrong bytes, skip a part of a log, and create a new database if the CURRENT file is missing. The
  * newest tables are read first, until they add up to `maxTableBytes`.
+ *
+ * Damage that a running member has recorded is returned instead, unless it has been repaired. Its table is kept, so
+ * LevelDB cannot make it worse. That excludes damage to the order of keys, at which LevelDB would abort the process.
  */
-export async function checkStoreFiles(folder: string, maxTableBytes: number): Promise<void> {
+export async function checkStoreFiles(folder: string, maxTableBytes: number): Promise<readonly DamagedRows[]> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);
-  if (!names.some((name) => /^(CURRENT|\d+\.(ldb|log|val))$/.test(name))) return;
+  if (!names.some((name) => /^(CURRENT|\d+\.(ldb|log|val))$/.test(name))) return [];
   const manifest = await readManifest(folder);
   for (const log of liveLogs(folder, names, manifest)) {
     for await (const { damage } of verifyLog(log)) if (damage) throw new DamageError("open", damage);
   }
   const recorded = await readDamagedRows(folder);
-  for (const { damage } of recorded) {
-    const table = manifest.tables.find(({ path }) => path === damage.file);
-    if (!table)
-      throw new DamageError("open", { ...damage, reason: `${damage.reason}, and LevelDB has copied its rows` });
-    await checkTable(table);
+  const damaged: DamagedRows[] = [];
+  for (const rows of recorded) {
+    const table = manifest.tables.find(({ path }) => path === rows.damage.file);
+    const found = table && (await findTableDamage(table));
+    if (found?.isOrdered === false) throw new DamageError("open", found.damage);
+    if (!table || found) damaged.push(rows);
   }
-  if (recorded.length > 0) await writeDamagedRows(folder, []);
+  if (damaged.length < recorded.length) await writeDamagedRows(folder, damaged);
   let bytes = 0;
   for (const table of manifest.tables.toReversed()) {
-    if (bytes >= maxTableBytes) return;
-    await checkTable(table);
+    if (bytes >= maxTableBytes) break;
+    const isRecorded = damaged.some(({ damage }) => damage.file === table.path);
+    const found = isRecorded ? undefined : await findTableDamage(table);
+    if (found) throw new DamageError("open", found.damage);
     bytes += table.sizeBytes;
   }
+  return damaged;
 }
 
 /**
@@ -63,6 +73,29 @@ export function withRecoveryAdvice(error: unknown, folder: string): unknown {
   return new DamageError(error.operation, { file: folder, reason: messageOf(error.cause) });
 }
 
-async function checkTable(table: TableFile): Promise<void> {
-  for await (const { damaged } of readTable(table)) if (damaged[0]) throw new DamageError("open", damaged[0].damage);
+/** Returns the first damage in a table, and whether the keys of all damaged blocks are still in order. */
+async function findTableDamage(
+  table: TableFile,
+): Promise<{ readonly damage: Damage; readonly isOrdered: boolean } | undefined> {
+  const found: DamagedBlock[] = [];
+  for await (const { damaged } of readTable(table)) found.push(...damaged);
+  return found[0] && { damage: found[0].damage, isOrdered: found.every(isOrdered) };
+}
+
+function isOrdered({ block, first, last }: DamagedBlock): boolean {
+  if (!block) return false;
+  let previous: Uint8Array | undefined;
+  for (const [internalKey] of blockEntries(block)) {
+    const key = internalKey.subarray(0, -KEY_SUFFIX_BYTES);
+    const order = compareBytes(previous?.subarray(0, -KEY_SUFFIX_BYTES) ?? first, key);
+    // The versions of one key are in the order of descending suffixes, which are little-endian.
+    if (order > 0 || (order === 0 && previous && compareBytes(suffixOf(previous), suffixOf(internalKey)) <= 0))
+      return false;
+    previous = internalKey;
+  }
+  return previous !== undefined && compareBytes(previous.subarray(0, -KEY_SUFFIX_BYTES), last) <= 0;
+}
+
+function suffixOf(internalKey: Uint8Array): Uint8Array {
+  return internalKey.subarray(-KEY_SUFFIX_BYTES).toReversed();
 }

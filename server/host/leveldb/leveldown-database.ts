@@ -52,9 +52,12 @@ export function callLeveldown<T = unknown>(
   });
 }
 
-/** Checks whether LevelDB has reported a missing or corrupt file. Only its message tells. */
+/**
+ * Checks whether LevelDB has reported a missing or corrupt file. Only its message tells. "Invalid argument" proves
+ * nothing: a read beyond the end of a table gives it, but so does a file system that refuses a call.
+ */
 export function isDamageError(error: unknown): error is DiskError {
-  const pattern = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
+  const pattern = /Corruption: |IO error: .*: No such file/;
   return error instanceof DiskError && pattern.test(messageOf(error.cause));
 }
 
@@ -63,6 +66,7 @@ const ERROR_CODES: readonly (readonly [text: string, code: string])[] = [
   ["No space left on device", "ENOSPC"],
   ["Disk quota exceeded", "EDQUOT"],
   ["Too many open files", "EMFILE"],
+  ["Input/output error", "EIO"],
 ];
 
 function withErrnoCode(error: Error): Error {

@@ -2,11 +2,12 @@ import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
+import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
-import type { Damage } from "../../ports/damage-error.ts";
+import { DamageError, unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
 import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
@@ -54,17 +55,18 @@ const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs
 export interface MemberStoreOptions {
   /** The disk space that is set aside for emergencies. The store releases it when the disk is full. */
   readonly reservedSpace: ReservedSpace;
-  /** Called when a read fails. The store's contents cannot be trusted after that. */
+  /** Called when a read fails. Unless `isUnreadable` accepts the error, the store cannot be used after that. */
   readonly onUnreadable: (error: unknown) => void;
 }
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
 export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<RowStore> {
-  await checkStoreFiles(folder, memberOptions ? MAX_START_CHECK_BYTES : Infinity);
+  const damaged = await checkStoreFiles(folder, memberOptions ? MAX_START_CHECK_BYTES : Infinity);
+  if (damaged[0] && !memberOptions) throw new DamageError("open", damaged[0].damage);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
-  return new LeveldownStore(folder, database, memberOptions);
+  return new LeveldownStore(folder, database, memberOptions, damaged);
 }
 
 /**
@@ -108,12 +110,17 @@ class LeveldownStore implements RowStore {
   /** The error that last caused the database to be reopened. */
   #lastFailure: unknown;
 
-  constructor(folder: string, database: LevelDown, memberOptions: MemberStoreOptions | undefined) {
+  constructor(
+    folder: string,
+    database: LevelDown,
+    memberOptions: MemberStoreOptions | undefined,
+    damaged: readonly DamagedRows[],
+  ) {
     this.#folder = folder;
     this.#database = database;
     this.#smallBatch = new LeveldownBatch(database);
     this.#memberOptions = memberOptions;
-    this.#verifier = new LeveldownVerifier(folder, () =>
+    this.#verifier = new LeveldownVerifier(folder, damaged, () =>
       this.#read(async () => {
         if (this.#isClosed) throw storeClosedError("verify", folder);
         return this.#database.getProperty("leveldb.sstables");
@@ -193,10 +200,10 @@ class LeveldownStore implements RowStore {
   async #saveScanHistories(operations: readonly StoreOperation[]): Promise<void> {
     const scans = [...this.#scans].filter((scan) => !scan.isAborted);
     const histories = scans.map(({ history }) => history);
-    await savePreviousValues(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
-      this.#reportUnreadable(error),
-    );
-    for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
+    const isSaved = await savePreviousValues(this.#database, this.#folder, histories, operations)
+      .catch((error: unknown) => this.#reportUnreadable(error))
+      .then(() => true, unlessUnreadable);
+    for (const scan of scans) if (!isSaved || scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
   }
 
   /**
@@ -279,6 +286,8 @@ class LeveldownStore implements RowStore {
   }
 
   async compact(range: StoreRange): Promise<void> {
+    // LevelDB would give the damaged rows valid checksums, or fail all later writes.
+    if (this.#verifier.hasDamage) return;
     await this.#reopening;
     await this.#snapshotsReleased;
     // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.

@@ -1,5 +1,6 @@
 import { damageOfRow, overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
 import type { VerifyPosition, VerifyStep } from "../../backend/verification.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
@@ -15,18 +16,23 @@ import { verifyLog } from "./leveldown-damage.ts";
 export class LeveldownVerifier {
   readonly #folder: string;
   readonly #describeTables: () => Promise<string>;
-  /** One entry for each damaged table. Its bounds cover all damaged blocks of that table. */
-  readonly #damaged = new Map<string, DamagedRows>();
+  /** One entry for each run of damaged blocks. */
+  #damaged: readonly DamagedRows[];
 
   /** `describeTables` returns the database's property `leveldb.sstables`. */
-  constructor(folder: string, describeTables: () => Promise<string>) {
+  constructor(folder: string, damaged: readonly DamagedRows[], describeTables: () => Promise<string>) {
     this.#folder = folder;
+    this.#damaged = damaged;
     this.#describeTables = describeTables;
+  }
+
+  get hasDamage(): boolean {
+    return this.#damaged.length > 0;
   }
 
   /** Returns the error for a read of these keys, if one of them may be in a damaged block. */
   lookupError(keys: readonly Uint8Array[]): DamageError | undefined {
-    for (const damaged of this.#damaged.values()) {
+    for (const damaged of this.#damaged) {
       const key = keys.find((candidate) => overlaps(damaged, { first: candidate, last: candidate }));
       if (key) return new DamageError("read", damageOfRow(damaged.damage, key));
     }
@@ -35,8 +41,7 @@ export class LeveldownVerifier {
 
   /** Returns the error for a scan within these bounds, if it may meet a damaged block. */
   scanError(bounds: KeyBounds): DamageError | undefined {
-    for (const damaged of this.#damaged.values())
-      if (overlaps(damaged, bounds)) return new DamageError("scan", damaged.damage);
+    for (const damaged of this.#damaged) if (overlaps(damaged, bounds)) return new DamageError("scan", damaged.damage);
     return undefined;
   }
 
@@ -61,7 +66,7 @@ export class LeveldownVerifier {
       }
     }
     // Damaged rows stay damaged after LevelDB has copied them to another table.
-    yield { position, bytes: 0, damage: [...this.#damaged.values()].map(({ damage }) => damage) };
+    yield { position, bytes: 0, damage: this.#damaged.map(({ damage }) => damage) };
   }
 
   /** Returns the files that LevelDB uses and that are missing. Throws a DamageError if CURRENT or the manifest is. */
@@ -81,22 +86,33 @@ export class LeveldownVerifier {
   }
 
   async *#verifyTable(table: TableFile, position: VerifyPosition): AsyncGenerator<VerifyStep> {
+    let isIntact = true;
     for await (const { bytes, damaged } of readTable(table)) {
       // `findLostFiles` tells a lost table from one that a compaction has replaced.
       if (bytes === 0 && !(await nodeDisk.exists(table.path))) return;
       const [found, last] = [damaged[0], damaged.at(-1)?.last];
-      if (found && last) await this.#remember({ ...found, last });
+      if (found && last) await this.#remember({ damage: found.damage, first: found.first, last });
+      isIntact &&= !found;
       yield { position, bytes, damage: found ? [found.damage] : [] };
     }
+    const others = this.#damaged.filter(({ damage }) => damage.file !== table.path);
+    // An administrator has repaired the table, and LevelDB has not copied it before that.
+    if (isIntact && others.length < this.#damaged.length && (await this.#liveTables()).has(table.number))
+      await this.#record(others);
   }
 
   async #remember(found: DamagedRows): Promise<void> {
-    const known = this.#damaged.get(found.damage.file) ?? found;
-    const keys = [known.first, known.last, found.first, found.last].toSorted((a, b) => Buffer.compare(a, b));
-    const [first = found.first, , , last = found.last] = keys;
-    this.#damaged.set(found.damage.file, { damage: known.damage, first, last });
+    const isKnown = this.#damaged.some(
+      ({ damage, first, last }) =>
+        damage.file === found.damage.file && equalBytes(first, found.first) && equalBytes(last, found.last),
+    );
+    if (!isKnown) await this.#record([...this.#damaged, found]);
+  }
+
+  async #record(damaged: readonly DamagedRows[]): Promise<void> {
+    this.#damaged = damaged;
     // The finding must be reported even if the disk is full.
-    await writeDamagedRows(this.#folder, [...this.#damaged.values()]).catch(() => undefined);
+    await writeDamagedRows(this.#folder, damaged).catch(() => undefined);
   }
 
   /** Each table has a line such as ` 17:123['a' @ 1 : 1 .. 'z' @ 2 : 1]`, in which line breaks are escaped. */

@@ -40,7 +40,7 @@ import { callObservers, nodeMethods, type MethodDependencies } from "../node-ser
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, resolveDataFolder, startMember, type MemberOptions } from "../start-member.ts";
 import { DataVerifier } from "../verification/data-verifier.ts";
-import { takeFailedStart } from "../verification/verification-file.ts";
+import { takeReasonToHold } from "../verification/reason-to-hold.ts";
 
 /**
  * The interval between attempts to start the member, after a start failed because the peers rejected it or did not
@@ -198,7 +198,7 @@ export class MemberRun {
       await this.#options.clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
       this.verifier.stop();
       await node.stop();
-    }
+    } else this.verifier.stop();
     await this.#lock?.release();
   }
 
@@ -253,8 +253,8 @@ export class MemberRun {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
     this.#phase = { kind: "starting", owner, message: "the member is starting" };
-    const failedStart = owner.state === "started" ? await takeFailedStart(this.#folder) : undefined;
-    if (failedStart) return this.#refuse(owner, new DamageError("read", failedStart), failedStart);
+    const damage = owner.state === "started" ? await takeReasonToHold(this.#folder) : undefined;
+    if (damage) return this.#refuse(owner, new DamageError("read", damage), damage);
     for (;;) {
       const outcome = await this.#tryStart(owner);
       if (outcome === "damaged") return;
@@ -292,7 +292,7 @@ export class MemberRun {
    */
   async #refuse(owner: OwnerFile, error: unknown, damage: Damage): Promise<void> {
     const message = messageOf(error);
-    this.verifier.reportRefusal(damage);
+    await this.verifier.reportRefusal(damage);
     this.#options.logger.error(message, { error: message });
     const lock = this.#lock;
     this.#lock = undefined;

@@ -26,6 +26,11 @@ export class DamageList {
     return [...this.#byFile.values()];
   }
 
+  /** Whether the current pass, or a read during it, has found damage. */
+  get isConfirmed(): boolean {
+    return this.#foundInPass.size > 0;
+  }
+
   /** Checks whether `add` would report this damage. */
   isNew({ file }: Damage): boolean {
     return !this.#foundInPass.has(file) && (this.#byFile.has(file) || this.#byFile.size < MAX_FILES);

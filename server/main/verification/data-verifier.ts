@@ -1,4 +1,5 @@
 import type { VerifyPosition, VerifyStep } from "../../backend/verification.ts";
+import type { Revision } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import type { DataFolder } from "../../data-dir/data-folder.ts";
@@ -7,10 +8,13 @@ import { verifyData, withKey } from "../../data-dir/verify-data.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { DamageError, damageOf, type Damage } from "../../ports/damage-error.ts";
+import type { DiskError } from "../../ports/disk-error.ts";
+import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { nextIteration } from "../../ports/pause.ts";
 import { DamageList } from "./damage-list.ts";
+import { fileVersion } from "./file-version.ts";
 import { VerificationFile } from "./verification-file.ts";
 import { WalWatch } from "./wal-watch.ts";
 
@@ -48,7 +52,7 @@ class PassInterrupted extends Error {}
  * Verifies a running member's data in the background, pass after pass, and keeps the list of the damage that it finds.
  * It saves that list and its position, so that the next process continues from there. A finding never stops the member.
  */
-export class DataVerifier {
+export class DataVerifier implements KnownDamage {
   readonly #options: DataVerifierOptions;
   readonly #found: DamageList;
   #replica: Replica | undefined;
@@ -65,6 +69,11 @@ export class DataVerifier {
   #savedMs = 0;
   #verifiedBytes = 0;
   #passes = 0;
+  #lastDamagedRevision: Revision = 0;
+  /** The files whose findings wait for their keys. */
+  readonly #reporting = new Set<string>();
+  /** The files whose failed reads have been logged in this pass. */
+  readonly #failedReads = new Set<string>();
 
   constructor(options: DataVerifierOptions) {
     this.#options = options;
@@ -77,8 +86,8 @@ export class DataVerifier {
     return this.#found.all;
   }
 
-  get isStarted(): boolean {
-    return this.#storeFolder !== undefined;
+  get lastDamagedRevision(): Revision {
+    return this.#lastDamagedRevision;
   }
 
   get requested(): RequestedPass | undefined {
@@ -101,7 +110,10 @@ export class DataVerifier {
     this.#storeFolder = replica.storeFolder;
     this.#startedMs = this.#savedMs = clock.monotonicMs();
     const saved = await this.#file(replica).read();
-    for (const damage of saved.damage) this.#found.add(damage);
+    for (const damage of saved.damage) {
+      this.#noteRevision(replica, damage);
+      this.#found.add(damage);
+    }
     // An administrator may have repaired the files, so a complete pass checks the earlier findings.
     this.#position = saved.damage.length > 0 ? undefined : saved.position;
     await this.#watchFiles(replica);
@@ -127,9 +139,32 @@ export class DataVerifier {
     return true;
   }
 
-  /** Reports the damage that keeps the member from starting. */
-  reportRefusal(damage: Damage): void {
+  /** Records a read that has met damage or a bad sector. */
+  onUnreadable(error: DiskError): void {
+    const replica = this.#replica;
+    // A read may still use a store that a snapshot has replaced.
+    if (!replica || !error.path.startsWith(replica.storeFolder)) return;
+    this.#followStore(replica);
+    const damage = damageOf(error);
+    if (damage) return void this.#report(replica, [damage]);
+    this.#noteRevision(replica, {});
+    if (this.#failedReads.has(error.path)) return;
+    this.#failedReads.add(error.path);
+    this.#options.logger.error("failed to read stored data; check the disk", { error: error.message });
+  }
+
+  /** Reports the damage that keeps the member from starting, until its file changes. */
+  async reportRefusal(damage: Damage): Promise<void> {
+    const { clock, logger } = this.#options;
+    const before = await fileVersion(damage.file);
     this.#found.add(damage);
+    const check = async (): Promise<void> => {
+      if ((await fileVersion(damage.file)) === before)
+        return void (this.#lostFilesTimer = clock.after(LOST_FILES_INTERVAL_MS, () => void check()));
+      this.#found.clear();
+      logger.warn("the damaged file has changed; restart the member to check it again", { file: damage.file });
+    };
+    await check();
   }
 
   /** Returns the error with which the process exits. If it proves damage, this adds the key and saves the finding. */
@@ -181,6 +216,7 @@ export class DataVerifier {
       resumedMs = clock.monotonicMs();
     };
     this.#found.beginPass();
+    this.#failedReads.clear();
     await verifyData({ disk: nodeDisk, folder, replica, from: this.#position, onStep });
     await this.#findLostFiles(replica);
   }
@@ -196,13 +232,22 @@ export class DataVerifier {
 
   async #report(replica: Replica, findings: readonly Damage[]): Promise<void> {
     for (const damage of findings) {
-      if (!this.#found.isNew(damage)) continue;
+      const isNew = this.#found.isNew(damage) && !this.#reporting.has(damage.file);
+      if (isNew || damage.revision !== undefined) this.#noteRevision(replica, damage);
+      if (!isNew) continue;
+      this.#reporting.add(damage.file);
       const search = withKey(damage, replica);
       let step = search.next();
       for (; !step.done; step = search.next()) await nextIteration(this.#options.clock);
+      this.#reporting.delete(damage.file);
       this.#found.add(step.value);
       await this.#save(replica);
     }
+  }
+
+  /** Damage that names no record may affect any that exists now. */
+  #noteRevision({ machine }: Replica, { revision = machine.mvcc.currentRevision }: Pick<Damage, "revision">): void {
+    this.#lastDamagedRevision = Math.max(this.#lastDamagedRevision, revision);
   }
 
   #finishPass(failure: string | undefined): void {
@@ -210,9 +255,10 @@ export class DataVerifier {
     if (failure === undefined) {
       this.#passes++;
       this.#found.finishPass();
+      if (this.damage.length + this.#failedReads.size === 0) this.#lastDamagedRevision = 0;
     } else this.#options.logger.warn("failed to verify the stored data", { error: failure });
     if (this.#requested?.state !== "Running") return;
-    if (this.damage.length > 0) this.#requested = { ...this.#requested, state: "Damaged" };
+    if (this.#found.isConfirmed) this.#requested = { ...this.#requested, state: "Damaged" };
     else if (failure === undefined) this.#requested = { ...this.#requested, state: "Clean" };
     else this.#requested = { ...this.#requested, state: "Failed", error: failure };
   }
@@ -222,6 +268,7 @@ export class DataVerifier {
     if (replica.storeFolder === this.#storeFolder) return;
     this.#storeFolder = replica.storeFolder;
     this.#found.clear();
+    this.#lastDamagedRevision = 0;
     this.#interrupt();
   }
 

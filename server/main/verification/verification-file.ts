@@ -2,8 +2,7 @@ import { renameSync, writeFileSync } from "node:fs";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { VERIFIED_PARTS, type VerifyPosition } from "../../backend/verification.ts";
-import { newestStoreFolder, type DataFolder } from "../../data-dir/data-folder.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
+import type { DataFolder } from "../../data-dir/data-folder.ts";
 import type { Damage } from "../../ports/damage-error.ts";
 
 const FORMAT_VERSION = 1;
@@ -66,15 +65,4 @@ export class VerificationFile {
   #format(saved: SavedVerification): string {
     return `${JSON.stringify({ format: FORMAT_VERSION, store: this.#store, ...saved })}\n`;
   }
-}
-
-/** Returns the damage that ended the last process soon after its start, if any. The process after this one retries. */
-export async function takeFailedStart(folder: DataFolder): Promise<Damage | undefined> {
-  const storeFolder = await newestStoreFolder(nodeDisk, folder);
-  if (storeFolder === undefined) return undefined;
-  const file = new VerificationFile(folder, storeFolder);
-  const { damage, hasFailedAtStart } = await file.read();
-  if (hasFailedAtStart !== true) return undefined;
-  await file.write({ damage });
-  return damage[0];
 }

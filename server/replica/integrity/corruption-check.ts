@@ -4,6 +4,7 @@ import { hexId, NO_NODE, type NodeId } from "../../base/ids.ts";
 import type { Member } from "../../cluster/member.ts";
 import type { HashKvResult } from "../../mvcc/hash.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { unlessUnreadable } from "../../ports/damage-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { PeerCalls, PeerHashKv } from "../../ports/network.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../proto/gen/rpc_pb.js";
@@ -93,7 +94,8 @@ export class CorruptionCheck {
    */
   async runInitialCheck(): Promise<void> {
     const { hashing, logger } = this.#options;
-    const local = await hashing.hashKv(0);
+    const local = await hashing.hashKv(0).catch(unlessUnreadable);
+    if (!local) return logger.warn("skipped the initial corruption check, because a record is unreadable");
     logger.info("starting initial corruption check", { revision: local.revision, hash: local.hash });
     const responses = await this.#fetchPeerHashes(local.revision);
     const differing = responses.filter(({ response }) => hashesDiffer(local, response));

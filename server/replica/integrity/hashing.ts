@@ -5,6 +5,7 @@ import { decodePointer, isPointerRow } from "../../backend/value-pointer.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
+import { unlessUnreadable } from "../../ports/damage-error.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
@@ -96,9 +97,10 @@ export class Hashing {
   /**
    * Computes the hash of a compaction like `hashKv`, but from the checksums in the pointers to value files. Its cost
    * therefore depends on the number of rows. It finds members that have diverged, but not damaged value files.
+   * Returns undefined if a row is unreadable, because the compaction must run all the same.
    */
   compactionHash(point: HashPoint, pace?: BackgroundPace): Promise<HashKvResult | undefined> {
-    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, pace);
+    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, pace).catch(unlessUnreadable);
   }
 
   /**

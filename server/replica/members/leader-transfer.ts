@@ -1,5 +1,5 @@
 import { DomainError } from "../../base/domain-error.ts";
-import { NO_NODE, type NodeId } from "../../base/ids.ts";
+import { NO_NODE, type Index, type NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
 import { pause } from "../../ports/pause.ts";
@@ -7,6 +7,8 @@ import type { Leadership } from "../../consensus/leadership.ts";
 
 /** How often a follower checks whether the leader has transferred leadership. */
 const POLL_MS = 20;
+/** A leader that cannot send a snapshot offers leadership to each voter once in this many election timeouts. */
+const REOFFER_ELECTION_TIMEOUTS = 60;
 
 /** The properties of a member that matter for a leadership transfer. */
 export interface Candidate {
@@ -18,7 +20,7 @@ export interface Candidate {
 
 export interface LeaderTransferOptions {
   readonly selfId: NodeId;
-  readonly log: Pick<Log, "transferLeader" | "clusterProgress">;
+  readonly log: Pick<Log, "transferLeader" | "clusterProgress" | "status">;
   readonly members: () => readonly Candidate[];
   readonly leadership: Leadership;
   readonly clock: Clock;
@@ -31,6 +33,8 @@ export class LeaderTransfer {
   readonly #options: LeaderTransferOptions;
   /** Resolves when the most recent transfer has finished. */
   #lastTransfer: Promise<void> = Promise.resolve();
+  /** The time at which `transferForSnapshot` last chose each voter. */
+  readonly #offeredMs = new Map<NodeId, number>();
 
   constructor(options: LeaderTransferOptions) {
     this.#options = options;
@@ -74,19 +78,42 @@ export class LeaderTransfer {
    * without a transfer if this member is not the leader, or if no suitable voter is connected.
    */
   async transferAway(timeoutMs: number): Promise<boolean> {
-    const { selfId, members, leadership, log } = this.#options;
+    const { selfId, leadership } = this.#options;
     if (!leadership.isLeader) return false;
+    const [best] = await this.#rankSuccessors();
+    if (!best) return false;
+    return (await this.#transfer(best.id, timeoutMs)) !== selfId;
+  }
+
+  /**
+   * Transfers leadership because this member cannot read the snapshot that a follower needs. The successor may be
+   * damaged too and hand it back, so each attempt chooses another voter. Rejects if the transfer times out.
+   */
+  async transferForSnapshot(timeoutMs: number): Promise<void> {
+    const { leadership, log, clock, electionTimeoutMs } = this.#options;
+    if (!leadership.isLeader) return;
+    const { commit } = log.status;
+    const lastAllowedMs = clock.monotonicMs() - REOFFER_ELECTION_TIMEOUTS * electionTimeoutMs;
+    // A transfer blocks writes until its target has caught up, which the snapshot's receiver never does.
+    const successor = (await this.#rankSuccessors()).find(
+      ({ id, match }) => match >= commit && (this.#offeredMs.get(id) ?? -Infinity) <= lastAllowedMs,
+    );
+    if (!successor) return;
+    this.#offeredMs.set(successor.id, clock.monotonicMs());
+    await this.#transfer(successor.id, timeoutMs);
+  }
+
+  /** Returns the other connected voters, best first. */
+  async #rankSuccessors(): Promise<readonly { readonly id: NodeId; readonly match: Index }[]> {
+    const { selfId, members, log } = this.#options;
     const progress = await log.clusterProgress();
-    const candidates = members()
+    return members()
       .filter((member) => !member.isLearner && !member.isLeaving && member.id !== selfId)
       .flatMap(({ id }) => {
         const { match = 0, activeSinceMs } = progress.members.get(id) ?? {};
         return activeSinceMs === undefined ? [] : [{ id, match, activeSinceMs }];
       })
       .toSorted((a, b) => b.match - a.match || a.activeSinceMs - b.activeSinceMs);
-    const [best] = candidates;
-    if (!best) return false;
-    return (await this.#transfer(best.id, timeoutMs)) !== selfId;
   }
 
   /**

@@ -1,9 +1,11 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
+import { recheckRecords } from "../../backend/damaged-rows.ts";
 import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import type { StoreRow, StoreScan } from "../../backend/store.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import { V2Store } from "../../cluster/v2-store.ts";
+import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
 import type { DatabaseLayout } from "../../snapshot/bbolt-writer.ts";
@@ -37,6 +39,7 @@ export interface SnapshotSourceOptions {
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
+  readonly knownDamage: KnownDamage;
   readonly stats?: NodeStats | undefined;
 }
 
@@ -76,10 +79,13 @@ export class SnapshotSource {
     }
   }
 
-  /** Takes a snapshot of the whole current state. The caller must release it. */
+  /**
+   * Takes a snapshot of the whole current state. The caller must release it. Known damage fails it here, before a
+   * receiver has got anything.
+   */
   async take(isWanted = (): boolean => true, largeSliceBytes = FOLLOWER_SLICE_BYTES): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
-    const { replica, flusher, scanPins, logger } = this.#options;
+    const { replica, flusher, scanPins, logger, knownDamage } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
     // The scan is opened before another flush can begin, so its view is exactly what this flush has written.
     const { position, totals, scan } = await flusher.flushAndRun((written) => ({
@@ -94,6 +100,7 @@ export class SnapshotSource {
       await scan.close();
     };
     try {
+      if (knownDamage.damage.length > 0) await recheckRecords(replica.store, knownDamage.damage);
       const v2Store = new V2Store();
       const usesTotals = this.#areTotalsReliable && totals.bytes > SLICE_BYTES;
       const rows = usesTotals ? this.#readRowsExceptRecords(scan, isWanted) : this.#readRows(scan, isWanted);

@@ -3,8 +3,10 @@ import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { AppliedIndex } from "../applied-index.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { isUnreadable } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Log, LogClient, OfferedSnapshot } from "../../ports/log.ts";
+import type { SnapshotBody } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
 import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { Replica } from "../../data-dir/replica.ts";
@@ -22,6 +24,8 @@ import type { Watchers } from "../store/watchers.ts";
  * leader's own timeout.
  */
 const DISK_FULL_DELAY_MS = 10_000;
+/** The time between two attempts to take a snapshot of damaged data. */
+const UNREADABLE_DELAY_MS = 1000;
 
 /** The components that take part in a snapshot transfer, or that must pause for one. */
 export interface SnapshotComponents {
@@ -43,6 +47,8 @@ export interface SnapshotTransferOptions {
   readonly applyQueue: ApplyQueue;
   /** Called when a snapshot has replaced the replicated state. */
   readonly onInstalled: () => void;
+  /** Called when this member cannot read a snapshot that a follower needs. */
+  readonly onUnreadable: () => void;
   /** Called when the disk fails. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -67,10 +73,24 @@ export class SnapshotTransfer implements Pick<
       const { index, term, confState } = snapshot.position;
       return {
         ...snapshot,
+        read: () => this.#read(snapshot),
         metadata: { index, term, confState: must(confState, "the applied state includes a Raft configuration") },
       };
     } catch (error) {
       if (error instanceof ScanAbortedError || isCanceled(error)) return undefined;
+      if (!isUnreadable(error)) throw error;
+      this.#options.onUnreadable();
+      // Raft asks again at once.
+      await pause(this.#options.clock, UNREADABLE_DELAY_MS);
+      return undefined;
+    }
+  }
+
+  async *#read(snapshot: SnapshotBody): AsyncGenerator<Uint8Array> {
+    try {
+      yield* snapshot.read();
+    } catch (error) {
+      if (isUnreadable(error)) this.#options.onUnreadable();
       throw error;
     }
   }

@@ -9,6 +9,8 @@ import type { KeyRange } from "../../mvcc/key-range.ts";
 import type { Mvcc } from "../../mvcc/mvcc.ts";
 import type { TreeIndex } from "../../mvcc/tree-index.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { isUnreadable } from "../../ports/damage-error.ts";
+import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import {
@@ -41,6 +43,8 @@ const MAX_SAVED_RECORDS_RATIO = 1.5;
  * Without the delay, a client that compacts every second would cause a save every second.
  */
 const COOLDOWN_MS = 10_000;
+/** The same delay while the next start would meet an unreadable record. */
+const URGENT_COOLDOWN_MS = 1000;
 
 export interface IndexSaverOptions {
   readonly replica: Replica;
@@ -54,6 +58,7 @@ export interface IndexSaverOptions {
    * index. Appending to the saved index requires at least a quarter of this number of new records.
    */
   readonly minRecords: number;
+  readonly knownDamage: KnownDamage;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -66,47 +71,69 @@ type Outcome = "saved" | "added" | "aborted";
  * A saved index consists of pages, which are rows that each hold many keys, and a header row (the "head") that
  * describes them. Full saves alternate between two locations, so the previous index stays valid until the new header is
  * written.
+ *
+ * A start cannot learn the key of an unreadable record from that record. A member that has one therefore saves its
+ * index however small it is.
  */
 export class IndexSaver {
   readonly #options: IndexSaverOptions;
-  #isRunning = false;
+  /** The save in progress. It never rejects. */
+  #running: Promise<void> | undefined;
   #isStopped = false;
   #lastOutcome: Outcome | undefined;
-  #lastSaveMs = 0;
+  #lastSaveMs = -Infinity;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
   }
 
-  /** Starts a save if one is due. Call it after applying entries. */
-  onApplied(): void {
-    if (this.#isRunning || this.#isStopped) return;
-    const { replica, clock, minRecords, onFailure } = this.#options;
-    const { unsavedRecords, records, isSavedIndexObsolete } = replica.machine.mvcc;
-    if (records < minRecords) return;
+  /** Starts a save if one is due. Call it after applying entries, and regularly while a record is unreadable. */
+  saveIfDue(): void {
+    if (!this.#running && !this.#isStopped && this.#isDue()) this.#start();
+  }
+
+  /** Stops saving, but first saves the index if the next start depends on it. Call it before the flusher stops. */
+  async stop(): Promise<void> {
+    if (this.#isNeededToStart) await this.#running;
+    if (this.#isNeededToStart && !this.#running) this.#start();
+    if (this.#isNeededToStart) await this.#running;
+    this.#isStopped = true;
+  }
+
+  get #isNeededToStart(): boolean {
+    const { lastDamagedRevision } = this.#options.knownDamage;
+    const { savedRevision, isSavedIndexObsolete, currentRevision } = this.#options.replica.machine.mvcc;
+    if (lastDamagedRevision === 0) return false;
+    return isSavedIndexObsolete || savedRevision < Math.min(lastDamagedRevision, currentRevision);
+  }
+
+  #isDue(): boolean {
+    const { replica, clock, minRecords } = this.#options;
+    const { unsavedRecords, records, isSavedIndexObsolete, compactionJobs } = replica.machine.mvcc;
+    if (this.#isNeededToStart)
+      return compactionJobs.length === 0 && clock.monotonicMs() >= this.#lastSaveMs + URGENT_COOLDOWN_MS;
+    if (records < minRecords) return false;
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
-    if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return;
-    if (!isSavedIndexObsolete && unsavedRecords < Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION)) return;
-    this.#isRunning = true;
-    this.#save().then(
+    if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return false;
+    return isSavedIndexObsolete || unsavedRecords >= Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION);
+  }
+
+  #start(): void {
+    this.#running = this.#save().then(
       (outcome) => {
-        this.#isRunning = false;
+        this.#running = undefined;
         this.#lastOutcome = outcome;
-        this.#lastSaveMs = clock.monotonicMs();
+        this.#lastSaveMs = this.#options.clock.monotonicMs();
       },
       (error: unknown) => {
-        if (!this.#isStopped) onFailure(error);
+        if (!this.#isStopped) this.#options.onFailure(error);
       },
     );
   }
 
-  stop(): void {
-    this.#isStopped = true;
-  }
-
   /**
    * Saves the index. Aborts if a compaction is running or changes the index, if the disk is nearly full, if a snapshot
-   * replaces the state, or if the member stops.
+   * replaces the state, if the previous header is unreadable, or if the member stops.
    */
   async #save(): Promise<Outcome> {
     const { machine, store } = this.#options.replica;
@@ -118,7 +145,7 @@ export class IndexSaver {
       return await this.#write(machine, store, isInvalid);
     } catch (error) {
       // The store is closed when another one replaces it.
-      if (!isInvalid()) throw error;
+      if (!isInvalid() && !isUnreadable(error)) throw error;
       return "aborted";
     }
   }

@@ -1,6 +1,7 @@
 import { upcomingReads } from "../../apply/upcoming-reads.ts";
 import { must } from "../../base/assert.ts";
 import type { Index } from "../../base/ids.ts";
+import { unlessUnreadable } from "../../ports/damage-error.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
 import { tryFastDecodeEntry } from "../../proto/entry-codec.ts";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
@@ -42,7 +43,9 @@ export class Prefetcher {
     );
     const versions = upcomingReads(mvcc, this.#decodeRequests(upcomingEntries));
     if (versions.length === 0) return;
-    const records = await this.#reader.fetch(versions);
+    // The entry may turn out not to need an unreadable record.
+    const records = await this.#reader.fetch(versions).catch(unlessUnreadable);
+    if (!records) return;
     for (const [position, version] of versions.entries()) mvcc.cacheFetched(version, must(records[position]));
   }
 

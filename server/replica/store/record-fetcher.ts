@@ -3,6 +3,7 @@ import { rowKey } from "../../backend/revision.ts";
 import type { Store } from "../../backend/store.ts";
 import type { SizedRevision } from "../../mvcc/fetching.ts";
 import type { LoopClock } from "../../ports/clock.ts";
+import { isUnreadable } from "../../ports/damage-error.ts";
 
 /**
  * A lookup is sent as soon as it has this many records or bytes. The size is limited because all reads of a lookup
@@ -41,8 +42,13 @@ export class RecordFetcher {
       lookup.bytes += revision.rowBytes ?? 0;
     }
     if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#sendLookup();
-    const rows = await lookup.rows.promise;
-    return revisions.map((_, index) => must(rows[from + index], "every record in the key index exists in the store"));
+    try {
+      return takeRecords(revisions, await lookup.rows.promise, from);
+    } catch (error) {
+      if (!isUnreadable(error) || lookup.keys.length === revisions.length) throw error;
+      // The unreadable record may belong to another read of the lookup.
+      return takeRecords(revisions, await store.getMany(revisions.map(rowKey)), 0);
+    }
   }
 
   #beginLookup(store: Store): Lookup {
@@ -55,4 +61,12 @@ export class RecordFetcher {
     this.#openLookup = undefined;
     lookup?.rows.resolve(lookup.store.getMany(lookup.keys));
   }
+}
+
+function takeRecords(
+  revisions: readonly SizedRevision[],
+  rows: readonly (Uint8Array | undefined)[],
+  from: number,
+): readonly Uint8Array[] {
+  return revisions.map((_, index) => must(rows[from + index], "every record in the key index exists in the store"));
 }

@@ -8,11 +8,13 @@ import { encodeRevision } from "../../backend/revision.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { damageOf, isUnreadable } from "../../ports/damage-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Pins, Unpin } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import { indexedHistory } from "./indexed-history.ts";
 
 /** The maximum number of watchers that catch up in one pass through the history (etcd's maxWatchersPerSync). */
 const WATCHERS_PER_PASS = 512;
@@ -25,6 +27,8 @@ const SLICE_BYTES = 256 * 1024;
 const MAX_BUFFERED_ROWS = 5000;
 /** The delay before a watcher whose client was too slow is checked again. */
 const RETRY_MS = 100;
+/** The revisions after an unreadable record that a pass reads through the key index. */
+const INDEXED_REVISIONS = 10_000;
 
 /** A watcher that is fewer than this many revisions behind can catch up quickly. */
 const NEAR_REVISIONS = 1000;
@@ -49,6 +53,8 @@ export interface WatchSink {
   onCatchUpPass?(state: "begun" | "ended"): void;
   /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
   onCompacted(compactRevision: Revision): void;
+  /** Called when a record of an event from `revision` on is unreadable. The watcher has been removed. */
+  onUnreadable(revision: Revision): void;
   /** Whether the sink accepts events again after it has stopped delivery. */
   isReady(): boolean;
 }
@@ -289,7 +295,10 @@ export class Watchers {
       // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest
       // are in the buffer or in a later flush.
       const scannedRevision = this.#flusher.flushedRevision;
-      const completed = await retryAbortedScan(() => this.#readHistory(batch, generation));
+      const completed = await retryAbortedScan(() => this.#readHistory(batch, generation)).catch((error: unknown) => {
+        if (!isUnreadable(error)) throw error;
+        return this.#readAroundDamage(batch, generation, damageOf(error)?.revision ?? 0, scannedRevision);
+      });
       if (generation !== this.#generation) return;
       for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
       if (this.#flusher.flushedRevision === scannedRevision && !this.#trySyncFromBuffer(completed))
@@ -335,6 +344,45 @@ export class Watchers {
     } finally {
       await scan.close();
     }
+  }
+
+  /**
+   * Takes each watcher past an unreadable record, or removes it if it needs that record. Returns the watchers that
+   * have received everything up to `scannedRevision`.
+   */
+  async #readAroundDamage(
+    batch: readonly Watcher[],
+    generation: number,
+    damagedRevision: Revision,
+    scannedRevision: Revision,
+  ): Promise<readonly Watcher[]> {
+    const completed: Watcher[] = [];
+    for (const watcher of batch) {
+      if (watcher.state !== "behind" || !watcher.sink.isReady()) continue;
+      const last = Math.min(Math.max(watcher.minRevision, damagedRevision) + INDEXED_REVISIONS, scannedRevision);
+      const reading = new Set([watcher]);
+      const events = this.#createHistoryEvents(reading);
+      try {
+        for await (const rows of indexedHistory(this.#replica, this.#workQueue, watcher, last)) {
+          if (generation !== this.#generation) return [];
+          removeBusyWatchers(reading);
+          if (reading.size === 0) break;
+          runToCompletion(events.addRows(rows));
+        }
+        if (generation !== this.#generation) return [];
+        events.finish();
+      } catch (error) {
+        if (generation !== this.#generation) return [];
+        if (!isUnreadable(error)) throw error;
+        this.remove(watcher);
+        watcher.sink.onUnreadable(watcher.minRevision);
+        continue;
+      }
+      if (reading.size === 0) continue;
+      watcher.minRevision = Math.max(watcher.minRevision, last + 1);
+      if (last === scannedRevision) completed.push(watcher);
+    }
+    return completed;
   }
 
   /**

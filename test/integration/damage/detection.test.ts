@@ -1,12 +1,15 @@
 import { rmSync, truncateSync } from "node:fs";
 import { expect, test, type TestContext } from "vitest";
 import { must } from "../../../server/base/assert.ts";
+import { Client } from "../../../server/client/client.ts";
+import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { filesEndingWith, findText, flipBit } from "../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 const FINDING = "found damaged data";
+const DATA_LOSS = 15;
 const LARGE = `large value ${"x".repeat(4000)}`;
 const SMALL = `small value ${"y".repeat(48)}`;
 
@@ -55,12 +58,76 @@ test.concurrent.for([
   expect(await read(member, "other")).toBe("still served");
 });
 
-test.concurrent("a member that reads a damaged value names its key and revision when it exits", async (context) => {
+test.concurrent("a sole member fails only the calls that need a damaged value, and restarts", async (context) => {
+  const member = await memberWithData(context);
+  const { client } = member;
+  flipBit(member.dataDir, ".val", "large value");
+  // Reads that arrive together share one lookup.
+  const [damaged, intact] = await Promise.allSettled([read(member, "large"), read(member, "small")]);
+  expect([damaged, intact]).toMatchObject([{ reason: { code: DATA_LOSS } }, { value: SMALL }]);
+  expect(await finding(member)).toMatchObject({ key: "large", revision: 2 });
+  const key = Buffer.from("large");
+  const compare = [{ key, target: CompareTarget.VALUE, targetUnion: { case: "value", value: key } }] as const;
+  const success = [{ request: { case: "requestPut", value: { key } } }] as const;
+  for (const call of [
+    () => client.call(KV.method.txn, { compare, success }),
+    () => client.call(KV.method.txn, { success: [{ request: { case: "requestTxn", value: { compare, success } } }] }),
+    () => client.call(KV.method.put, { key, ignoreValue: true }),
+    () => client.call(KV.method.put, { key, prevKv: true }),
+    () => client.call(KV.method.deleteRange, { key, prevKv: true }),
+    () => client.hashKv(0n),
+    () => client.call(Maintenance.method.hash, {}),
+    () => client.stream(Maintenance.method.snapshot, {}).next(),
+  ])
+    await expect(call()).rejects.toMatchObject({ code: DATA_LOSS });
+  await client.call(Maintenance.method.defragment, {}, 60_000);
+  expect((await client.put("other", "newer")).header?.revision).toBe(5n);
+
+  // A compaction beyond the saved index makes the member save it again.
+  await client.call(KV.method.compact, { revision: 5n, physical: true });
+  await member.stop();
+  member.start("--feature-gates=InitialCorruptCheck=true");
+  await member.ready();
+  expect(await waitUntil("the member serves", () => read(member, "other"))).toBe("newer");
+  await expect(read(member, "large")).rejects.toMatchObject({ code: DATA_LOSS });
+
+  // Overwriting the value and compacting removes the damage.
+  await client.put("large", "replaced");
+  await client.call(KV.method.compact, { revision: 6n, physical: true });
+  expect(await Array.fromAsync(client.stream(Maintenance.method.snapshot, {}))).not.toEqual([]);
+});
+
+test.concurrent("a write that first meets a damaged previous value says that it was applied", async (context) => {
   const member = await memberWithData(context);
   flipBit(member.dataDir, ".val", "large value");
-  await expect(read(member, "large")).rejects.toThrow("UNAVAILABLE");
-  await member.ended();
-  expect(member.lastLog(1)).toMatch(/000001\.val: .* \(key \\"large\\", revision 2\)/);
+  const put = member.client.call(KV.method.put, { key: Buffer.from("large"), value: Buffer.from("new"), prevKv: true });
+  // On a slow machine, the background pass may have found the damage first.
+  const isApplied = /the write was applied, at revision 5/.test(await put.then(String, String));
+  expect(isApplied).toBe((await read(member, "large").catch(() => undefined)) === "new");
+  await expect(put).rejects.toMatchObject({ code: DATA_LOSS });
+});
+
+test.concurrent("a sole member cancels only the watchers that need a damaged value", async (context) => {
+  const member = await memberWithData(context);
+  flipBit(member.dataDir, ".val", "large value");
+  await member.client.put("large", "new");
+  const client = new Client({ endpoints: [member.clientUrl] });
+  context.onTestFinished(() => client.close());
+  const stream = client.watch.watch();
+  const watchers = [
+    { watchId: 1n, key: Buffer.from("large"), startRevision: 1n },
+    { watchId: 2n, key: Buffer.from("large"), startRevision: 5n, prevKv: true },
+    { watchId: 3n, key: Buffer.from("large"), startRevision: 5n },
+    { watchId: 4n, key: Buffer.from("m"), rangeEnd: Buffer.from("z"), startRevision: 1n },
+  ];
+  for (const value of watchers) await stream.send({ requestUnion: { case: "createRequest", value } });
+  const outcomes: Record<string, unknown> = {};
+  for await (const { watchId, created, cancelReason, events } of stream) {
+    if (!created) outcomes[String(watchId)] = cancelReason || events.map(({ kv }) => kv?.modRevision);
+    if (Object.keys(outcomes).length === watchers.length) break;
+  }
+  const canceled = expect.stringContaining("this member's data is damaged");
+  expect(outcomes).toEqual({ 1: canceled, 2: canceled, 3: [5n], 4: [3n, 4n] });
 });
 
 test.concurrent("a member does not start with a flipped bit in a table", async (context) => {
@@ -76,7 +143,8 @@ test.concurrent("a running member serves no row from a table's block that it has
   await waitUntil("the value is in a table", () => findText(member.dataDir, ".ldb", "small value"));
   const file = flipBit(member.dataDir, ".ldb", "small value");
   expect(await finding(member)).toMatchObject({ file });
-  await expect(read(member, "small")).rejects.toThrow("UNAVAILABLE");
-  await member.ended();
-  expect(member.lastLog(1)).toContain(String.raw`(key \"small\", revision 3)`);
+  await expect(read(member, "small")).rejects.toMatchObject({ code: DATA_LOSS });
+  await member.client.put("large", "overwritten");
+  await member.client.call(KV.method.compact, { revision: 5n, physical: true });
+  expect(await read(member, "large")).toBe("overwritten");
 });

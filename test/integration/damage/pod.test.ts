@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 import type { IdentityResponse } from "../../../server/main/pod/phase.ts";
+import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { kvorumCommand, Pod } from "../../support/operator/pod.ts";
@@ -60,6 +61,11 @@ test.concurrent(
       verification: { request: "second", state: "Damaged" },
     });
 
+    await pod.server.logged("saved the key index");
+    await pod.server.kill();
+    expect(await (await pod.start()).reaches("Running")).toMatchObject({ damage: [{ file, revision: 2 }] });
+
+    writeFileSync(join(pod.server.dataDir, "member/hold"), "");
     await pod.server.kill();
     const refused = await refusal(await pod.start());
     expect(refused).toMatchObject({ phase: "Starting", volume: "Owned", damage: [{ file, revision: 2 }] });
@@ -90,15 +96,34 @@ test.concurrent(
   },
 );
 
-test.concurrent("a pod reports the damage that ended its last process, and retries after a repair", async (context) => {
+/** Returns a pod whose member has exited, because an entry compares a value that it had not found damaged. */
+async function podThatCannotApply(context: TestContext): Promise<Pod> {
   const pod = await (await podWithData(context)).start();
   await pod.reaches("Running");
+  // The next pass begins a minute after this one.
+  await verify(pod, "first");
   flipBit(pod.server.dataDir, ".val", "large value");
-  await expect(pod.server.client.range({ key: Buffer.from("large") })).rejects.toThrow("UNAVAILABLE");
+  const key = Buffer.from("large");
+  const compare = [{ key, target: CompareTarget.VALUE, targetUnion: { case: "value", value: key } }] as const;
+  const success = [{ request: { case: "requestPut", value: { key } } }] as const;
+  await expect(pod.server.client.call(KV.method.txn, { compare, success })).rejects.toThrow("UNAVAILABLE");
   await pod.server.ended();
-  flipBit(pod.server.dataDir, ".val", "large valud");
+  return pod;
+}
+
+test.concurrent("a pod reports the damage that ended its last process, until the file is repaired", async (context) => {
+  const pod = await podThatCannotApply(context);
   expect((await refusal(await pod.start())).damage).toMatchObject([{ key: "large", revision: 2 }]);
+  flipBit(pod.server.dataDir, ".val", "large valud");
+  await waitUntil("the finding is withdrawn", async () => (await pod.identity()).damage?.length === 0);
   await pod.server.kill();
+  await (await pod.start()).reaches("Running");
+  expect(await verify(pod, "repaired")).toMatchObject({ damage: [], verification: { state: "Clean" } });
+});
+
+test.concurrent("a pod starts if the damage that ended its last process has been repaired", async (context) => {
+  const pod = await podThatCannotApply(context);
+  flipBit(pod.server.dataDir, ".val", "large valud");
   await (await pod.start()).reaches("Running");
   expect(await verify(pod, "repaired")).toMatchObject({ damage: [], verification: { state: "Clean" } });
 });

@@ -55,9 +55,9 @@ test.for(Array.from({ length: RUNS }, (_, run) => run))(
       expect(allowed, context).toContainEqual(served);
       return void (await annotate(`${context}: served`));
     }
-    await member.server.ended();
-    const advice = /"etcdutl snapshot restore DATA-DIR (--salvage )?--data-dir NEW"/.exec(member.error);
-    expect(advice, `${context}: ${member.error}`).not.toBeNull();
+    const report = await damageReport(member);
+    const advice = /"etcdutl snapshot restore DATA-DIR (--salvage )?--data-dir NEW"/.exec(report);
+    expect(advice, `${context}: ${report}`).not.toBeNull();
     const flags = advice?.[1] === undefined ? [] : ["--salvage"];
     const { isRestored, dropped, stderr } = await member.restore(...flags);
     await annotate(`${context}: restore ${flags.join("")} ${isRestored ? `drops ${dropped.length}` : stderr}`);
@@ -73,6 +73,15 @@ test.for(Array.from({ length: RUNS }, (_, run) => run))(
     if (unlisted.length > 0) expect(dropped.join("\n"), `${context}: ${unlisted.join()}`).toContain("dropped unknown");
   },
 );
+
+/** Returns the error of a member that has refused to start, or the advice of a running one, which it then stops. */
+async function damageReport(member: LoneMember): Promise<string> {
+  const { server } = member;
+  if (!server.isRunning) return member.error;
+  await server.logged("found damaged data");
+  await server.stop();
+  return JSON.parse(must(server.lineWith("found damaged data"))).advice;
+}
 
 async function makeOriginal(
   random: Random,

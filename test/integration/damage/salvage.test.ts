@@ -1,8 +1,9 @@
-import { renameSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { filesEndingWith, findText, flipBit, overwrite } from "../../support/storage/damaged-files.ts";
+import { rewriteTables } from "../../support/storage/rewrite-tables.ts";
 import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 
 const large = (text: string): string => text.padEnd(4000, ".");
@@ -167,6 +168,36 @@ test.concurrent("a destroyed block of a table costs only its keys if the index i
   expect(missing.length).toBeLessThan(14);
   expect(new Set(salvaged.dropped.map((line) => /"(.*)"/.exec(line)?.[1]))).toEqual(new Set(missing));
 });
+
+test.concurrent.for([
+  ["a flipped bit", (member: LoneMember) => void flipBit(member.server.dataDir, ".ldb", "value 100 "), 0],
+  ["wider damage", (member: LoneMember) => destroyText(member, ".ldb", "value 100 ", 64), 14],
+] as const)(
+  "a member with %s in a table restarts, and LevelDB's rewrite of the table costs the salvage no key",
+  async ([, damage, maxLost], context) => {
+    const values = Object.fromEntries(
+      Array.from({ length: 200 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(1500, ".")]),
+    );
+    const member = await memberWith(context, values);
+    await member.forgetWal();
+    await member.start();
+    damage(member);
+    await member.server.logged("found damaged data");
+    await member.put({ later: "1" });
+    await member.server.stop();
+    const table = must(findText(member.server.dataDir, ".ldb", "value 101 ")).file;
+    await rewriteTables(dirname(table));
+    expect(existsSync(table)).toBe(false);
+    await member.start();
+    await expect(member.call("kv/range", { key: base64("k100") })).rejects.toThrow("data is damaged");
+    expect(await member.call("kv/range", { key: base64("k50") })).toMatchObject({ count: "1" });
+    await member.server.stop();
+    const salvaged = await salvage(member);
+    expect({ ...values, later: "1" }).toMatchObject(salvaged.values);
+    expect(201 - Object.keys(salvaged.values).length).toBe(salvaged.dropped.length);
+    expect(salvaged.dropped.length).toBeLessThanOrEqual(maxLost);
+  },
+);
 
 test.concurrent("a member keeps its identity only if it is alone in its cluster", async (context) => {
   const member = await memberWith(context, { k: "1" });

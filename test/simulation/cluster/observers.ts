@@ -55,6 +55,7 @@ export class Observers {
         if (isNew) this.#reportDeletions(changes, leases);
         return true;
       },
+      onUnreadable: failOnUnreadable,
       onCompacted: (revision) => {
         if (process?.isAlive === true) this.#watchAllKeys(member, node, revision + 1);
       },
@@ -85,6 +86,7 @@ export class Observers {
         readyMs = time.nowMs + random.below(MAX_BACKPRESSURE_MS);
         return false;
       },
+      onUnreadable: failOnUnreadable,
       onCompacted: (revision) => {
         this.#slowWatcherRevision = revision + 1;
         if (process?.isAlive === true) this.#startSlowWatcher(member, node);
@@ -95,4 +97,8 @@ export class Observers {
 
 function isInSlowWatcherRange(key: string): boolean {
   return key >= "k2" && key < "k4";
+}
+
+function failOnUnreadable(revision: Revision): never {
+  throw new Error(`a watcher cannot read revision ${String(revision)}, although the simulation damages no record`);
 }

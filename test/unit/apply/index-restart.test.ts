@@ -11,6 +11,7 @@ import { ManualClock } from "../../support/time/manual-clock.ts";
 import { MemoryStore } from "../../support/storage/memory-store.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "../../../server/ports/known-damage.ts";
 
 type KeyPattern = (random: Random, n: number) => string;
 
@@ -55,6 +56,7 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
   const flusher = new StoreFlusher(replica, clock, onFailure);
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const saver = new IndexSaver({
+    knownDamage: NO_KNOWN_DAMAGE,
     replica,
     flusher,
     workQueue,
@@ -87,10 +89,10 @@ async function randomMember(random: Random): Promise<{ member: TestMachine; stor
       }
     }
     clock.advance(10_000);
-    saver.onApplied();
+    saver.saveIfDue();
     for (let iteration = 0; iteration < 10; iteration++) await new Promise(setImmediate);
   }
-  saver.stop();
+  await saver.stop();
   await flusher.stop();
   return { member, store };
 }

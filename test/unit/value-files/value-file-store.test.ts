@@ -16,6 +16,7 @@ import {
   settle,
   StoreMachine,
 } from "./store-machine.ts";
+import { DiskError } from "../../../server/ports/disk-error.ts";
 
 const FIRST_FILE = `${FOLDER}/000001.val`;
 
@@ -350,13 +351,47 @@ test("a record with a wrong checksum is reported, and is never returned", async 
 test.each([
   ["the value file is missing", (disk) => disk.remove(FIRST_FILE)],
   ["the value file has 599 of its 600 bytes", async (disk) => (await disk.open(FIRST_FILE, "existing")).truncate(599)],
-])("a store does not open if %s", async (reason, damage) => {
+])("if %s, a tool refuses the store, and a member writes to a new file", async (reason, damage) => {
   const machine = new StoreMachine();
   const store = await machine.open();
   await put(store, [1, 2]);
   await store.close();
   await damage(machine.disk);
-  await expect(machine.open()).rejects.toThrow(`open ${FIRST_FILE}: ${reason}: restore an intact copy`);
+  await expect(machine.open({ onFailure: undefined })).rejects.toThrow(
+    `open ${FIRST_FILE}: ${reason}: restore an intact copy`,
+  );
+  const reopened = await machine.open();
+  await put(reopened, [3]);
+  expect(await reopened.getMany([recordKey(3)])).toEqual([record(3)]);
+  expect(await reopened.findLostFiles()).toEqual([{ file: FIRST_FILE, reason }]);
+  await expect(reopened.getMany([recordKey(2)])).rejects.toThrow(FIRST_FILE);
+});
+
+test.each([
+  [
+    "has a wrong checksum",
+    async ({ disk }) => (await disk.open(FIRST_FILE, "existing")).write([Uint8Array.of(0)], 1000),
+  ],
+  [
+    "is on a bad sector",
+    (machine) => {
+      machine.beforeIo = (operation, path) => {
+        if (operation === "read" && path === FIRST_FILE)
+          throw new DiskError("read", path, Object.assign(new Error("I/O error"), { code: "EIO" }));
+      };
+    },
+  ],
+])("a collection leaves a file alone as long as one of its live records %s", async (_, damage) => {
+  const { machine, store, live } = await fragmentedStore();
+  const sizeBytes = machine.valueFiles().get(FIRST_FILE);
+  await damage(machine);
+  await store.compact(RECORDS);
+  expect(machine.valueFiles().get(FIRST_FILE)).toBe(sizeBytes);
+  expect(machine.valueBytes()).toBeLessThan(25 * 300 + sizeBytes);
+  await remove(store, [4, 8]);
+  await store.compact(RECORDS);
+  expect(machine.valueFiles().has(FIRST_FILE)).toBe(false);
+  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live.slice(2)));
 });
 
 test("a start cuts off what no batch has committed, and continues the last file", async () => {

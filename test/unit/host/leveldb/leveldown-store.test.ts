@@ -10,10 +10,13 @@ import { callLeveldown } from "../../../../server/host/leveldb/leveldown-databas
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { damageOf } from "../../../../server/ports/damage-error.ts";
+import { withRecoveryAdvice } from "../../../../server/host/leveldb/leveldown-damage.ts";
 import { flipBit } from "../../../support/storage/damaged-files.ts";
+import { rewriteTables } from "../../../support/storage/rewrite-tables.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };
+const RESERVE = { ensureReserved: async () => true, release: async () => {}, reserve: () => {} } as never;
 const put = (key: string, value: string) => ({ key: text(key), value: text(value) });
 
 test("returns values in the order of the requested keys, and undefined for missing keys", async () => {
@@ -157,7 +160,7 @@ async function drain(scan: ReturnType<Store["scan"]>, byteLimit: number): Promis
 
 test.each([
   ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "free up disk space"],
-  ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
+  ["IO error: /d/000005.ldb: Input/output error", "EIO", "Input/output error"],
 ])("maps the LevelDB error %s to a system error code, if it has one", async (message, code, expectedText) => {
   const failed = callLeveldown("write", "/d", (done) => {
     done(new Error(message));
@@ -219,9 +222,39 @@ describe("a damaged database", () => {
     await expect(store.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
     expect(await store.getMany([text("k40")])).toEqual([text("v".repeat(4000))]);
     await store.write([put("k20", "overlaps")], { sync: true });
-    await store.compact(ALL_KEYS);
     await store.close();
-    await expect(openLeveldownStore(folder)).rejects.toThrow("LevelDB has copied its rows");
+    await rewriteTables(folder);
+    await expect(openLeveldownStore(folder)).rejects.toThrow("does not match its checksum");
+    const member = await openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable: () => {} });
+    await expect(member.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
+    expect(await member.getMany([text("k20")])).toEqual([text("overlaps")]);
+    await member.close();
+  });
+
+  test("a defragmentation leaves a damaged table alone, and a pass forgets the damage after a repair", async () => {
+    const { folder } = await storeWithLog();
+    const store = await openLeveldownStore(folder);
+    const verify = async () =>
+      (await Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }))).flatMap(({ damage }) => damage);
+    const table = flipBit(folder, ".ldb", "vvvv");
+    expect(await verify()).not.toEqual([]);
+    await store.write([put("k20", "overlaps")], { sync: true });
+    await store.compact(ALL_KEYS);
+    expect(flipBit(folder, ".ldb", "vvvw")).toBe(table);
+    expect(await verify()).toEqual([]);
+    expect(await store.getMany([text("k10")])).toEqual([text("v".repeat(4000))]);
+    expect(readdirSync(folder).filter((name) => name.includes("damaged"))).toEqual([]);
+    await store.close();
+  });
+
+  test.each([
+    ["Corruption: bad entry in block", true],
+    ["IO error: /d/000005.ldb: No such file or directory", true],
+    ["IO error: /d/000005.ldb: Invalid argument", false],
+    ["IO error: /d/000005.ldb: Input/output error", false],
+  ])("whether LevelDB's error '%s' proves damage is %s", async (message, isDamage) => {
+    const error = await callLeveldown("read", "/d", (done) => done(new Error(message))).catch((cause) => cause);
+    expect(damageOf(withRecoveryAdvice(error, "/d")) !== undefined).toBe(isDamage);
   });
 
   test.each(["MANIFEST", "CURRENT"])("opening fails with recovery advice if the %s file is damaged", async (name) => {
@@ -249,8 +282,7 @@ describe("a damaged database", () => {
 
 async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
   const folder = join(tempFolder(), "db");
-  const reserve = { ensureReserved: () => Promise.resolve(true), release: () => Promise.resolve(), reserve: () => {} };
-  const store = await openLeveldownStore(folder, { reservedSpace: reserve as never, onUnreadable });
+  const store = await openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable });
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
   return store;
 }

@@ -125,3 +125,25 @@ test("a lost file is reported within 10 s, survives a restart, and is dropped on
   await member.runUntil(() => member.verifier.damage.length === 0);
   expect(member.visited).toContain(99);
 });
+
+test("a bad sector makes the member careful until a clean pass, and is not reported as damage", async () => {
+  const member = new Member(1);
+  await member.restart();
+  const cause = Object.assign(new Error("I/O error"), { code: "EIO" });
+  member.verifier.onUnreadable(new DiskError("read", join(member.replica.storeFolder, "000001.val"), cause));
+  expect(member.verifier).toMatchObject({ damage: [], lastDamagedRevision: 1 });
+  await member.runUntil(() => member.nowMs >= 10_000);
+  expect(member.verifier.lastDamagedRevision).toBe(0);
+});
+
+test("a pass that fails does not confirm an earlier finding", async () => {
+  const member = new Member(1);
+  await member.restart();
+  member.lost = [LOST];
+  await member.runUntil(() => member.verifier.damage.length > 0);
+  member.lost = [];
+  member.failure = new DiskError("open", "000005.ldb", Object.assign(new Error("denied"), { code: "EACCES" }));
+  member.verifier.request("a");
+  await member.runUntil(() => member.verifier.requested?.state !== "Running");
+  expect(member.verifier.requested?.state).toBe("Failed");
+});

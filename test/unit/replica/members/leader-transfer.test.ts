@@ -40,6 +40,7 @@ function setUp(specs: readonly MemberSpec[], leader = SELF) {
     clock,
     leadership,
     log: {
+      status: { commit: 5 },
       transferLeader: (id) => void transfers.push(id),
       clusterProgress: async () => ({ isLeaderConfirmed: true, members: progress }),
     },
@@ -174,4 +175,19 @@ test("leadership is not requested by a learner, or from a member that is not the
   const other = setUp([{}, {}, {}], 2n);
   await other.transfer.transferFrom(3n, 100);
   expect(other.transfers).toEqual([]);
+});
+
+test("a leader that cannot send a snapshot offers leadership to each level voter once in 60 election timeouts", async () => {
+  const specs = [{}, { sinceMs: 1, match: 5 }, { sinceMs: 2, match: 5 }, { sinceMs: 0, match: 4 }];
+  const { transfer, transfers, clock } = setUp(specs);
+  const attemptAt = async (nowMs: number): Promise<void> => {
+    clock.advance(nowMs - clock.nowMs);
+    transfer.transferForSnapshot(100).catch(() => undefined);
+    await settle();
+  };
+  const startMs = clock.nowMs;
+  for (const laterMs of [0, 200, 400, 5999]) await attemptAt(startMs + laterMs);
+  expect(transfers).toEqual([2n, 3n]);
+  await attemptAt(startMs + 6001);
+  expect(transfers).toEqual([2n, 3n, 2n]);
 });

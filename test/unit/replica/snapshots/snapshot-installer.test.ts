@@ -14,6 +14,7 @@ import type { Logger } from "../../../../server/ports/logger.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
@@ -77,7 +78,7 @@ describe("a received snapshot", () => {
       logger,
     };
     takeSnapshot = async () => {
-      const snapshot = await new SnapshotSource(options).take();
+      const snapshot = await new SnapshotSource({ ...options, knownDamage: NO_KNOWN_DAMAGE }).take();
       index = snapshot.position.index;
       const chunks: Uint8Array[] = [];
       for await (const chunk of snapshot.read()) chunks.push(chunk.slice());

@@ -15,6 +15,7 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { gather } from "../../../support/storage/snapshot-rows.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;
@@ -53,6 +54,7 @@ describe("an outgoing snapshot", () => {
     });
     scanPins = new Pins();
     source = new SnapshotSource({
+      knownDamage: NO_KNOWN_DAMAGE,
       replica,
       flusher,
       scanPins,

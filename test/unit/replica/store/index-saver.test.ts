@@ -16,6 +16,7 @@ import {
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];
@@ -33,7 +34,16 @@ function setUp(minRecords: number) {
   const replica = { machine: member.machine, store, storeFolder: "", confState };
   const flusher = new StoreFlusher(replica, clock, onFailure);
   const workQueue = new WorkQueue(clock, SLICED_WORK);
-  const saver = new IndexSaver({ replica, flusher, workQueue, clock, minRecords, onFailure, logger: silentLogger });
+  const saver = new IndexSaver({
+    knownDamage: NO_KNOWN_DAMAGE,
+    replica,
+    flusher,
+    workQueue,
+    clock,
+    minRecords,
+    onFailure,
+    logger: silentLogger,
+  });
   return { member, store, clock, flusher, saver, failures };
 }
 
@@ -88,7 +98,7 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
     let savedIndexStarts = 0;
     for (let step = 0; step < 400; step++) {
       applyRandomChange(member, random);
-      saver.onApplied();
+      saver.saveIfDue();
       if (random.below(5) === 0) await new Promise(setImmediate);
       if (random.below(10) === 0) clock.advance(20_000);
       if (random.below(40) > 0) continue;
@@ -105,7 +115,7 @@ type Fixture = ReturnType<typeof setUp>;
 
 /** Gives the saver time to finish its work, and returns the saved index's header record, which describes its pages. */
 async function runSaver({ store, clock, saver }: Fixture): Promise<SavedIndexHeader | undefined> {
-  saver.onApplied();
+  saver.saveIfDue();
   for (let iteration = 0; iteration < 5; iteration++) {
     clock.advance(3000);
     await new Promise(setImmediate);
@@ -169,7 +179,7 @@ test("the saved index stays bounded when compactions lag behind it", async () =>
 test("the saver waits before it rewrites the index after a compaction, but not before it appends", async () => {
   const fixture = setUp(100);
   const savedRevisionWithoutDelay = async (): Promise<number | undefined> => {
-    fixture.saver.onApplied();
+    fixture.saver.saveIfDue();
     for (let iteration = 0; iteration < 5; iteration++) {
       fixture.clock.advance(100);
       await new Promise(setImmediate);

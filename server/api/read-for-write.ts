@@ -1,0 +1,47 @@
+import { create } from "@bufbuild/protobuf";
+import { DomainError } from "../base/domain-error.ts";
+import type { Node } from "../node/node.ts";
+import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
+import { RequestOpSchema, TxnRequestSchema, type RequestOp, type TxnRequest } from "../proto/gen/rpc_pb.js";
+import type { RequestContext } from "../replica/proposals.ts";
+
+/**
+ * Reads the stored records that a write would need for its compares and its response, and rejects if one is unreadable.
+ * A damaged member does this before it proposes, because the write can then still be refused without any effect.
+ */
+export async function readForWrite(node: Node, request: InternalRaftRequest, context: RequestContext): Promise<void> {
+  const { put, deleteRange, txn } = request;
+  const success = [
+    ...(put ? [{ request: { case: "requestPut", value: put } as const }] : []),
+    ...(deleteRange ? [{ request: { case: "requestDeleteRange", value: deleteRange } as const }] : []),
+  ];
+  try {
+    await readForTxn(node, txn ?? create(TxnRequestSchema, { success }), context);
+  } catch (error) {
+    // Applying the write reports its other faults, in the right order.
+    if (!(error instanceof DomainError)) throw error;
+  }
+}
+
+async function readForTxn(node: Node, txn: TxnRequest, context: RequestContext): Promise<void> {
+  const reads = { ...txn, success: txn.success.flatMap(readsOf), failure: txn.failure.flatMap(readsOf) };
+  const isEmpty = reads.compare.length + reads.success.length + reads.failure.length === 0;
+  const isSuccess = isEmpty || (await node.read(node.machine.readTxn(reads), context)).succeeded;
+  for (const { request } of isSuccess ? txn.success : txn.failure)
+    if (request.case === "requestTxn") await readForTxn(node, request.value, context);
+}
+
+/** Returns the range that reads the same records as an operation, if it reads any. */
+function readsOf(operation: RequestOp): readonly RequestOp[] {
+  const { request } = operation;
+  if (request.case === "requestRange") return [operation];
+  if (request.case === "requestPut" && (request.value.prevKv || request.value.ignoreValue))
+    return [rangeOf(request.value.key)];
+  if (request.case === "requestDeleteRange" && request.value.prevKv)
+    return [rangeOf(request.value.key, request.value.rangeEnd)];
+  return [];
+}
+
+function rangeOf(key: Uint8Array, rangeEnd: Uint8Array = new Uint8Array()): RequestOp {
+  return create(RequestOpSchema, { request: { case: "requestRange", value: { key, rangeEnd } } });
+}
