@@ -1,7 +1,7 @@
 import type { Client } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/cluster/running-member.ts";
-import { toEtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, type EtcdResult } from "./etcd-failure.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 
 /** A member serves Status from memory, so a slow response means that the member is unhealthy. */
@@ -40,8 +40,10 @@ export interface MemberAddress {
 /** Checks one member: requests its status, and tests whether it serves reads. */
 export async function memberHealth(address: MemberAddress): Promise<MemberHealth> {
   const { client, peerUrl, sendRequest = peerRequest, isImpaired = false } = address;
+  const requestStatus = (): Promise<EtcdResult<Awaited<ReturnType<Client["maintenance"]["status"]>>>> =>
+    toEtcdResult("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS }));
   const [status, version] = await Promise.all([
-    toEtcdResult("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
+    requestStatus(),
     address.version ?? fetchKvorumVersion(peerUrl, sendRequest),
   ]);
   if (!status.ok) {
@@ -49,9 +51,13 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
     if (kind !== "NotPermitted") return { kind: "Unreachable", message };
     return { kind: "LoginRequired", healthy: !isImpaired && (await checkLinearizableRead(client)) === undefined };
   }
-  const { header, leader, isLearner, errors, ...rest } = status.value;
+  const isReadSkipped = status.value.isLearner || isImpaired;
+  const readError = isReadSkipped ? undefined : await checkLinearizableRead(client);
+  // A read that has outlasted an election leaves the first status out of date.
+  const hasElected = !isReadSkipped && readError === undefined && status.value.leader === 0n;
+  const current = hasElected ? await requestStatus() : status;
+  const { header, leader, isLearner, errors, ...rest } = current.ok ? current.value : status.value;
   const memberId = header?.memberId ?? 0n;
-  const readError = isLearner || isImpaired ? undefined : await checkLinearizableRead(client);
   return {
     kind: "Running",
     memberId: hexId(memberId),

@@ -38,8 +38,9 @@ export interface ConditionSample {
 /** The metric values of one member. */
 export interface MemberSample {
   readonly name: string;
-  readonly isLeader: boolean;
-  readonly isHealthy: boolean;
+  /** Both are undefined while the operator cannot reach a member whose pod is ready. */
+  readonly isLeader?: boolean;
+  readonly isHealthy?: boolean;
   readonly dbSizeBytes?: number;
   readonly dbSizeInUseBytes?: number;
 }
@@ -136,10 +137,10 @@ export class ClusterMetrics {
         labelNames,
       );
     addMemberGauge("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) =>
-      Number(isLeader),
+      flagValue(isLeader),
     );
     addMemberGauge("kvorum_cluster_member_healthy", "1 if the member serves a linearizable read.", ({ isHealthy }) =>
-      Number(isHealthy),
+      flagValue(isHealthy),
     );
     addMemberGauge(
       "kvorum_cluster_member_db_size_bytes",
@@ -183,6 +184,10 @@ export class ClusterMetrics {
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );
   }
+}
+
+function flagValue(flag: boolean | undefined): number | undefined {
+  return flag === undefined ? undefined : Number(flag);
 }
 
 function conditionSeries(conditions: ClusterSample["conditions"]): readonly LabelledValue[] {

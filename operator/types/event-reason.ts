@@ -69,6 +69,7 @@ export const EVENT_REASONS = {
   VolumeNotBackedUp: { type: "Warning", meaning: "the volume of a stopped member is unreadable or unreachable" },
   QuorumRestored: { type: "Normal", meaning: "a majority of the voters is healthy again" },
   MemberUnhealthy: { type: "Warning", meaning: "a member does not respond, or reports errors" },
+  MembersUnreachable: { type: "Warning", meaning: "the operator cannot reach members whose pods are ready" },
   MemberImpaired: { type: "Warning", meaning: "a member is cut off or its disk has stalled" },
   DataDamaged: { type: "Warning", meaning: "a member has found damage in its data" },
   VerificationStarted: { type: "Normal", meaning: "a member verifies its data, before a damaged member is replaced" },

@@ -25,6 +25,16 @@ groups:
           description: The operator finds no healthy majority of the voters, and waits for members to return.
           runbook_url: docs/runbooks/quorum-lost.md
 
+      - alert: KvorumMembersUnreachable
+        expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Degraded", reason="MembersUnreachable"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The operator cannot reach members of EtcdCluster {{ $labels.cluster }}.
+          description: Their pods are ready, so they probably serve. Repairs and backups may have to wait.
+          runbook_url: docs/runbooks/members-unreachable.md
+
       # The operator's metric covers members without a pod. The `up` metric also works while the operator is down.
       - alert: KvorumMemberDown
         expr: |
@@ -188,7 +198,7 @@ groups:
       - alert: KvorumClusterDegraded
         expr: |
           max by (namespace, cluster, reason) (
-            kvorum_cluster_condition_reason{type="Degraded", reason!~"AllMembersHealthy|DataDamaged|MemberImpaired|MemberUnhealthy|QuorumLost|RolloutStalled"}
+            kvorum_cluster_condition_reason{type="Degraded", reason!~"AllMembersHealthy|DataDamaged|MemberImpaired|MemberUnhealthy|MembersUnreachable|QuorumLost|RolloutStalled"}
           )
         for: 15m
         labels:

@@ -19,10 +19,9 @@ export function clusterSample(
     ...backupSample(lastBackup, schedules),
     ...(tls?.expiresAt !== undefined && { certificateExpirySeconds: Date.parse(tls.expiresAt) / 1000 }),
     conditions,
-    members: members.map(({ name, role, healthy, dbSizeBytes, dbSizeInUseBytes }) => ({
+    members: members.map(({ name, role, healthy, healthUnknown, dbSizeBytes, dbSizeInUseBytes }) => ({
       name,
-      isLeader: role === "Leader",
-      isHealthy: healthy,
+      ...(!healthUnknown && { isLeader: role === "Leader", isHealthy: healthy }),
       ...(dbSizeBytes !== undefined && { dbSizeBytes }),
       ...(dbSizeInUseBytes !== undefined && { dbSizeInUseBytes }),
     })),

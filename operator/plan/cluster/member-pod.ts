@@ -52,6 +52,19 @@ export function isHealthy(observation: Observation, member: Member): boolean {
 }
 
 /**
+ * Checks whether the operator gets no response from a member that its kubelet reports as ready. Such a member probably
+ * serves, and the fault lies between it and the operator.
+ */
+export function isOutOfReach(pod: Pod | undefined): boolean {
+  if (pod?.ready !== true || pod.problem !== undefined) return false;
+  const { process, node } = pod;
+  if (node?.state === "Unreachable" || node?.state === "Gone") return false;
+  // A member whose peer port responds and whose client port does not is observed as Starting.
+  if (process.kind === "Starting") return !process.refusesToStart && process.impairment === undefined;
+  return process.kind === "Unreachable";
+}
+
+/**
  * Checks whether the pod is waiting on a volume without member data. Only this state proves that a disk is lost. A pod
  * that does not respond may still have its data.
  */
@@ -95,6 +108,10 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   if (pod.terminating) return `${name} is being deleted`;
   const { impairment } = faultsOf(pod);
   if (impairment) return impairmentMessage(name, impairment);
+  if (isOutOfReach(pod)) {
+    const cause = parenthesize("message" in process ? process.message : undefined);
+    return `the operator cannot reach ${name}${cause}, although its pod is ready`;
+  }
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
   const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";

@@ -1,6 +1,7 @@
 import type { HexId } from "../../types/hex-id.ts";
 import { isHealthy, isProbedExternal } from "./member-pod.ts";
 import type { Member, Observation } from "./observation.ts";
+import { unconfirmedQuorum } from "./unconfirmed-quorum.ts";
 
 /**
  * An observation of a cluster that has a quorum of healthy voters. The rules that change the membership take this type,
@@ -18,6 +19,11 @@ export function hasQuorum(observation: Observation): observation is QuorateObser
   const all = voters(observation);
   const unmanaged = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
   return all.length > 0 && healthyVoters(observation).length + unmanaged.length >= majority(all.length);
+}
+
+/** Checks whether the cluster may have a quorum. Nothing that discards data may be offered or begun while it does. */
+export function mayHaveQuorum(observation: Observation): boolean {
+  return hasServingQuorum(observation) || unconfirmedQuorum(observation) !== undefined;
 }
 
 /** Checks whether any member has a quorum, even if the operator cannot reach the voters that form it. */

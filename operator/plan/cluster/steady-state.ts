@@ -1,6 +1,6 @@
 import { RETRY_MS, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
-import { unhealthyPodMessage, isHealthy, podAt } from "./member-pod.ts";
+import { unhealthyPodMessage, isHealthy, isOutOfReach, podAt } from "./member-pod.ts";
 import { hasJustResumed } from "./planned-stop.ts";
 import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
@@ -19,7 +19,10 @@ export function steadyState(observation: QuorateObservation): Decision {
   const [unhealthy, notReady] = voterProblems(observation);
   if (unhealthy.length > 0 && hasJustResumed(observation))
     return wait("Resuming", unhealthy.join("; "), RETRY_MS.pod, recorded.operation);
-  if (unhealthy.length > 0) return wait("MemberUnhealthy", unhealthy.join("; "), RETRY_MS.pod);
+  if (unhealthy.length > 0) {
+    const isOnlySilence = pods.filter(isOutOfReach).length >= unhealthy.length;
+    return wait(isOnlySilence ? "MembersUnreachable" : "MemberUnhealthy", unhealthy.join("; "), RETRY_MS.pod);
+  }
   if (notReady.length > 0) return wait("WaitingForPod", notReady.join("; "), RETRY_MS.pod);
   const leaving = pods.filter((pod) => pod.ordinal >= neededReplicas(observation));
   if (leaving.length > 0) {

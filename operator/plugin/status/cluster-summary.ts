@@ -4,6 +4,7 @@ import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
+import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { metricValue } from "../members/member-metrics.ts";
 import { currentHealth, type CurrentHealth } from "./current-health.ts";
 import { findProblems, type Problem } from "./problems.ts";
@@ -18,6 +19,8 @@ export interface StatusInputs extends StatusEvidence {
 
 /** The summary of one member. An unknown value is undefined. */
 export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
+  /** Whether neither the operator nor the plugin can reach the member, although its pod is ready. */
+  readonly healthUnknown: boolean;
   readonly role: MemberStatus["role"];
   /** What the member's pod and metrics show now. Undefined if the user may not list pods. */
   readonly current: CurrentHealth["state"] | undefined;
@@ -41,6 +44,8 @@ export interface ClusterSummary {
   readonly reason: string;
   readonly message: string;
   readonly replicas: number;
+  /** The number of voters, as the operator last saw it. */
+  readonly voters: number | undefined;
   readonly leader: string | undefined;
   readonly version: string | undefined;
   readonly etcdVersion: string | undefined;
@@ -81,6 +86,8 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     reason: (stale ?? ready)?.reason ?? "Unknown",
     message: (stale ?? ready)?.message ?? "the cluster has no status yet",
     replicas: spec.replicas,
+    // The voters of the etcd that is being taken over have no rows, and neither have those of a hibernated cluster.
+    voters: isTakingOver(status) || spec.replicas === 0 ? undefined : status.voters,
     leader: isLeaderKnownNow ? members.find(({ role }) => role === "Leader")?.name : recordedLeader,
     version: status.version,
     etcdVersion: status.etcdVersion,
@@ -108,15 +115,19 @@ function memberRows({ cluster, pods = [] }: StatusInputs, isStale: boolean): rea
 function memberSummary(inputs: StatusInputs, member: MemberStatus, isStale: boolean): MemberSummary {
   const { name, phase } = member;
   const current = inputs.pods && currentHealth(name, inputs.pods, inputs.scrapes);
-  const healthy = isStale ? current?.state === "Healthy" : member.healthy;
-  const role = current?.role ?? (isStale ? undefined : member.role);
-  const pod = inputs.pods?.find(({ metadata }) => metadata.name === name);
   const metrics = inputs.scrapes.texts.get(name);
+  const isUnrecorded = isStale || member.healthUnknown === true;
+  const isReady = current === undefined || current.state === "Healthy" || current.state === "Unreachable";
+  const healthUnknown = member.healthUnknown === true && metrics === undefined && isReady;
+  const healthy = isUnrecorded ? current?.state === "Healthy" && !healthUnknown : member.healthy;
+  const role = current?.role ?? (isUnrecorded ? undefined : member.role);
+  const pod = inputs.pods?.find(({ metadata }) => metadata.name === name);
   return {
     name,
     role,
     phase,
     healthy,
+    healthUnknown,
     current: current?.state,
     node: pod?.spec?.nodeName,
     lagEntries: isStale && metrics === undefined ? undefined : memberLag(inputs, { ...member, ...(role && { role }) }),

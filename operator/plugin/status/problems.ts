@@ -22,6 +22,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["Available", "False"],
   ["DataDamaged", "True"],
   ["RecoveryPossible", "True"],
+  ["RecoveryPossible", "Unknown"],
   ["Degraded", "True"],
   ["Progressing", "False"],
   ["SpaceLow", "True"],
@@ -89,7 +90,7 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
 
 function hasSpecificCause(conditions: readonly Condition[] | undefined): boolean {
   const reason = findCondition(conditions, "Degraded")?.reason;
-  return ["NodeUnreachable", "NodeGone", "MemberImpaired", "DataDamaged"].includes(reason ?? "");
+  return ["NodeUnreachable", "NodeGone", "MemberImpaired", "DataDamaged", "MembersUnreachable"].includes(reason ?? "");
 }
 
 function certificateProblems({ spec, status }: EtcdCluster, nowMs: number): readonly Problem[] {

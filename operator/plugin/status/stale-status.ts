@@ -1,6 +1,7 @@
 import { isFault } from "../../kube/kube-error.ts";
 import { timestamp } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { runbookSuffix } from "../../types/cluster/runbook.ts";
 import type { Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { currentHealth, isPodReady } from "./current-health.ts";
@@ -35,7 +36,10 @@ export function staleStatus(evidence: StatusEvidence): Problem | undefined {
   return { reason: "StatusStale", message: `the status is stale: ${causes.join("; ")}`, remedy };
 }
 
-/** Prints a warning if the status is stale, for a command that relies on the status or waits for the operator. */
+/**
+ * Prints a warning if the status is stale or the operator cannot reach members, for a command that relies on the status
+ * or waits for the operator.
+ */
 export async function warnIfStale(session: Session, cluster: EtcdCluster): Promise<void> {
   const [pods, lease] = await Promise.all([
     session.pods(cluster.metadata.name).catch(ignoreForbidden),
@@ -43,6 +47,10 @@ export async function warnIfStale(session: Session, cluster: EtcdCluster): Promi
   ]);
   const stale = staleStatus({ cluster, pods, scrapes: { texts: new Map(), failures: [] }, expiredLease: lease });
   if (stale) session.printNote(`warning: ${stale.message}. ${stale.remedy ?? ""}`);
+  const unknown = cluster.status?.members?.flatMap(({ name, healthUnknown }) => (healthUnknown ? [name] : [])) ?? [];
+  if (stale || unknown.length === 0) return;
+  const warning = `the operator cannot reach ${unknown.join(", ")}, but Kubernetes reports no failure there`;
+  session.printNote(`warning: ${warning}${runbookSuffix("MembersUnreachable")}`);
 }
 
 /** Swallows the error of a read that the user has no permission for, and throws any other. */

@@ -29,16 +29,14 @@ export function statusText(summary: ClusterSummary, nowMs: number, colorize: Col
 }
 
 function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): readonly (readonly string[])[] {
-  const { namespace, name, ready, reason, message, replicas, members, version, etcdVersion } = summary;
+  const { namespace, name, ready, reason, message, version, etcdVersion } = summary;
   const isExplained = summary.problems.some((problem) => problem.reason === reason);
-  const state = ready ? colorize("green", "Ready") : colorize("red", summary.stale ? "Unknown" : "Not ready");
-  const isKnown = !summary.stale || members.every(({ current }) => current !== undefined);
-  const healthy = isKnown ? String(members.filter((member) => member.healthy).length) : "an unknown number";
-  const leader = summary.leader ?? (summary.stale ? "unknown" : "none");
+  const isUnknown = summary.stale || reason === "MembersUnreachable";
+  const state = ready ? colorize("green", "Ready") : colorize("red", isUnknown ? "Unknown" : "Not ready");
   return [
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
-    ["Members:", `${healthy} of ${String(replicas)} healthy, leader ${leader}`],
+    ["Members:", membersText(summary)],
     ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
     ["Endpoint:", summary.endpoint ?? UNKNOWN],
     ["Space:", spaceText(summary)],
@@ -47,6 +45,22 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
     ["Last backup:", backupText(summary, nowMs)],
     ...(summary.archive ? [["Archive:", archiveText(summary.archive)]] : []),
   ];
+}
+
+/** Counts voters and learners apart, because only the voters decide how many failures the cluster survives. */
+function membersText({ members, replicas, voters = replicas, stale, leader }: ClusterSummary): string {
+  const learners = members.filter(({ role }) => role === "Learner").length;
+  const unknown = members.filter(({ healthUnknown }) => healthUnknown).length;
+  const healthy = members.filter((member) => member.healthy && member.role !== "Learner").length;
+  const isKnown = stale ? members.every(({ current }) => current !== undefined) : healthy > 0 || unknown === 0;
+  const noun = learners > 0 || voters !== replicas ? " voters" : "";
+  return [
+    `${isKnown ? String(healthy) : "an unknown number"} of ${String(voters)}${noun} healthy`,
+    ...(isKnown && unknown > 0 ? [`${String(unknown)} unknown`] : []),
+    ...(learners > 0 ? [`${String(learners)} ${learners === 1 ? "learner" : "learners"}`] : []),
+    ...(voters === replicas ? [] : [`${String(replicas)} desired`]),
+    `leader ${leader ?? (stale || unknown > 0 ? "unknown" : "none")}`,
+  ].join(", ");
 }
 
 const quotaUsage = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
@@ -97,10 +111,11 @@ function archiveText({ recoverableFrom, time = "", revision, untimed }: ArchiveS
 function memberRow(member: MemberSummary, isStale: boolean, colorize: Colorize): readonly string[] {
   const { name, role, phase, healthy, lagEntries, keys, dbSizeBytes, dbSizeInUseBytes, node } = member;
   const recorded = phase === "Running" ? "Unhealthy" : phase;
+  const problem = member.healthUnknown ? "Unknown" : isStale ? (member.current ?? "Unknown") : recorded;
   return [
     name,
     role ?? UNKNOWN,
-    healthy ? colorize("green", "Healthy") : colorize("red", isStale ? (member.current ?? "Unknown") : recorded),
+    healthy ? colorize("green", "Healthy") : colorize("red", problem),
     ...[lagEntries, keys].map((count) => String(count ?? UNKNOWN)),
     ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : formatBytes(bytes))),
     node ?? UNKNOWN,

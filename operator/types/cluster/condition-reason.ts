@@ -21,7 +21,8 @@ export const CLUSTER_REASONS = {
   Bootstrapping: "the first member is being started",
   RestoringVolume: "a backup is being restored to the first member's volume",
   RestoreFailed: "the backup could not be restored to the first member's volume; the operator retries",
-  RestoreBlocked: "an in-place restore or a recovery waits for a node that is down or cordoned",
+  RestoreBlocked:
+    "an in-place restore or a recovery waits for a node that is down or cordoned, or for unreachable members",
   BootstrapInterrupted: "the first pod was lost during bootstrap, and a second bootstrap could split the cluster",
   Adopting: "the cluster is adopting the members that a deleted EtcdCluster of the same name left behind",
   AdoptionBlocked: "the volumes in spec.bootstrap.adopt do not exist, or a majority of their members is not running",
@@ -58,6 +59,7 @@ export const CLUSTER_REASONS = {
   FinalBackupFailed: "the final backup failed, so the PVCs are kept",
   AllMembersHealthy: "every member is healthy",
   MemberUnhealthy: "a member does not respond, or reports errors",
+  MembersUnreachable: "the operator cannot reach members, and nothing shows that they have failed",
   MemberImpaired: "a member is cut off or its disk has stalled, so it sends its clients to the others",
   DataDamaged: "a member has found damage in its data",
   NodeUnreachable: "the node of a member's pod or volume has stopped reporting to Kubernetes",

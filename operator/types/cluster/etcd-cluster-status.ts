@@ -101,7 +101,12 @@ const MEMBER = {
         "Missing: the member has no pod. Unreachable: the pod does not respond. Waiting: the pod is waiting for a permit to start. Running: the member has started.",
       enum: ["Missing", "Unreachable", "Waiting", "Running"],
     },
-    healthy: flag("Whether the member serves a linearizable read."),
+    healthy: flag(
+      "Whether the member serves a linearizable read. A learner serves none, and is healthy if it has a leader.",
+    ),
+    healthUnknown: flag(
+      "True while the operator cannot reach the member, although its pod is ready. healthy is then false, and proves no failure.",
+    ),
     impairment: {
       type: "string",
       description: "Present while the member sends its clients to the others. The value is the cause.",
@@ -195,7 +200,7 @@ export const ETCD_CLUSTER_STATUS = {
         started: flag("Whether the operator has seen the member running."),
       },
     },
-    leader: text("The pod that is the leader. Empty while the operator sees no quorum."),
+    leader: text("The pod that is the leader. Empty while the operator reaches none."),
     version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
     etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
     storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),

@@ -36,11 +36,11 @@ export type EtcdCluster = CustomResource<"EtcdCluster", EtcdClusterSpec, EtcdClu
 /** The conditions of a cluster. */
 export const CLUSTER_CONDITIONS = {
   Ready: "The cluster matches its spec and is available. helm --wait, Flux and Argo CD wait for this condition.",
-  Available: "The cluster serves linearizable reads and writes.",
+  Available: "The cluster serves linearizable reads and writes. Unknown while the operator cannot reach the members.",
   Progressing: "The operator is changing the cluster to match its spec. The message shows what it is waiting for.",
-  Degraded: "A member is unhealthy, or the cluster needs manual intervention.",
+  Degraded: "A member is unhealthy or unreachable, or the cluster needs manual intervention.",
   QuorumHealthy:
-    "A majority of the voters is healthy. While this is False, the operator removes no member and deletes no volume on its own.",
+    "A majority of the voters is healthy. Unless this is True, the operator removes no member and deletes no volume on its own.",
   RecoveryPossible:
     "The quorum is lost, and the cluster can be rebuilt from a surviving member. The message shows the values to set.",
   BackupReady: "The last backup succeeded, and the store is reachable.",

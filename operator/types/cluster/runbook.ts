@@ -17,6 +17,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   MemberImpaired: "member-impaired.md",
   MemberUnhealthy: "member-unhealthy.md",
   MembershipBlocked: "membership-blocked.md",
+  MembersUnreachable: "members-unreachable.md",
   NodeGone: "node-gone.md",
   NodeUnreachable: "node-unreachable.md",
   NoLeader: "no-leader.md",

@@ -1,5 +1,8 @@
 import type { Scenario } from "../harness/scenario.ts";
 
+/** The operator does not observe every election, because one is short. */
+const LEADER_DELETIONS = 5;
+
 /** A deleted pod is re-created and rejoins with the same member ID. */
 export const scenario: Scenario = {
   title: "delete a pod",
@@ -17,5 +20,14 @@ export const scenario: Scenario = {
     );
     test.check(claimsAfter.get("data-x-1") === claims.get("data-x-1"), "it has the same claim");
     test.check(cluster.observer.allMemberIds().size === 3, "no member was added or removed");
+
+    for (let round = 0; round < LEADER_DELETIONS; round++) {
+      const ordinal = Number((await cluster.status()).leader.slice("x-".length));
+      const { uid } = (await cluster.pod(ordinal)).metadata;
+      await cluster.deletePods(ordinal);
+      await cluster.waitUntilRecovered(3, [uid]);
+    }
+    const notes = (await cluster.events("QuorumLost")).map(({ note }) => note);
+    test.check(notes.length === 0, ["no deletion of a leader's pod is reported as QuorumLost", ...notes].join(": "));
   },
 };

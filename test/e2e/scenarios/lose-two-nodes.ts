@@ -1,6 +1,6 @@
 import { deleteWorker, powerOff, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
-import { followRunbook } from "../harness/follow-runbook.ts";
+import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import { checkPluginSucceeds } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { createLoadedCluster, FIRST_WORKERS, podOn, productionSettings, secondsSince } from "../harness/workers.ts";
@@ -20,16 +20,18 @@ export const scenario: Scenario = {
     const cluster = test.observe("x", 0);
     const fromMs = Date.now();
     await Promise.all(lost.map(powerOff));
-    await cluster.waitFor(
-      "a recovery is possible",
-      ({ status }) => findCondition(status.conditions, "RecoveryPossible")?.status === "True",
-    );
-    test.report(`the status offers a recovery after ${secondsSince(fromMs)}`);
+    await waitForReason(test, "QuorumHealthy", "QuorumLost");
+    test.report(`the status reports the lost quorum after ${secondsSince(fromMs)}`);
+    await waitForReason(test, "RecoveryPossible", "NodeUnreachable");
 
     await startWorkers(lost.map((worker) => WORKERS[WORKERS.indexOf(worker) + FIRST_WORKERS.length]));
     const repairMs = Date.now();
     for (const worker of lost) await deleteWorker(worker);
     for (const POD of ["x-0", "x-1"]) await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD });
+    await cluster.waitFor(
+      "a recovery is possible",
+      ({ status }) => findCondition(status.conditions, "RecoveryPossible")?.status === "True",
+    );
     await checkPluginSucceeds(test, ["recover", "x", "--yes"], /x is recovered/);
     await cluster.waitUntilSettled(3);
     test.report(`three members serve again ${secondsSince(repairMs)} after the first command`);

@@ -185,6 +185,15 @@ export const CASES: readonly RuleCase[] = [
     firing: [QUORUM_LOST],
   },
   {
+    name: "the operator is cut off from the members",
+    series: {
+      ...eachPod((pod) => ({ [healthSeries(pod)]: undefined })),
+      [reasonSeries("QuorumHealthy", "MembersUnreachable")]: constant(1),
+      [reasonSeries("Degraded", "MembersUnreachable")]: constant(1),
+    },
+    firing: [{ alert: "KvorumMembersUnreachable", summary: "The operator cannot reach members of EtcdCluster db." }],
+  },
+  {
     name: "the leader changes every minute",
     series: { [podSeries("etcd_server_leader_changes_seen_total", "db-0")]: rising(1, 1) },
     firing: [

@@ -2401,7 +2401,7 @@ spec:
                 leader:
                   type: string
                   maxLength: 4096
-                  description: The pod that is the leader. Empty while the operator sees no quorum.
+                  description: The pod that is the leader. Empty while the operator reaches none.
                 version:
                   type: string
                   maxLength: 4096
@@ -2568,7 +2568,10 @@ spec:
                           - Running
                       healthy:
                         type: boolean
-                        description: Whether the member serves a linearizable read.
+                        description: Whether the member serves a linearizable read. A learner serves none, and is healthy if it has a leader.
+                      healthUnknown:
+                        type: boolean
+                        description: True while the operator cannot reach the member, although its pod is ready. healthy is then false, and proves no failure.
                       impairment:
                         type: string
                         description: Present while the member sends its clients to the others. The value is the cause.
@@ -2811,11 +2814,11 @@ spec:
         - name: Available
           type: string
           jsonPath: .status.conditions[?(@.type=="Available")].status
-          description: The cluster serves linearizable reads and writes.
+          description: The cluster serves linearizable reads and writes. Unknown while the operator cannot reach the members.
         - name: Degraded
           type: string
           jsonPath: .status.conditions[?(@.type=="Degraded")].status
-          description: A member is unhealthy, or the cluster needs manual intervention.
+          description: A member is unhealthy or unreachable, or the cluster needs manual intervention.
         - name: Operation
           type: string
           jsonPath: .status.operation.type

@@ -4,7 +4,7 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { unhealthyPodMessage } from "../member-pod.ts";
 import type { Observation, Recovery } from "../observation.ts";
-import { hasServingQuorum } from "../quorum.ts";
+import { mayHaveQuorum } from "../quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** How long to wait for a starting member. A member that never received its data never finishes starting. */
@@ -21,7 +21,7 @@ const STARTING_LIMIT_MS = 120_000;
 export function recover(observation: Observation, decision: Decision): Decision {
   const { recovery, cluster } = observation;
   const isStuck = decision.step.kind === "Wait" && (decision.reason === "QuorumLost" || decision.reason === "Resuming");
-  if (recovery?.isCurrent !== true || !isStuck || hasServingQuorum(observation)) return decision;
+  if (recovery?.isCurrent !== true || !isStuck || mayHaveQuorum(observation)) return decision;
   if (cluster.desired === 0) return blocked(observation, "spec.replicas is 0");
   if (majoritySurvives(observation))
     return blocked(

@@ -3,17 +3,23 @@ import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import type { Decision } from "../decision.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
-import type { Observation } from "../observation.ts";
+import type { Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
-import { hasServingQuorum } from "../quorum.ts";
+import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
+import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
+type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
+
+const type = "RecoveryPossible";
+
 /**
- * Computes `status.quorumLostAt`. The timestamp identifies one outage, which lasts until a member is observed serving.
+ * Computes `status.quorumLostAt`. The timestamp identifies one outage, which lasts until the operator or the
+ * kubelets see the members serve.
  */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
   const { recorded, cluster, nowMs } = observation;
-  if (hasServingQuorum(observation) || plannedStop(observation)) return undefined;
+  if (mayHaveQuorum(observation) || plannedStop(observation)) return undefined;
   const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
   return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
 }
@@ -22,17 +28,15 @@ export function quorumLostAt(observation: Observation, { reason }: Decision): st
  * Computes the RecoveryPossible condition. After a loss of quorum, it tells the user which members the cluster could be
  * rebuilt from, which revisions would be lost, and what to write in `spec.recovery`.
  */
-export function recoveryPossible(
-  observation: Observation,
-  decision: Decision,
-): ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason } {
-  const type = "RecoveryPossible";
+export function recoveryPossible(observation: Observation, decision: Decision): Update {
   const lostAt = quorumLostAt(observation, decision);
-  if (lostAt === undefined) return { type, status: "False", reason: "QuorumHealthy", message: "no recovery is needed" };
+  if (lostAt === undefined) return notNeeded(observation);
   if (observation.inPlaceRestore?.inProgress)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
   const all = survivors(observation);
   const [best] = all;
+  const unknown = silentMembers(observation, all.length);
+  if (unknown && !majoritySurvives(observation)) return unknown;
   if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivorMessage(observation) };
   if (majoritySurvives(observation)) {
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
@@ -44,6 +48,33 @@ export function recoveryPossible(
     `If the other members cannot return, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+function notNeeded(observation: Observation): Update {
+  if (hasServingQuorum(observation) || unconfirmedQuorum(observation)?.reason !== "MembersUnreachable")
+    return { type, status: "False", reason: "QuorumHealthy", message: "no recovery is needed" };
+  const message = "the operator cannot reach the members, but a majority of their pods is ready";
+  return { type, status: "False", reason: "MembersUnreachable", message };
+}
+
+/** Withholds the advice to recover or restore while silent members may complete the quorum, or hold the only data. */
+function silentMembers(observation: Observation, survivorCount: number): Update | undefined {
+  const { pods, recorded, statefulSet } = observation;
+  const silent = pods.filter(mayBeRunning);
+  const size = recorded.voters ?? statefulSet?.replicas ?? pods.length;
+  if (silent.length === 0 || (survivorCount > 0 && survivorCount + silent.length <= size / 2)) return undefined;
+  const message = [
+    `${silent.map(({ name }) => name).join(", ")} may still run with the newest data: restore the connection, or fence the nodes that are off`,
+    ...silent.map(({ ordinal }) => unhealthyPodMessage(observation, ordinal)),
+  ].join("; ");
+  const isNodeSilent = silent.some(({ node }) => node?.state === "Unreachable");
+  return { type, status: "Unknown", reason: isNodeSilent ? "NodeUnreachable" : "MembersUnreachable", message };
+}
+
+/** Checks whether a pod is silent, although its container was running when its kubelet last reported. */
+function mayBeRunning({ process, problem, node, terminating, unresponsiveSinceMs }: Pod): boolean {
+  if (process.kind !== "Unreachable" || problem !== undefined || node?.state === "Gone") return false;
+  return node?.state === "Unreachable" || (unresponsiveSinceMs !== undefined && !terminating);
 }
 
 /**

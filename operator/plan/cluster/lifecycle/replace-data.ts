@@ -6,7 +6,8 @@ import { recover } from "./recover.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
-import { hasQuorum, hasServingQuorum } from "../quorum.ts";
+import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
+import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 
 /** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
 const JOB_DELETION_LIMIT_MS = 60_000;
@@ -29,7 +30,7 @@ export function replaceData(
   const { inPlaceRestore, recorded } = observation;
   if (!inPlaceRestore) return undefined;
   if (shouldBegin(observation)) {
-    const obstacles = inPlaceRestore.inProgress ? [] : obstaclesBeforeStop(observation);
+    const obstacles = inPlaceRestore.inProgress ? [] : obstaclesToBegin(observation);
     if (obstacles.length > 0)
       return reportObstacles(recover(observation, planLifecycle(observation)), "the restore stops no pod", obstacles);
     const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
@@ -45,6 +46,13 @@ export function replaceData(
   const decision =
     restoreSeedVolume(observation) ?? stopFormerPods(observation) ?? planLifecycle(asSingleMember(observation));
   return reportObstacles(decision, "the restore cannot continue", obstaclesAfterStop(observation));
+}
+
+/** An operator that is cut off could stop the pods, but could not give the restored member its permit to start. */
+function obstaclesToBegin(observation: Observation): readonly string[] {
+  const onNodes = obstaclesBeforeStop(observation);
+  const unconfirmed = hasQuorum(observation) ? undefined : unconfirmedQuorum(observation);
+  return unconfirmed?.reason === "MembersUnreachable" ? [unconfirmed.message] : onNodes;
 }
 
 /**
@@ -63,7 +71,7 @@ function reportObstacles(decision: Decision, effect: string, obstacles: readonly
 function shouldBegin(observation: Observation): boolean {
   const { inPlaceRestore, recorded, cluster } = observation;
   if (inPlaceRestore?.isRequested !== true || cluster.desired === 0) return false;
-  if (!inPlaceRestore.inProgress && inPlaceRestore.isFromSurvivor && hasServingQuorum(observation)) return false;
+  if (!inPlaceRestore.inProgress && inPlaceRestore.isFromSurvivor && mayHaveQuorum(observation)) return false;
   if (!inPlaceRestore.inProgress) return recorded.clusterId !== undefined;
   if (!inPlaceRestore.inProgress.isAbandoned) return false;
   return recorded.clusterId === undefined ? !canRollBack(observation) : isRestoredDataLost(observation);

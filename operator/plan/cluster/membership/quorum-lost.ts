@@ -5,6 +5,7 @@ import { faultsOf, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } f
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
+import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 
 /** How long a cluster that leaves hibernation is reported as Resuming before it is reported as QuorumLost. */
@@ -66,8 +67,8 @@ function restartCrashing(observation: Observation): Decision | undefined {
 function waitForQuorum(observation: Observation): Decision {
   const { nowMs, recorded } = observation;
   const inFlight = recorded.operation;
-  const planned = plannedStop(observation);
-  if (planned) return wait(planned.reason, planned.message, RETRY_MS.memberProcess, inFlight);
+  const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
+  if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
   const isResuming = inFlight?.type === "Resume" && nowMs - inFlight.startedMs < RESUMING_MS;
   return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }

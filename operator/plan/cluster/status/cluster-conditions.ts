@@ -8,6 +8,7 @@ import {
   unhealthyPodMessage,
   faultsOf,
   isHealthy,
+  isOutOfReach,
   podAt,
   currentLeader,
   unhealthyMemberMessage,
@@ -21,6 +22,7 @@ import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
+import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { damageCondition } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
 
@@ -33,6 +35,7 @@ export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
   "QuorumLost",
+  "MembersUnreachable",
   "RecoveryBlocked",
   "BootstrapInterrupted",
   "AdoptionBlocked",
@@ -89,7 +92,10 @@ function ready(observation: Observation, decision: Decision): Update {
   const type = "Ready";
   const { reason } = decision;
   const isSettled = (IDLE_REASONS.has(reason) && !refusalSummary(observation, reason)) || reason === "Paused";
-  if (!isSettled) return { ...progressing(observation, decision), type, status: "False" };
+  if (!isSettled) {
+    const progress = progressing(observation, decision);
+    return { ...progress, type, status: progress.reason === "MembersUnreachable" ? "Unknown" : "False" };
+  }
   const serving = available(observation);
   return isHibernated(observation) ? { ...serving, type, status: "True" } : { ...serving, type };
 }
@@ -111,7 +117,7 @@ function available(observation: Observation): Update {
     return { type, status: "True", reason: "ClusterAvailable", message };
   }
   const quorum = quorumHealthy(observation);
-  if (quorum.status === "False") return { ...quorum, type };
+  if (quorum.status === "False" || quorum.reason === "MembersUnreachable") return { ...quorum, type };
   const reason = currentLeader(observation) ? "MemberUnhealthy" : "NoLeader";
   return { type, status: "False", reason, message: "no member serves linearizable reads" };
 }
@@ -148,7 +154,8 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const isActive = !isHibernated(observation) && observation.recorded.clusterId !== undefined;
   if (DEGRADED_REASONS.has(reason)) return { type, status: "True", reason, message };
   const quorum = quorumHealthy(observation);
-  if (isActive && quorum.reason === "QuorumLost") return { ...quorum, type, status: "True" };
+  const isQuorumInDoubt = quorum.reason === "QuorumLost" || quorum.status === "Unknown";
+  if (isActive && isQuorumInDoubt) return { ...quorum, type, status: "True" };
   const lockedOut = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (lockedOut) return { type, status: "True", reason: lockedOut.reason, message: lockedOut.message };
   const problems = new Set([
@@ -172,7 +179,8 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
 function failureReason(observation: Observation, ordinals: readonly number[]): ClusterReason {
   const [onNode] = ordinals.flatMap((ordinal) => nodeProblem(observation, ordinal)?.reason ?? []);
   const isImpaired = ordinals.some((ordinal) => faultsOf(podAt(observation, ordinal)).impairment !== undefined);
-  return onNode ?? (isImpaired ? "MemberImpaired" : "MemberUnhealthy");
+  const isOnlySilence = ordinals.length > 0 && ordinals.every((ordinal) => isOutOfReach(podAt(observation, ordinal)));
+  return onNode ?? (isImpaired ? "MemberImpaired" : isOnlySilence ? "MembersUnreachable" : "MemberUnhealthy");
 }
 
 function refusalSummary(
@@ -195,13 +203,15 @@ function quorumHealthy(observation: Observation): Update {
     const message = `a quorum confirms reads through ${serving.join(", ")}`;
     return { type, status: "True", reason: "QuorumHealthy", message };
   }
-  return observation.recorded.clusterId === undefined
-    ? { type, status: "False", reason: "NotFounded", message: notBootstrappedMessage(observation) }
-    : {
-        type,
-        status: "False",
-        ...(plannedStop(observation) ?? { reason: "QuorumLost", message: quorumText(observation) }),
-      };
+  if (observation.recorded.clusterId === undefined)
+    return { type, status: "False", reason: "NotFounded", message: notBootstrappedMessage(observation) };
+  const planned = plannedStop(observation);
+  if (planned) return { type, status: "False", ...planned };
+  const unconfirmed = unconfirmedQuorum(observation);
+  if (!unconfirmed) return { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
+  if (!observation.members) return { type, status: "Unknown", ...unconfirmed };
+  const message = "a quorum confirms reads, although the operator could not check every voter";
+  return { type, status: "True", reason: "QuorumHealthy", message };
 }
 
 function notBootstrappedMessage({ inPlaceRestore }: Observation): string {

@@ -152,7 +152,7 @@ function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClust
   return CONDITION_EVENTS.flatMap(([type, whenTrue, whenFalse]): readonly EventEntry[] => {
     const previous = previousStatus.conditions?.find((condition) => condition.type === type);
     const current = newStatus.conditions?.find((condition) => condition.type === type);
-    if (!current) return [];
+    if (!current || current.status === "Unknown") return [];
     // A planned restart that takes too long becomes an outage, although the condition's status stays the same.
     const isOverdue = previous?.reason === "RolloutInProgress" && current.reason === "QuorumLost";
     if (current.status === previous?.status && !isOverdue) return [];
@@ -188,6 +188,7 @@ const PROBLEM_REASONS = [
   "ClusterIDMismatch",
   "LearnerStuck",
   "MemberUnhealthy",
+  "MembersUnreachable",
   "FinalBackupFailed",
 ] as const satisfies readonly EventReason[];
 

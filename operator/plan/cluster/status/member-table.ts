@@ -8,6 +8,7 @@ import {
   unhealthyPodMessage,
   volumeMemberId,
   isHealthy,
+  isOutOfReach,
   currentLeader,
   ordinalsWithoutPod,
   podAt,
@@ -55,6 +56,7 @@ function buildRow(
     ...(role && { role }),
     phase,
     healthy,
+    ...(isOutOfReach(pod) && { healthUnknown: true }),
     ...(!healthy && previousRow && lastKnownFields(observation, previousRow)),
     ...runningFields(pod),
     ...faultFields(observation, ordinal),
@@ -103,6 +105,7 @@ function isHealthyButRequiresLogin(pod: Pod | undefined): boolean {
 
 function phaseOf(pod: Pod | undefined): MemberStatus["phase"] {
   if (!pod) return "Missing";
+  if (isOutOfReach(pod)) return "Unreachable";
   switch (pod.process.kind) {
     case "LoginRequired":
     case "Running":

@@ -117,3 +117,13 @@ test("a member that refuses the connection is unreachable, with the reason", asy
   const health = await memberHealth({ client, peerUrl: "http://127.0.0.1:1" });
   expect(health).toMatchObject({ kind: "Unreachable", message: expect.stringContaining("ECONNREFUSED") as string });
 });
+
+test("a member whose read outlasts an election is healthy, and reports the new leader", async () => {
+  let leader = 0n;
+  const range = () => {
+    leader = 0xa0n;
+    return {};
+  };
+  const health = await checkHealth({ maintenance: { status: () => ({ ...status, leader }) }, kv: { range } });
+  expect(health).toMatchObject({ healthy: true, isLeader: true });
+});

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { clusterSummary } from "../../../../operator/plugin/status/cluster-summary.ts";
+import { statusText } from "../../../../operator/plugin/status/status-text.ts";
 import { etcdCluster } from "../../../support/operator/operator-objects.ts";
 
 const NAMES = ["x-0", "x-1", "x-2"];
@@ -47,4 +48,31 @@ test("an outage that has ended without an operator is reported as stale", () => 
   const { members, problems } = summarize({}, { readyReplicas: 0, members: [], conditions });
   expect(members.map(({ healthy }) => healthy)).toEqual([true, true, true]);
   expect(problems.map(({ message }) => message)).toContain("as last recorded, no quorum");
+});
+
+const text = (summary) => statusText(summary, 0, (_style, plain) => plain);
+
+test.each([
+  [NAMES, "3 of 3 healthy, leader x-0"],
+  [["x-1"], "1 of 3 healthy, 2 unknown, leader unknown"],
+  [[], "an unknown number of 3 healthy, leader unknown"],
+])("if the operator is cut off, and the plugin reaches %j, the members are %s", (reached, expected) => {
+  const texts = Object.fromEntries(reached.map((name) => [name, metrics(1, Number(name === "x-0"))]));
+  const condition = (type, status) => ({ type, status, reason: "MembersUnreachable", message: "cut off" });
+  const summary = summarize(texts, {
+    leader: "",
+    members: NAMES.map((name) => ({ name, phase: "Unreachable", healthy: false, healthUnknown: true })),
+    conditions: [condition("Ready", "Unknown"), condition("Available", "Unknown"), condition("Degraded", "True")],
+  });
+  expect(text(summary)).toMatch(new RegExp(`^Status: +Unknown \\(MembersUnreachable\\)\nMembers: +${expected}$`, "m"));
+  expect(text(summary)).toContain("cut off\n  Follow docs/runbooks/members-unreachable.md.");
+});
+
+test.each([
+  [3, "2 of 3 voters healthy, 1 learner, leader x-0"],
+  [2, "2 of 2 voters healthy, 1 learner, 3 desired, leader x-0"],
+])("with %i voters, a healthy learner is counted apart: %s", (voters, expected) => {
+  const roles = ["Leader", "Follower", "Learner"];
+  const members = NAMES.map((name, index) => ({ name, role: roles[index], phase: "Running", healthy: true }));
+  expect(text(summarize({}, { voters, members }))).toContain(` ${expected}\n`);
 });

@@ -56,7 +56,7 @@ test("an unresponsive pod that the kubelet reports as ready stalls the rollout, 
     decide({ ready: true, sinceMs: minutesAgo(60), process: UNREACHABLE, unresponsiveSinceMs: minutesAgo(3) }, [row]),
   ).toMatchObject({
     reason: "RolloutStalled",
-    message: "the rollout is stalled: x-2 does not respond",
+    message: "the rollout is stalled: the operator cannot reach x-2, although its pod is ready",
   });
 });
 

@@ -326,7 +326,7 @@ describe("events of a cluster", () => {
       "no removal is reported while the membership is unknown",
       fourVoters,
       observed({ members: undefined }),
-      ["QuorumLost"],
+      [],
     ],
   ])("%s", (_name, from, to, expected) => {
     expect(eventsOf(from, to)).toEqual(expected);
