@@ -322,12 +322,7 @@ describe("events of a cluster", () => {
       observed({ pods: [], members: undefined }),
       ["ClusterUnavailable", "QuorumLost"],
     ],
-    [
-      "no removal is reported while the membership is unknown",
-      fourVoters,
-      observed({ members: undefined }),
-      [],
-    ],
+    ["no removal is reported while the membership is unknown", fourVoters, observed({ members: undefined }), []],
   ])("%s", (_name, from, to, expected) => {
     expect(eventsOf(from, to)).toEqual(expected);
   });
