@@ -11,6 +11,8 @@ import { createLoadedCluster } from "../harness/workers.ts";
 const CUT_MS = 90_000;
 const FALSE_ALARMS = ["QuorumLost", "ClusterUnavailable", "MemberUnhealthy", "ActionNeeded"];
 
+const uids = (list) => list.map(({ metadata }) => metadata.uid).join();
+
 export const scenario: Scenario = {
   title: "only the operator is cut off from the members, and the status says so",
   run: async (test) => {
@@ -39,7 +41,6 @@ export const scenario: Scenario = {
 
     for (const end of reconnect) end();
     await waitForReason(test, "Ready", "ClusterAvailable");
-    const uids = (list) => list.map(({ metadata }) => metadata.uid).join();
     test.check(uids(await cluster.pods()) === uids(pods), "no pod was restarted");
     test.check((await countAlarms(cluster)) === alarmsBefore, `there is no new event ${FALSE_ALARMS.join(", ")}`);
     test.check((await cluster.events("MembersUnreachable")).length > 0, "there is an event MembersUnreachable");

@@ -23,7 +23,7 @@ import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
-import { damageCondition } from "./damage-condition.ts";
+import { damageCondition, damagedMembersText } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
@@ -73,7 +73,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
 /** Computes the EtcdCluster's conditions, except for BackupReady, SpaceLow and those that exist only while they apply. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
-    ready(observation, decision),
+    withDamage(observation, ready(observation, decision)),
     available(observation),
     progressing(observation, decision),
     degraded(observation, decision),
@@ -98,6 +98,12 @@ function ready(observation: Observation, decision: Decision): Update {
   }
   const serving = available(observation);
   return isHibernated(observation) ? { ...serving, type, status: "True" } : { ...serving, type };
+}
+
+/** `kubectl get -o wide` prints only the message of Ready, so that message names the damage first. */
+function withDamage(observation: Observation, update: Update): Update {
+  const damage = damagedMembersText(observation);
+  return damage === undefined ? update : { ...update, message: `${damage}; ${update.message}` };
 }
 
 function available(observation: Observation): Update {

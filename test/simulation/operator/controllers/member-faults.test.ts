@@ -38,6 +38,7 @@ test("a cluster that only replaces members on gone nodes reports damage, and kee
   expect(member("x-1")).toMatchObject({ healthy: true, damage: { findings: [{ key: "k", revision: 2 }] } });
   expect(condition("DataDamaged")?.message).toMatch(/x-1 .*1\.val.*damagedData is not true.*data-damaged\.md$/);
   expect(condition("Degraded")).toMatchObject({ status: "True", reason: "DataDamaged" });
+  expect(condition("Ready")?.message).toMatch(/^x-1 has damaged data; /);
   simulation.objects.delete("pods", "x-1");
   await simulation.settle();
   expect([countEvents("DataDamaged"), verifyCalls(), uids("claims")]).toEqual([1, 0, claims]);

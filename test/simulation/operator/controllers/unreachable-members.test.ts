@@ -23,7 +23,7 @@ afterEach(() => simulation.stop());
 
 const status = () => simulation.cluster().status;
 const states = (...types: string[]) =>
-  types.map((type) => findCondition(status().conditions, type)).map(({ status, reason }) => `${status} ${reason}`);
+  types.map((type) => findCondition(status().conditions, type)).map((found) => `${found.status} ${found.reason}`);
 const uids = () => ["pods", "claims"].flatMap((kind) => simulation.objects.list(kind).map(({ metadata }) => metadata));
 
 async function cutOff(pods: readonly string[]): Promise<void> {

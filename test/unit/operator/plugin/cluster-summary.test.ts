@@ -50,6 +50,7 @@ test("an outage that has ended without an operator is reported as stale", () => 
   expect(problems.map(({ message }) => message)).toContain("as last recorded, no quorum");
 });
 
+const condition = (type, status) => ({ type, status, reason: "MembersUnreachable", message: "cut off" });
 const text = (summary) => statusText(summary, 0, (_style, plain) => plain);
 
 test.each([
@@ -58,7 +59,6 @@ test.each([
   [[], "an unknown number of 3 healthy, leader unknown"],
 ])("if the operator is cut off, and the plugin reaches %j, the members are %s", (reached, expected) => {
   const texts = Object.fromEntries(reached.map((name) => [name, metrics(1, Number(name === "x-0"))]));
-  const condition = (type, status) => ({ type, status, reason: "MembersUnreachable", message: "cut off" });
   const summary = summarize(texts, {
     leader: "",
     members: NAMES.map((name) => ({ name, phase: "Unreachable", healthy: false, healthUnknown: true })),
