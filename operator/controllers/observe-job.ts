@@ -3,6 +3,7 @@ import { jobOutcome, type StoredJob } from "./backup/backup-job-outcome.ts";
 import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { creationFailure } from "./cluster/observe/pod-creation-problem.ts";
+import { strandedPods } from "./stranded-pods.ts";
 
 /** If a Job has no pod after this time, its events are searched for the cause. */
 const POD_EXPECTED_MS = 10_000;
@@ -26,5 +27,8 @@ export async function observeJob(
   const isFinished = job?.status?.conditions?.some(({ status }) => status === "True") === true;
   const refusal =
     isPodOverdue && !hasPod && !isFinished ? await creationFailure(client, "Job", job.metadata) : undefined;
-  return jobOutcome(job, pods, nowMs, refusal, startTimeoutMs);
+  const outcome = jobOutcome(job, pods, nowMs, refusal, startTimeoutMs);
+  const isUnfinished = outcome.kind === "Running" || (outcome.kind === "Failed" && !outcome.isTerminal);
+  const [stranded] = job ? strandedPods(job, pods, nowMs) : [];
+  return isUnfinished && stranded ? { ...outcome, strandedOn: stranded.spec?.nodeName ?? "" } : outcome;
 }

@@ -18,7 +18,7 @@ export async function deleteObject(
   kind: ResourceKind,
   { metadata }: KubeObject,
   guard: DeleteGuard,
-  options: Pick<DeleteOptions, "propagation"> = {},
+  options: Pick<DeleteOptions, "propagation" | "gracePeriodSeconds"> = {},
 ): Promise<void> {
   const { namespace = "", name, uid, resourceVersion } = metadata;
   if (uid === undefined) throw new Error(`cannot delete ${kind.kind} ${name}: its UID is unknown`);

@@ -50,6 +50,8 @@ export interface DeletePreconditions {
 export interface DeleteOptions extends CallLimits {
   readonly preconditions?: DeletePreconditions;
   readonly propagation?: "Background" | "Foreground" | "Orphan";
+  /** 0 removes a pod without waiting for its kubelet. */
+  readonly gracePeriodSeconds?: number;
 }
 
 /** A Kubernetes API client for objects of any kind. Every failure is a `KubeError`. */
@@ -200,11 +202,12 @@ export class KubeClient {
 
   /** Requests a deletion. Finalizers and the kubelet may delay it. */
   async delete(kind: ResourceKind, key: ObjectKey, options: DeleteOptions = {}): Promise<void> {
-    const { preconditions, propagation = "Background", ...limits } = options;
+    const { preconditions, propagation = "Background", gracePeriodSeconds, ...limits } = options;
     const body = {
       apiVersion: "v1",
       kind: "DeleteOptions",
       propagationPolicy: propagation,
+      ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
       ...(preconditions && { preconditions }),
     };
     await this.#caller.call({ verb: "delete", kind, target: key, body, ...limits });

@@ -23,9 +23,6 @@ import { isOwnerless } from "../own-object.ts";
  */
 const VOLUME_START_TIMEOUT_MS = 600_000;
 
-/** How long a deleted pod may outlive its grace period before its Job runs again elsewhere. */
-const STRANDED_AFTER_MS = 30_000;
-
 type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
 
@@ -42,21 +39,7 @@ export async function observeBackup(
     hasStore: store !== undefined,
     isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
     upload: await observeBackupJob(dependencies, backup, "upload"),
-    isStranded: isUploadStranded(dependencies, backup),
   };
-}
-
-function isUploadStranded(dependencies: ObserverDependencies, backup: EtcdBackup): boolean {
-  const jobUid = findBackupJob(dependencies, backup, "upload")?.metadata.uid;
-  return dependencies.informers.pods
-    .byIndex(BY_BACKUP, keyOf(backup))
-    .some(
-      ({ metadata, status }) =>
-        metadata.ownerReferences?.some(({ uid }) => uid === jobUid) &&
-        status?.phase !== "Succeeded" &&
-        status?.phase !== "Failed" &&
-        dependencies.clock.unixMs() - Date.parse(metadata.deletionTimestamp ?? "") >= STRANDED_AFTER_MS,
-    );
 }
 
 async function observeSource(dependencies: ObserverDependencies, backup: EtcdBackup): Promise<BackupSource> {

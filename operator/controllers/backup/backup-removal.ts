@@ -35,6 +35,9 @@ async function execute(
     case "DeleteJob":
       await deleteBackupJob(dependencies, backup, step.purpose);
       return undefined;
+    case "AbandonJob":
+      await deleteBackupJob(dependencies, backup, "delete", "Background");
+      return undefined;
     case "CreateJob":
       try {
         // A backup that stored nothing may have the same snapshot key as an earlier backup of the same name. The

@@ -2,10 +2,11 @@ import { deleteObject } from "../../kube/delete-object.ts";
 import { jobKind } from "../../kube/kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { isWindowImminent, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
-import type { JobProblem } from "../../plan/backup/job-outcome.ts";
+import { strandedOn, type JobProblem } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import {
   backupToRehearse,
+  dueReport,
   isRehearsalDue,
   jobReport,
   pendingReport,
@@ -57,8 +58,9 @@ export async function reconcileRehearsal(
   const { metadata, spec, status } = schedule;
   const job = findRehearsalJob(dependencies, schedule);
   const isObsolete = !spec.rehearsal || job?.metadata.uid === status?.rehearsal?.jobUID;
-  if (job && isObsolete && job.metadata.deletionTimestamp === undefined)
-    await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
+  // A rehearsal writes only inside its pod, so the next Job need not wait for that pod to stop.
+  const deleteJob = async (): Promise<void> => job && deleteObject(dependencies.client, jobKind, job, "same-object");
+  if (isObsolete && job?.metadata.deletionTimestamp === undefined) await deleteJob();
   if (!spec.rehearsal) return { requeueAfterMs: Infinity };
 
   const times = scheduleTimes({ ...spec.rehearsal, timeZone: spec.timeZone }, nowMs, nowMs, "spec.rehearsal.schedule");
@@ -81,7 +83,10 @@ export async function reconcileRehearsal(
       createdMs: Date.parse(creationTimestamp),
       outcome: await observeJob(dependencies, job, pods),
     };
-    return { report: jobReport(observed, observedJob, nextMs), requeueAfterMs: JOB_POLL_MS };
+    const isStranded = strandedOn(observedJob.outcome) !== undefined;
+    if (isStranded) await deleteJob();
+    const report = isStranded ? dueReport(schedule, nowMs) : jobReport(observed, observedJob, nextMs);
+    return { report, requeueAfterMs: JOB_POLL_MS };
   }
   if (spec.suspend)
     return {

@@ -20,7 +20,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
-import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
+import { createCheckJob, createFindJob, deleteSourceJob } from "./source-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { createObject } from "../write-object.ts";
 
@@ -72,7 +72,8 @@ export class EtcdRestoreController {
           "after-create-check-job",
         );
       case "SearchAgain":
-        await deleteFindJob(this.#dependencies, restore);
+      case "CheckAgain":
+        await deleteSourceJob(this.#dependencies, restore, step.kind === "SearchAgain" ? "find" : "check");
         return undefined;
       case "CreateCluster":
         return this.#createCluster(restore, step.snapshot);

@@ -75,10 +75,14 @@ async function createSourceJob(
   await createJob(dependencies, desired, inheritedFrom(cluster, store), () => true);
 }
 
-/** Deletes the Job that finds the latest backup. */
-export async function deleteFindJob(dependencies: ControllerDependencies, restore: EtcdRestore): Promise<void> {
-  const job = findSourceJob(dependencies, restore, "find");
-  if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
+/** Deletes the find Job or the check Job. These only read, so the next one need not wait for the pod to stop. */
+export async function deleteSourceJob(
+  dependencies: ControllerDependencies,
+  restore: EtcdRestore,
+  purpose: SourceJobPurpose,
+): Promise<void> {
+  const job = findSourceJob(dependencies, restore, purpose);
+  if (job) await deleteObject(dependencies.client, jobKind, job, "same-object");
 }
 
 /** Returns the outcome of the find Job or the check Job. */

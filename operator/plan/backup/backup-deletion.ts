@@ -1,7 +1,7 @@
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { ownsKey, sharesSnapshot } from "./backup-record.ts";
-import type { JobOutcome } from "./job-outcome.ts";
+import { strandedOn, type JobOutcome } from "./job-outcome.ts";
 
 /** How long to try deleting a stored snapshot before the finalizer is removed anyway. */
 const STORED_LIMIT_MS = 3_600_000;
@@ -39,6 +39,8 @@ export type DeletionStep =
   /** Remove the finalizer. If a snapshot may remain in the store, `leftBehind` gives the reason. */
   | { readonly kind: "Release"; readonly leftBehind?: string }
   | { readonly kind: "DeleteJob"; readonly purpose: "upload" | "delete" }
+  /** Delete the Job that deletes the snapshot without waiting for its pod, so that another one is created. */
+  | { readonly kind: "AbandonJob" }
   | { readonly kind: "CreateJob"; readonly key: string }
   | { readonly kind: "Wait"; readonly message: string; readonly retryMs: number };
 
@@ -76,6 +78,7 @@ function nextCleanupStep(
   if (upload.kind === "Terminating" || (upload.kind === "Missing" && isUploading))
     return { kind: "Wait", message: "stopping the upload", retryMs: POLL_MS };
   if (upload.kind !== "Missing") return { kind: "DeleteJob", purpose: "upload" };
+  if (strandedOn(deletion) !== undefined) return { kind: "AbandonJob" };
   switch (deletion.kind) {
     case "Succeeded":
       return { kind: "Release" };

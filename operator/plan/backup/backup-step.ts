@@ -3,7 +3,7 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { backupJobName } from "../../types/names.ts";
 import { recordedStatus } from "./backup-record.ts";
-import type { JobOutcome, JobProblem } from "./job-outcome.ts";
+import { strandedOn, type JobOutcome, type JobProblem } from "./job-outcome.ts";
 import type { BackupSource } from "./backup-source.ts";
 import { JOB_LOST, type StoredBackup } from "./backup-status.ts";
 
@@ -23,8 +23,6 @@ export interface BackupObservation {
    */
   readonly isStoreOnVolume?: boolean;
   readonly upload: JobOutcome;
-  /** Whether a pod of the upload Job has long been due to stop, as on a dead node. Kubernetes then starts no other. */
-  readonly isStranded?: boolean;
 }
 
 /** The next action for an EtcdBackup. Every step is safe to repeat, even after a crash at any point. */
@@ -75,14 +73,14 @@ export function backupStep(observation: BackupObservation): BackupStep {
   if (status) return { kind: "Recognize", status };
   const failure = backup.spec.fromVolume === true ? volumeFailure(observation) : undefined;
   if (failure) return { kind: "Fail", ...failure };
+  // A pod that may still run must remain the only one on a member's volume.
+  if (strandedOn(upload) !== undefined && backup.spec.fromVolume !== true) return { kind: "AbandonJob" };
   switch (upload.kind) {
     case "Missing":
       return backup.status?.phase === "Running" ? handleLostJob(observation) : startBackup(observation);
     case "Terminating":
       return { kind: "None" };
     case "Running":
-      // A pod that may still run must remain the only one on a member's volume.
-      if (observation.isStranded && backup.spec.fromVolume !== true) return { kind: "AbandonJob" };
       return { kind: "Follow", ...(upload.problem && { problem: upload.problem }) };
     case "Succeeded": {
       const { result } = upload;

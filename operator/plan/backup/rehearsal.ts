@@ -117,6 +117,12 @@ export function pendingReport(
   };
 }
 
+/** Builds the report of a rehearsal whose Job was abandoned, which makes the next one due at once. */
+export function dueReport(schedule: EtcdBackupSchedule, nowMs: number): RehearsalReport {
+  const report = pendingReport(schedule, nowMs);
+  return { ...report, rehearsal: { ...report.rehearsal, nextTime: timestamp(nowMs) } };
+}
+
 /** Builds the report from the state of a rehearsal's Job. */
 export function jobReport(
   { schedule, nowMs }: ObservedSchedule,

@@ -38,7 +38,7 @@ export function nodeGoneSinceMs(
 
 function boundPodProblem({ nowMs }: Observation, pod: Pod, node: ObservedNode): NodeProblem | undefined {
   const location = `${pod.name} ${pod.terminating ? "cannot be deleted from" : "is on"} the node ${node.name}`;
-  const fence = `if the node is off, run "kubectl taint node ${node.name} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"`;
+  const fence = fenceAdvice(node.name);
   if (node.state === "Unreachable") {
     const advice = pod.process.kind === "Unreachable" ? fence : "the pod still responds, so repair the node's kubelet";
     return { reason: "NodeUnreachable", message: `${location}, which is unreachable: ${advice}` };
@@ -75,4 +75,9 @@ function replacementAdvice(observation: Observation, ordinal: number): string {
   if (cluster.nodeGoneForMs === undefined || goneSinceMs === undefined) return `: to replace the member, ${command}`;
   const due = timestamp(goneSinceMs + cluster.nodeGoneForMs);
   return `: spec.autoReplace replaces the member after ${due}; to replace it now, ${command}`;
+}
+
+/** Tells the user how to confirm that a node is off, after which Kubernetes deletes its pods. */
+export function fenceAdvice(node: string): string {
+  return `if the node is off, run "kubectl taint node ${node} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"`;
 }

@@ -3,6 +3,7 @@ import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
+import { strandedOn } from "../backup/job-outcome.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
 import { nodeWaitFailure } from "./blocked-restore.ts";
 import { followRestore } from "./follow-restore.ts";
@@ -70,6 +71,7 @@ function verifySnapshot(
   snapshot: RestoreSnapshot,
 ): RestoreStep | undefined {
   const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
+  if (strandedOn(verifyJob) !== undefined) return { kind: "CheckAgain" };
   switch (verifyJob.kind) {
     case "Missing":
       return { kind: "Check", snapshot };

@@ -50,6 +50,8 @@ export type RestoreStep =
   | { readonly kind: "Search" | "SearchAgain" }
   /** Create the Job that verifies the snapshot by reading all of it. */
   | { readonly kind: "Check"; readonly snapshot: RestoreSnapshot }
+  /** Delete that Job, so that a new one is created. */
+  | { readonly kind: "CheckAgain" }
   | { readonly kind: "CreateCluster"; readonly snapshot: RestoreSnapshot }
   | {
       readonly kind: "Complete";

@@ -3,7 +3,7 @@ import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-re
 import type { FoundBackup } from "../../types/jobs/job-result.ts";
 import { findCondition } from "../../types/condition.ts";
 import { finalBackupName } from "../../types/names.ts";
-import { START_DELAY_REASONS, type JobOutcome } from "../backup/job-outcome.ts";
+import { START_DELAY_REASONS, strandedOn, type JobOutcome } from "../backup/job-outcome.ts";
 
 /** How long a restore waits for an object that it refers to, which may have been created at the same time. */
 const MISSING_LIMIT_MS = 30_000;
@@ -15,7 +15,7 @@ export type RestoreSnapshot = NonNullable<EtcdRestoreStatus["snapshot"]>;
 export type ResolvedSource =
   /** `found` describes the backup that a search chose, because the user did not name it. */
   | { readonly kind: "Resolved"; readonly snapshot: RestoreSnapshot; readonly found?: string }
-  /** A Job has to search the store. `SearchAgain` means that the last Job's result can no longer be read. */
+  /** A Job has to search the store. `SearchAgain` means that the last Job will give no result. */
   | { readonly kind: "Search" | "SearchAgain" }
   | { readonly kind: "Wait" | "Fail"; readonly reason: string; readonly message: string; readonly hasStartTime?: true };
 
@@ -59,6 +59,7 @@ function resolveLatest(
 ): ResolvedSource {
   const { search } = objects;
   const reason = "SearchingBackup";
+  if (strandedOn(search) !== undefined) return { kind: "SearchAgain" };
   switch (search.kind) {
     case "Missing":
       if (objects.hasStore(storeRef.name)) return { kind: "Search" };

@@ -1,7 +1,8 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
-import { jobKind } from "../../../kube/kinds.ts";
-import { keyText } from "../../../kube/object-key.ts";
+import { jobKind, podKind } from "../../../kube/kinds.ts";
+import { keyOf, keyText } from "../../../kube/object-key.ts";
+import { claimAt } from "../../../plan/cluster/member-pod.ts";
 import type {
   Step,
   CreateRestoreJob,
@@ -19,6 +20,8 @@ import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
+import { BY_CLUSTER } from "../../informers.ts";
+import { strandedPods } from "../../stranded-pods.ts";
 import { recordStatus } from "./record-status.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
@@ -65,12 +68,26 @@ export async function restoreSeedVolume(
       return DONE;
     case "DeleteRestoreJob": {
       const job = findRestoreJob(dependencies, cluster);
+      if (job && claimAt(observed.observation, 0)?.terminating) await removeStrandedPods(dependencies, cluster, job);
       // Delete the pods first, so that none is still writing to the volume once the Job is gone.
       if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
       await failpoint("after-delete-restore-job");
       return DONE;
     }
   }
+}
+
+/**
+ * Removes the Job's pods from a dead node, because they keep the claim from being deleted. If such a pod still runs, it
+ * writes only to the volume that is being discarded.
+ */
+async function removeStrandedPods(
+  { client, informers, clock }: ControllerDependencies,
+  cluster: EtcdCluster,
+  job: StoredJob,
+): Promise<void> {
+  for (const pod of strandedPods(job, informers.pods.byIndex(BY_CLUSTER, keyOf(cluster)), clock.unixMs()))
+    await deleteObject(client, podKind, pod, "same-object", { gracePeriodSeconds: 0 });
 }
 
 async function createRestoreJob(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {

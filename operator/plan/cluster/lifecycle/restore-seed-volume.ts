@@ -1,9 +1,11 @@
 import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
+import { strandedOn } from "../../backup/job-outcome.ts";
 import { backUpVolumes, useSurvivorVolume } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
+import { fenceAdvice } from "../node-problem.ts";
 import type { Claim, SeedRestore, Observation } from "../observation.ts";
 
 /** The retry delays after a transient failure, and after a failure that a user has to fix. */
@@ -45,7 +47,8 @@ function prepareRestore(observation: Observation, seedRestore: SeedRestore): Dec
     const message = `EtcdBackupStore ${seedRestore.store} does not exist in this namespace: create it to start the restore`;
     return wait("RestoreFailed", message, RETRY_MS.manualFix, bootstrapOperation(observation));
   }
-  if (claim) return runRestoreJob(observation, claim, seedRestore);
+  if (claim)
+    return handleStrandedJob(observation, claim, seedRestore) ?? runRestoreJob(observation, claim, seedRestore);
   // A Job's result for a deleted claim does not apply to the claim that replaces it.
   return seedRestore.job.kind === "Missing" ? createClaim(observation) : removeFinishedJob(observation, seedRestore);
 }
@@ -76,6 +79,23 @@ function hasSeedStarted(observation: Observation): boolean {
   if (inPlaceRestore && !isRestored) return false;
   const process = pod?.process;
   return process?.kind === "Starting" || (process?.kind === "Waiting" && process.volume !== "Empty");
+}
+
+/**
+ * Handles a Job whose node has died. Its pod may still write, so no other Job may use its volume. A new cluster starts
+ * over on another volume. An in-place restore has the former data there, so it waits for the node to be fenced.
+ */
+function handleStrandedJob(observation: Observation, { uid }: Claim, { job }: SeedRestore): Decision | undefined {
+  const node = strandedOn(job);
+  if (node === undefined) return undefined;
+  const cause = `the pod of the Job ${restoreJobName(observation.cluster.name)} does not stop on the node ${node}`;
+  const bootstrapping = bootstrapOperation(observation);
+  if (observation.inPlaceRestore?.inProgress) {
+    const message = `the restore cannot continue, because ${cause}: ${fenceAdvice(node)}`;
+    return wait("RestoreBlocked", message, RETRY_MS.pod, bootstrapping);
+  }
+  const message = `restoring into a new volume, because ${cause}`;
+  return act({ kind: "DeleteClaim", ordinal: 0, uid }, "RestoringVolume", message, bootstrapping);
 }
 
 function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRestore): Decision {

@@ -16,6 +16,7 @@ import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-o
 import { evict } from "../../../support/fake-kube/eviction.ts";
 import { ObjectStore, StatusError, type Change, type Target } from "../../../support/fake-kube/object-store.ts";
 import { matchesLabelSelector } from "../../../support/fake-kube/request-target.ts";
+import { DEAD_KUBELET } from "./simulated-jobs.ts";
 
 /** A write that is about to be executed. */
 export interface KubeWrite {
@@ -172,14 +173,17 @@ class MemoryClient {
     });
   }
 
-  async delete(kind: ResourceKind, key: ObjectKey, { preconditions, propagation }: DeleteOptions = {}): Promise<void> {
+  async delete(kind: ResourceKind, key: ObjectKey, options: DeleteOptions = {}): Promise<void> {
+    const { preconditions, propagation, gracePeriodSeconds } = options;
     const required = (preconditions ?? {}) as unknown as JsonObject;
     this.#recordPermission("delete", kind);
     await this.#write("delete", kind, key.name, (store) => {
       const target = targetOf(kind, key);
-      const orphaning = { metadata: { ...required, finalizers: ["orphan"] } };
-      if (propagation === "Orphan") store.mergePatch(target, orphaning, { manager: "kubernetes", isStatus: false });
-      return store.delete(target, required);
+      const setFinalizers = (finalizers: string[]) =>
+        store.mergePatch(target, { metadata: { ...required, finalizers } }, { manager: "kubernetes", isStatus: false });
+      if (propagation === "Orphan") setFinalizers(["orphan"]);
+      if (propagation === "Foreground" && ownsStrandedPod(store, key)) setFinalizers(["foregroundDeletion"]);
+      return gracePeriodSeconds === 0 ? setFinalizers([]) : store.delete(target, required);
     });
   }
 
@@ -279,4 +283,13 @@ function resourceOf({ apiVersion, plural }: ResourceKind): string {
 
 function targetOf(kind: ResourceKind, { namespace, name, subresource }: ObjectKey & { subresource?: string }): Target {
   return { resource: resourceOf(kind), apiVersion: kind.apiVersion, namespace, name, subresource };
+}
+
+/** Checks whether a foreground deletion of the Job would wait for a pod on a dead node. */
+function ownsStrandedPod(store: ObjectStore, { namespace, name }: ObjectKey): boolean {
+  return store
+    .list({ resource: "v1/pods", namespace })
+    .some(
+      ({ metadata }) => metadata.ownerReferences?.[0]?.name === name && metadata.finalizers?.includes(DEAD_KUBELET),
+    );
 }

@@ -24,6 +24,9 @@ interface TerminationMessage {
   readonly [field: string]: unknown;
 }
 
+/** The finalizer that stands for a kubelet that never confirms the end of its pod. */
+export const DEAD_KUBELET = "dead-kubelet";
+
 /** Returns the value of a flag in a command line, or an empty string if the flag is missing. */
 export function flagValue(command: readonly string[] | undefined, name: string): string {
   return command?.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? "";
@@ -43,6 +46,8 @@ export class SimulatedJobs {
   volumeFailure: "VolumeUnreadable" | "StoreRefused" | undefined;
   /** The error code with which rehearsals fail. A rehearsal is a trial restore of a backup. */
   rehearsalFailure: string | undefined;
+  /** The next Job whose name matches loses its node, and Kubernetes evicts its running pod. */
+  losesNode: RegExp | undefined;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -58,7 +63,13 @@ export class SimulatedJobs {
       const status = (job["status"] ?? {}) as { readonly conditions?: readonly Condition[] };
       const pod = this.#findPod(job);
       const hasFailed = (pod?.["status"] as { readonly phase?: string } | undefined)?.phase === "Failed";
-      if (isTrue(status.conditions, "Complete") || hasFailed) continue;
+      if (job.metadata.deletionTimestamp !== undefined && !pod) {
+        this.#objects.patch("jobs", job.metadata.name, { metadata: { finalizers: [] } });
+        return `${job.metadata.name} is gone`;
+      }
+      // A Job with a pod failure policy replaces a pod only once it has stopped.
+      const isStranded = pod?.metadata.finalizers?.includes(DEAD_KUBELET) === true;
+      if (isTrue(status.conditions, "Complete") || hasFailed || isStranded) continue;
       return this.#advance(job);
     }
     return undefined;
@@ -70,8 +81,9 @@ export class SimulatedJobs {
     const pod = this.#findPod(job);
     if (!pod) {
       const owner = { apiVersion: "batch/v1", kind: "Job", name, uid, controller: true };
-      const metadata = { ...template.metadata, name: `${name}-abcde`, ownerReferences: [owner] };
+      const metadata = { ...template.metadata, name: `${name}-${uid.slice(0, 5)}`, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
+      if (this.losesNode?.test(name)) this.#strand(metadata.name, template.spec.containers[0].name);
       return `a pod of ${name} is created`;
     }
     const lastTransitionTime = timestamp(this.#nowMs());
@@ -93,6 +105,14 @@ export class SimulatedJobs {
     const complete = { type: "Complete", status: "True", reason: "Completed", message: "", lastTransitionTime };
     this.#objects.setStatus("jobs", name, { succeeded: 1, conditions: [complete] });
     return `${name} is complete`;
+  }
+
+  #strand(pod: string, container: string): void {
+    this.losesNode = undefined;
+    this.#objects.patch("pods", pod, { metadata: { finalizers: [DEAD_KUBELET] }, spec: { nodeName: "dead" } });
+    const containerStatuses = [{ name: container, state: { running: {} } }];
+    this.#objects.setStatus("pods", pod, { phase: "Running", containerStatuses });
+    this.#objects.delete("pods", pod);
   }
 
   #findPod({ metadata: { uid } }: StoredObject): StoredObject | undefined {

@@ -40,3 +40,14 @@ test("events are listed only for a Job that should have a pod by now and has non
     expect(listRequests).toEqual([]);
   }
 });
+
+test.each([
+  ["Running", 29_999, undefined],
+  ["Running", 30_000, "n"],
+  ["Failed", 30_000, undefined],
+])("a %s pod that has been due to stop for %i ms is stranded on the node %s", async (phase, overdueMs, node) => {
+  const deletionTimestamp = new Date(NOW - overdueMs).toISOString();
+  const metadata = { name: "p", ownerReferences: [{ uid: "job" }], deletionTimestamp };
+  const { outcome } = await observeJobAtAge(3600, [{ metadata, spec: { nodeName: "n" }, status: { phase } }]);
+  expect(outcome.strandedOn).toBe(node);
+});
