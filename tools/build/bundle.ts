@@ -170,9 +170,14 @@ function bundleProgram(folder: string, { entries, libraries = [], output }: Prog
  * must be bundled because Node does not run TypeScript under node_modules.
  */
 function bundleTools(folder: string): Promise<readonly string[]> {
-  const input = ["demo.ts", "path.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "build/runtime-root.ts"].map(
-    (file) => join(repositoryRoot, "tools", file),
-  );
+  const input = [
+    "demo.ts",
+    "path.ts",
+    "kubernetes/provisioner.ts",
+    "pinned-etcdctl.ts",
+    "programs/quiet-go.ts",
+    "build/runtime-root.ts",
+  ].map((file) => join(repositoryRoot, "tools", file));
   return writeBundle({ input }, { dir: join(folder, "lib/tools"), format: "esm" });
 }
 

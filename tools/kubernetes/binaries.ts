@@ -7,7 +7,6 @@ import {
   fetchPrebuiltBinaries,
   programPath,
   type GoModule,
-  type GoProgram,
 } from "../programs/go-binaries.ts";
 
 /** One release of each supported minor version, oldest first. conda-forge has those up to 1.34. */
@@ -32,11 +31,7 @@ const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
 const VERSITYGW = "v1.8.0";
 
-const kubernetes = (name: string, seconds: number): GoProgram => ({
-  name,
-  path: `k8s.io/kubernetes/cmd/${name}`,
-  seconds,
-});
+const PROGRAMS = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"];
 const VERSION = "k8s.io/component-base/version";
 
 /** Describes how to download or build the Kubernetes programs of one minor version. */
@@ -54,14 +49,7 @@ export function kubernetesModule(minor: string): GoModule {
     ...(KUBERNETES_MINORS.indexOf(minor) <= KUBERNETES_MINORS.indexOf(NEWEST_ON_CONDA) && {
       conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
     }),
-    builds: [
-      kubernetes("kube-apiserver", 220),
-      kubernetes("kube-controller-manager", 30),
-      kubernetes("kube-scheduler", 10),
-      kubernetes("kubelet", 40),
-      kubernetes("kube-proxy", 10),
-      kubernetes("kubectl", 30),
-    ],
+    builds: PROGRAMS.map((name) => ({ name, path: `k8s.io/kubernetes/cmd/${name}` })),
   };
 }
 
@@ -72,14 +60,14 @@ const ADD_ONS: readonly GoModule[] = [
     releaseLayout: corednsRelease(COREDNS),
     // An older version, which has every feature that a throwaway cluster needs.
     conda: ["coredns=1.8.4"],
-    builds: [{ name: "coredns", path: "github.com/coredns/coredns", seconds: 300 }],
+    builds: [{ name: "coredns", path: "github.com/coredns/coredns" }],
   },
   {
     name: "helm",
     require: [`helm.sh/helm/v3@${HELM}`],
     releaseLayout: helmRelease(HELM),
     conda: [`kubernetes-helm=${HELM.slice(1)}`],
-    builds: [{ name: "helm", path: "helm.sh/helm/v3/cmd/helm", seconds: 60 }],
+    builds: [{ name: "helm", path: "helm.sh/helm/v3/cmd/helm" }],
   },
 ];
 
@@ -87,7 +75,7 @@ const S3_GATEWAY: GoModule = {
   name: "versitygw",
   require: [`github.com/versity/versitygw@${VERSITYGW}`],
   releaseLayout: versitygwRelease(VERSITYGW),
-  builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
+  builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw" }],
 };
 
 /** Downloads or builds the missing programs of Kubernetes, CoreDNS and Helm. */

@@ -17,15 +17,15 @@ const MODULES: readonly GoModule[] = [
     require: ["server", "etcdctl", "etcdutl"].map((part) => `go.etcd.io/etcd/${part}/v3@${ETCD}`),
     releaseLayout: etcdRelease(ETCD),
     builds: [
-      { name: "etcd", path: "go.etcd.io/etcd/server/v3", seconds: 40 },
-      { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 60 },
-      { name: "etcdutl", path: "go.etcd.io/etcd/etcdutl/v3", seconds: 6 },
+      { name: "etcd", path: "go.etcd.io/etcd/server/v3" },
+      { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3" },
+      { name: "etcdutl", path: "go.etcd.io/etcd/etcdutl/v3" },
     ],
   },
   {
     name: "benchmark",
     require: [`go.etcd.io/etcd/v3@${BENCHMARK}`],
-    builds: [{ name: "benchmark", path: "go.etcd.io/etcd/v3/tools/benchmark", seconds: 30 }],
+    builds: [{ name: "benchmark", path: "go.etcd.io/etcd/v3/tools/benchmark" }],
   },
 ];
 
@@ -33,7 +33,7 @@ const ETCD_WITH_V2_MODULE: GoModule = {
   name: "etcd-3.5",
   require: [`go.etcd.io/etcd/server/v3@${ETCD_WITH_V2}`],
   releaseLayout: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
-  builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3", seconds: 60 }],
+  builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3" }],
 };
 
 /**
@@ -73,8 +73,8 @@ const ETCD_3_7: GoModule = {
   require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@${NEWER_ETCD}`),
   releaseLayout: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
   builds: [
-    { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3", seconds: 50 },
-    { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
+    { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3" },
+    { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3" },
   ],
 };
 

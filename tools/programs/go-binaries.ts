@@ -6,6 +6,7 @@ import { cacheFolder } from "../cache-folder.ts";
 import { withCondaPrograms } from "./conda-programs.ts";
 import type { ReleaseLayout } from "../downloads/released-file.ts";
 import { downloadReleasedPrograms } from "../downloads/released-programs.ts";
+import { runGo } from "./run-go.ts";
 
 /**
  * Programs that are built together from the Go module proxy. Each group has its own go.mod, because the requirements of
@@ -36,12 +37,13 @@ export interface GoModule {
   readonly builds: readonly GoProgram[];
 }
 
-/** One program: its file name, its Go package, and the duration of its first build on two cores. */
+/** One program: its file name and its Go package. */
 export interface GoProgram {
   readonly name: string;
   readonly path: string;
-  readonly seconds: number;
 }
+
+const GO_ENVIRONMENT = { GOFLAGS: "-mod=mod", CGO_ENABLED: "0" } as const;
 
 /** Returns the cache folder for programs. */
 export function binFolder(): string {
@@ -63,11 +65,8 @@ export function goBinaries(modules: readonly GoModule[]): string {
     .map((module) => ({ module, missing: missingPrograms(module) }));
   if (toBuild.length === 0) return binFolder();
   requireGo();
-  const seconds = toBuild.flatMap(({ missing }) => missing).reduce((sum, program) => sum + program.seconds, 0);
   const names = toBuild.flatMap(({ missing }) => missing.map(({ name }) => name)).join(", ");
-  console.log(
-    `building ${names} (once, kept in ${binFolder()}; about ${formatDuration(seconds)} on two cores, plus downloads)`,
-  );
+  console.log(`building ${names} from source, which can take many minutes (once, kept in ${binFolder()})`);
   const startMs = performance.now();
   for (const { module, missing } of toBuild) build(module, missing);
   if (toBuild.length > 1) console.log(`all built in ${formatElapsed(startMs)}`);
@@ -107,7 +106,8 @@ export function goModuleSource(module: string): string {
   requireGo();
   const folder = join(cacheFolder(), "go");
   mkdirSync(folder, { recursive: true });
-  return (JSON.parse(runGo(folder, ["mod", "download", "-json", module])) as { readonly Dir: string }).Dir;
+  return (JSON.parse(runGo(folder, ["mod", "download", "-json", module], GO_ENVIRONMENT)) as { readonly Dir: string })
+    .Dir;
 }
 
 /**
@@ -180,17 +180,18 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   const source = join(cacheFolder(), "go", module.name);
   mkdirSync(source, { recursive: true });
   mkdirSync(binFolder(), { recursive: true });
-  const go = (...args: readonly string[]): string => runGo(source, args, module.architecture);
+  const env = { ...GO_ENVIRONMENT, ...(module.architecture && { GOARCH: module.architecture }) };
+  const go = (...args: readonly string[]): string => runGo(source, args, env);
   writeFileSync(join(source, "go.mod"), `module ${module.name}-tools\n\ngo 1.24.0\n`);
   if (module.staging !== undefined) go("mod", "edit", ...stagingReplacements(module.staging, go));
   for (const file of module.sources ?? []) copyFileSync(file, join(source, basename(file)));
   if (module.require.length > 0) {
-    console.log(`  ${module.name}: downloading its Go modules, which can take several minutes …`);
+    console.log(`  ${module.name}: downloading its Go modules …`);
     go("get", ...module.require);
   }
-  for (const { name, path, seconds } of missing) {
+  for (const { name, path } of missing) {
     const startMs = performance.now();
-    console.log(`  ${name}: building (about ${formatDuration(seconds)}) …`);
+    console.log(`  ${name}: building …`);
     const tags = module.tags === undefined ? [] : ["-tags", module.tags];
     installProgram(module, name, (tempPath) => {
       go("build", "-trimpath", "-ldflags", module.ldflags ?? "-s -w", ...tags, "-o", tempPath, path);
@@ -218,21 +219,7 @@ function stagingReplacements(staging: string, go: (...args: readonly string[]) =
   return Array.from(lines, ([, path = ""]) => `-replace=${path}=${path}@v0.${version}`);
 }
 
-function runGo(cwd: string, args: readonly string[], architecture?: Architecture): string {
-  return execFileSync("go", args, {
-    cwd,
-    encoding: "utf8",
-    maxBuffer: 16 << 20,
-    // Go reports each download and each error there, which is the only progress that this synchronous call can show.
-    stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, GOFLAGS: "-mod=mod", CGO_ENABLED: "0", ...(architecture && { GOARCH: architecture }) },
-  });
-}
-
 function formatElapsed(startMs: number): string {
-  return formatDuration((performance.now() - startMs) / 1000);
-}
-
-function formatDuration(seconds: number): string {
+  const seconds = (performance.now() - startMs) / 1000;
   return seconds < 90 ? `${seconds.toFixed(0)} s` : `${(seconds / 60).toFixed(1)} min`;
 }

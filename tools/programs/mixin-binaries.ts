@@ -6,7 +6,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "jsonnet",
     require: ["github.com/google/go-jsonnet@v0.21.0"],
-    builds: [{ name: "jsonnet", path: "github.com/google/go-jsonnet/cmd/jsonnet", seconds: 10 }],
+    builds: [{ name: "jsonnet", path: "github.com/google/go-jsonnet/cmd/jsonnet" }],
   },
   {
     name: "prometheus",
@@ -14,8 +14,8 @@ const MODULES: readonly GoModule[] = [
     // Omit cloud service discovery. It is most of Prometheus's code, and the tests use only static targets.
     tags: "remove_all_sd",
     builds: [
-      { name: "promtool", path: `${PROMETHEUS}/cmd/promtool`, seconds: 120 },
-      { name: "prometheus", path: `${PROMETHEUS}/cmd/prometheus`, seconds: 60 },
+      { name: "promtool", path: `${PROMETHEUS}/cmd/promtool` },
+      { name: "prometheus", path: `${PROMETHEUS}/cmd/prometheus` },
     ],
   },
 ];

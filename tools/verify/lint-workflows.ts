@@ -13,7 +13,7 @@ const ACTIONLINT: GoModule = {
   name: "actionlint",
   require: [`github.com/rhysd/actionlint@v${ACTIONLINT_VERSION}`],
   conda: [`actionlint=${ACTIONLINT_VERSION}`],
-  builds: [{ name: "actionlint", path: "github.com/rhysd/actionlint/cmd/actionlint", seconds: 20 }],
+  builds: [{ name: "actionlint", path: "github.com/rhysd/actionlint/cmd/actionlint" }],
 };
 
 /** `npm run suite -- workflows [ARGS]`: lints the GitHub workflows with actionlint, and their scripts with shellcheck. */

@@ -11,7 +11,7 @@ const MODULE: GoModule = {
   name: NAME,
   require: [`go.etcd.io/etcd/etcdutl/v3@${NEWER_ETCD}`],
   releaseLayout: (_, architecture) => etcdRelease(NEWER_ETCD)("etcdutl", architecture),
-  builds: [{ name: NAME, path: "go.etcd.io/etcd/etcdutl/v3", seconds: 50 }],
+  builds: [{ name: NAME, path: "go.etcd.io/etcd/etcdutl/v3" }],
 };
 
 /** Returns the command that runs the etcdutl matching this server. */

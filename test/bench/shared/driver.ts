@@ -42,7 +42,7 @@ export function buildDriver(): string {
     name: NAME,
     require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`],
     sources: readdirSync(SOURCES).map((file) => join(SOURCES, file)),
-    builds: [{ name: NAME, path: ".", seconds: 30 }],
+    builds: [{ name: NAME, path: "." }],
   };
   return goBinary([module], NAME);
 }

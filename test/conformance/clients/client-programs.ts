@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../../../tools/cache-folder.ts";
+import { runGo } from "../../../tools/programs/run-go.ts";
 
 /** A test program for a third-party client library, with the commands that build it and run its checks. */
 export interface ClientProgram {
@@ -26,7 +27,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     requiredCommands: ["go"],
     build: (cache) => {
       const env = { GOFLAGS: "-mod=readonly", CGO_ENABLED: "0" };
-      run(["go", "build", "-trimpath", "-o", join(cache, "checks"), "."], join(sourceFolder, "go"), env);
+      runGo(join(sourceFolder, "go"), ["build", "-trimpath", "-o", join(cache, "checks"), "."], env);
     },
     command: (cache) => [join(cache, "checks")],
   },

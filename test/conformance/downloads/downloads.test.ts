@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -115,7 +115,7 @@ test.each(["stall", "silence"] as const)(
 describe("with an empty cache", () => {
   const SCRIPT = `import { goBinaries } from "./tools/programs/go-binaries.ts";
     import { kubernetesRelease } from "./tools/downloads/released-file.ts";
-    const builds = ["kubectl", "kubelet"].map((name) => ({ name, path: ".", seconds: 1 }));
+    const builds = ["kubectl", "kubelet"].map((name) => ({ name, path: "." }));
     const modules = [{ name: "kubernetes", require: [], releaseLayout: kubernetesRelease("v1.2.3"), builds }];
     goBinaries(modules);
     goBinaries(modules);`;
@@ -138,5 +138,19 @@ describe("with an empty cache", () => {
     expect(readdirSync(bin).map((name) => readFileSync(join(bin, name), "utf8"))).toEqual([expectedContent, "built"]);
     expect(readdirSync(dirname(bin))).toEqual(["bin", "go"]);
     expect(await server.requests()).toHaveLength(requests);
+  });
+
+  test("a failed build shows Go's errors, and neither its list of modules nor an estimate of its time", () => {
+    const go = `[ "$1" = version ] && exit
+      printf '%s\\n' 'go: downloading example.com/a v1.0.0' 'go: added example.com/a v1.0.0' 'go: example.com/b: 404' 'a.go:1: oops' >&2
+      exit 3`;
+    const env = { PATH: standInPrograms({ go }), XDG_CACHE_HOME: tempFolder(), KVORUM_DOWNLOADS: "off" };
+    const { status, stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", SCRIPT], {
+      env,
+      encoding: "utf8",
+    });
+    expect(status).toBe(1);
+    expect(stderr).toMatch(/^go: example\.com\/b: 404\na\.go:1: oops\n/);
+    expect(stdout).not.toContain("about");
   });
 });

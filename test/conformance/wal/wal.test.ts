@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readWal } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
+import { runGo } from "../../../tools/programs/run-go.ts";
 import { run, startEtcd } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { asGoContents, type GoContents, writeSampleLog } from "../../support/storage/wal-sample.ts";
@@ -16,7 +17,7 @@ const goSourceFolder = join(import.meta.dirname, "../wal-go");
 const goProgram = join(goSourceFolder, "../../../node_modules/.cache/wal-go");
 
 beforeAll(() => {
-  run("go", ["build", "-C", goSourceFolder, "-o", goProgram, "."]);
+  runGo(goSourceFolder, ["build", "-o", goProgram, "."]);
 });
 
 function readWithEtcd(folder: string, index: number, term: number): GoContents {

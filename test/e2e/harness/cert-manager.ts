@@ -12,10 +12,7 @@ const NAME = "cert-manager";
  */
 export async function withCertManager(action: () => Promise<void>): Promise<void> {
   const sources = [join(import.meta.dirname, "cert-manager.go")];
-  const binary = goBinary(
-    [{ name: NAME, require: [MODULE], sources, builds: [{ name: NAME, path: ".", seconds: 200 }] }],
-    NAME,
-  );
+  const binary = goBinary([{ name: NAME, require: [MODULE], sources, builds: [{ name: NAME, path: "." }] }], NAME);
   await kubectl("apply", "--server-side", "-f", join(goModuleSource(MODULE), "deploy/crds"));
   await kubectl("wait", "--for=condition=Established", "crd", "--all");
   const child = spawn(binary, [kubeconfigPath], { stdio: "ignore" });

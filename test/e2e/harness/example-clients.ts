@@ -107,6 +107,6 @@ function build(): void {
   const source = readFileSync(join(repositoryRoot, "charts/kvorum/examples/client.go"), "utf8");
   writeFileSync(example, source.replace("main()", "example()").replace("client.Close()", "$&\nwriteForever(client)"));
   const sources = [example, join(import.meta.dirname, `${PROGRAM}.go`)];
-  const builds = [{ name: PROGRAM, path: ".", seconds: 40 }];
+  const builds = [{ name: PROGRAM, path: "." }];
   goBinary([{ name: PROGRAM, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], PROGRAM);
 }

@@ -49,7 +49,7 @@ export const scenario: Scenario = {
 
 function buildGoExample(): void {
   const sources = [join(repositoryRoot, "charts/kvorum/examples/client.go")];
-  const builds = [{ name: GO_EXAMPLE, path: ".", seconds: 40 }];
+  const builds = [{ name: GO_EXAMPLE, path: "." }];
   goBinary([{ name: GO_EXAMPLE, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], GO_EXAMPLE);
 }
 
