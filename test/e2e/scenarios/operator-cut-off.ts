@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { kubectl } from "../../../tools/kubernetes/cluster.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
-import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
+import { waitForReason } from "../harness/follow-runbook.ts";
 import { cutLinks } from "../harness/pod-links.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -30,7 +30,6 @@ export const scenario: Scenario = {
     await waitForUnknown(cluster, 3);
     await checkReports(test, cluster, "Unknown");
     test.report(await test.kubectl("get", "etcdcluster", "x", "--output=wide"));
-    test.report(await followRunbook(test, "members-unreachable.md#look"));
     const recover = await runPlugin(test, ["recover", "x", "--yes"]);
     test.check(
       recover.code !== 0 && recover.stderr.includes("cannot recover x: the operator cannot reach"),
