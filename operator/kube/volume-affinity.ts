@@ -37,8 +37,12 @@ export const ZONE_LABEL = "topology.kubernetes.io/zone";
 const NODE_LABELS: ReadonlySet<string> = new Set([
   HOSTNAME_LABEL,
   "directpv.min.io/node",
+  "linbit.com/hostname",
+  "openebs.io/nodeid",
   "openebs.io/nodename",
   "topology.hostpath.csi/node",
+  "topology.localdisk.csi.acstor.io/node",
+  "topology.topolvm.cybozu.com/node",
   "topology.topolvm.io/node",
 ]);
 

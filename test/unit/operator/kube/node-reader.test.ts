@@ -85,3 +85,16 @@ test.each([
 ])("an affinity with %s ties a volume only to a single node or zone", (_, nodeSelectorTerms, expected) => {
   expect(volumeAffinity({ spec: { nodeAffinity: { required: { nodeSelectorTerms } } } })).toEqual(expected);
 });
+
+test.each([
+  "linbit.com/hostname",
+  "openebs.io/nodeid",
+  "topology.localdisk.csi.acstor.io/node",
+  "topology.topolvm.cybozu.com/node",
+])("the label %s ties a volume to a node, unless the volume has a replica on another", (label) => {
+  const nodeSelectorTerms = ["a", "b"].map((value) => ({ matchExpressions: oneOf(label, value) }));
+  const affinities = [nodeSelectorTerms.slice(0, 1), nodeSelectorTerms].map((terms) =>
+    volumeAffinity({ spec: { nodeAffinity: { required: { nodeSelectorTerms: terms } } } }),
+  );
+  expect(affinities).toEqual([{ node: { label, value: "a" } }, {}]);
+});
