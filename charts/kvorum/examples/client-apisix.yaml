@@ -17,6 +17,10 @@ data:
       etcd:
         host: ["https://secure-client:2379"]
         prefix: /apisix
+        # APISIX notices a dead member only when a call or an idle watch times out. The defaults are 30, 50 and 5 seconds.
+        timeout: 5
+        watch_timeout: 15
+        resync_delay: 1
         tls:
           cert: /etc/etcd/tls.crt
           key: /etc/etcd/tls.key

@@ -1,5 +1,6 @@
 # A DNS server for example.org that reads its records from the cluster in cluster-with-tls.yaml. To add www.example.org:
 #   etcdctl put /skydns/org/example/www '{"host":"192.0.2.7"}'
+# The etcd plugin has no settings for timeouts. It always sends keepalives, and fails a lookup after five seconds.
 apiVersion: v1
 kind: ConfigMap
 metadata:

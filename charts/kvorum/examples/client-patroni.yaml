@@ -12,3 +12,7 @@ data:
       cacert: /etc/etcd/ca.crt
       cert: /etc/etcd/tls.crt
       key: /etc/etcd/tls.key
+    # Patroni derives its timeouts and TCP keepalives from these values, which are its defaults. It divides retry_timeout
+    # among the members, and tries the next one if a member is dead. A shorter one may not outlast an election.
+    bootstrap:
+      dcs: { ttl: 30, loop_wait: 10, retry_timeout: 10 }
