@@ -5,6 +5,7 @@ import { since } from "./make-decision.ts";
 import { nodeProblem } from "./node-problem.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 import { sourceMemberProblem } from "./takeover/source-members.ts";
+import { foreignVolumeMessage, mountFailureMessage } from "./volume-problem.ts";
 
 /** Finds the pod with this ordinal. */
 export function podAt({ pods }: Observation, ordinal: number | undefined): Pod | undefined {
@@ -112,6 +113,8 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
     const cause = parenthesize("message" in process ? process.message : undefined);
     return `the operator cannot reach ${name}${cause}, although its pod is ready`;
   }
+  const unmounted = mountFailureMessage(observation, pod);
+  if (unmounted !== undefined) return unmounted;
   const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
   // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
   const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";
@@ -124,6 +127,7 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
       // If the container is not running, the kubelet's explanation is the more useful one.
       return `${name} does not respond${pod.ready ? "" : `, not ready${when}`}${parenthesize(problem ?? process.message)}`;
     case "Waiting":
+      if (process.volume === "Foreign") return foreignVolumeMessage(observation, pod, process);
       return `${name} ${VOLUME_MESSAGES[process.volume]}${parenthesize(process.message)}`;
     case "Starting":
       return `${name} is not ready${when}: ${process.message ?? "it is starting"}`;
@@ -161,5 +165,4 @@ const VOLUME_MESSAGES = {
   Granted: "is waiting for a permit to start",
   Owned: "is about to start",
   Lost: "is waiting with a volume that has lost its data",
-  Foreign: "has a volume from another cluster",
 } as const;

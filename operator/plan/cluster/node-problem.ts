@@ -1,7 +1,8 @@
 import { timestamp } from "../../types/condition.ts";
-import { claimName, podName } from "../../types/names.ts";
+import { podName } from "../../types/names.ts";
 import type { Observation, Pod } from "./observation.ts";
 import type { ObservedNode } from "./observed-node.ts";
+import { deleteDiskCommand } from "./volume-problem.ts";
 
 /** How long a pod's deletion may take before its node is suspected. It is three times the members' grace period. */
 const DELETION_LIMIT_MS = 90_000;
@@ -69,8 +70,7 @@ function volumeProblem(observation: Observation, ordinal: number, node: Observed
 function replacementAdvice(observation: Observation, ordinal: number): string {
   const { cluster, members } = observation;
   if (!members) return "";
-  const objects = `pvc/${claimName(cluster.name, ordinal)} pod/${podName(cluster.name, ordinal)}`;
-  const command = `run "kubectl delete ${objects} --wait=false"`;
+  const command = `run ${deleteDiskCommand(observation, ordinal)}`;
   const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
   if (cluster.nodeGoneForMs === undefined || goneSinceMs === undefined) return `: to replace the member, ${command}`;
   const due = timestamp(goneSinceMs + cluster.nodeGoneForMs);

@@ -314,6 +314,8 @@ export interface Pod {
   readonly leftServiceMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly problem?: string;
+  /** The event that says why a volume cannot be mounted, and whether that volume holds the member's data. */
+  readonly mountFailure?: { readonly report: string; readonly isOfData: boolean };
   /** Why the API server would refuse the pod that replaces this one. Checked only while a restart may be next. */
   readonly replacementRefusal?: string;
   /** The node that the pod is bound to. */
@@ -345,6 +347,8 @@ export interface Waiting {
   readonly volume: Volume;
   /** The member that owns the volume's data or was permitted to start on the volume, if the process reports it. */
   readonly memberId?: HexId;
+  /** For a Foreign volume that cannot be adopted, the cluster ID of that member. */
+  readonly ownerClusterId?: HexId;
   /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster ID. */
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
   /** During the takeover of an etcd with peer TLS, the results of the pod's calls to that etcd. */

@@ -2,6 +2,12 @@ import { SHORT_CALL_LIMITS } from "../../../kube/api-call.ts";
 import { eventKind } from "../../../kube/kinds.ts";
 import type { KubeClient } from "../../../kube/kube-client.ts";
 
+/**
+ * The length to which a storage provider's message is truncated. One condition may have to hold a message for every
+ * claim.
+ */
+const MAX_MESSAGE_LENGTH = 300;
+
 /** An event, as the API server returns it. */
 export type StoredEvent = NonNullable<(typeof eventKind)["objects"]>;
 
@@ -18,6 +24,12 @@ export async function objectEvents(
   const fieldSelector = `regarding.kind=${kind}${name === undefined ? "" : `,regarding.name=${name}`}`;
   const events = await client.list(eventKind, { namespace, fieldSelector }, SHORT_CALL_LIMITS).catch(() => undefined);
   return (events?.items ?? []).toSorted((a, b) => eventTimeMs(a) - eventTimeMs(b));
+}
+
+/** Formats the reason and the message of an event or a condition, for use in a message. */
+export function eventText(reason: string, message = ""): string {
+  if (message === "") return reason;
+  return `${reason}: ${message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message}`;
 }
 
 function eventTimeMs({ series, deprecatedLastTimestamp, eventTime, metadata }: StoredEvent): number {

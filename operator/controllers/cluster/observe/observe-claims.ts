@@ -6,14 +6,9 @@ import { ANNOTATIONS } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster-objects.ts";
-import { objectEvents, type StoredEvent } from "./object-events.ts";
+import { eventText, objectEvents, type StoredEvent } from "./object-events.ts";
 import { claimRenewal } from "./observe-storage.ts";
 
-/**
- * The length to which a storage provider's message is truncated. One condition may have to hold a message for every
- * claim.
- */
-const MAX_MESSAGE_LENGTH = 300;
 /** Matches the condition types and event reasons that concern an unfinished expansion of a claim. */
 const EXPANSION_REGEXP = /^(?!.*Successful).*(Resiz|Expand)/;
 
@@ -62,7 +57,7 @@ function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: read
   const pending = conditions.find(({ type }) => type === "FileSystemResizePending");
   const relevant = error ?? pending;
   const report = relevant
-    ? formatReason(relevant.type, relevant.message)
+    ? eventText(relevant.type, relevant.message)
     : eventReport(events.filter(({ reason = "" }) => EXPANSION_REGEXP.test(reason)));
   const requestedAt = claim.metadata.annotations?.[ANNOTATIONS.expansionRequestedAt];
   const times = [requestedAt, ...conditions.map(({ lastTransitionTime }) => lastTransitionTime)]
@@ -82,12 +77,7 @@ function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: read
  */
 function eventReport(events: readonly StoredEvent[]): string | undefined {
   const event = events.findLast(({ type }) => type === "Warning") ?? events.at(-1);
-  return event && formatReason(event.reason ?? "", event.note);
-}
-
-function formatReason(reason: string, message = ""): string {
-  if (message === "") return reason;
-  return `${reason}: ${message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message}`;
+  return event && eventText(event.reason ?? "", event.note);
 }
 
 function toBytes(size: string | undefined): number {

@@ -39,6 +39,7 @@ import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
+import { withMountFailures } from "./with-mount-failures.ts";
 import { withNodes } from "./with-nodes.ts";
 import { observeExternalAddresses } from "./observe-external-addresses.ts";
 import { observePolicy } from "./observe-policy.ts";
@@ -142,7 +143,7 @@ export async function observeCluster(
     refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
-  const located = await withNodes(nodes, objects, observation);
+  const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
   const checked = await withDryRuns(dependencies.client, cluster, objects, located);
   const preferredClient = observedTakeover && (() => sourceClient(observedTakeover, pods));
   return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };

@@ -91,9 +91,15 @@ function faultReport({ impairment, damage, refusesToStart, verification }: Ident
   };
 }
 
-function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waiting, "former"> {
-  if (formerClusterUid === undefined || etcdClusterId === undefined) return {};
-  return { former: { clusterUid: formerClusterUid, clusterId: etcdClusterId } };
+function formerOwner({
+  volume,
+  formerClusterUid,
+  etcdClusterId: clusterId,
+}: Identity): Pick<Waiting, "ownerClusterId" | "former"> {
+  if (volume !== "Foreign" || clusterId === undefined) return {};
+  return formerClusterUid === undefined
+    ? { ownerClusterId: clusterId }
+    : { former: { clusterUid: formerClusterUid, clusterId } };
 }
 
 /** Classifies a process whose peer port reports that it is running. */

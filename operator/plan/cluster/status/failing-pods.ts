@@ -23,5 +23,5 @@ function isFailing(observation: Observation, pod: Pod): boolean {
   if (pod.isUnscheduled === true || claimAt(observation, pod.ordinal)?.unbound)
     return observation.nowMs - pod.sinceMs >= PLACEMENT_LIMIT_MS;
   // Between two crashes the container runs, and the kubelet reports no problem.
-  return pod.problem !== undefined || pod.hasCrashed === true;
+  return pod.problem !== undefined || pod.mountFailure !== undefined || pod.hasCrashed === true;
 }

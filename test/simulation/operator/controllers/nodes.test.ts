@@ -222,3 +222,22 @@ test.each([[["x-1", "x-2"]], [["x-0", "x-1", "x-2"]]])(
     expect(podsInService()).toEqual(["x-0", "x-1", "x-2"]);
   },
 );
+
+test("a local volume that has vanished from its node is named with the command, and is never deleted unasked", async () => {
+  await createCluster("abcd", AUTO_REPLACE);
+  const [claim, node] = [claimUid("x-1"), nodes.of("x-1")];
+  simulation.environment.unmountable.add(claim);
+  simulation.objects.delete("pods", "x-1");
+  await simulation.settle();
+  expect(condition("Degraded")?.message).not.toContain("mount");
+  await wait(60 * MINUTE_MS);
+  expect(condition("Degraded")?.message).toMatch(
+    new RegExp(
+      `^x-1 cannot mount its volume on the node ${node} .*does not exist.*kubectl delete pvc/data-x-1 pod/x-1 --wait=false`,
+    ),
+  );
+  expect(claimUid("x-1")).toBe(claim);
+  simulation.objects.delete("claims", "data-x-1");
+  simulation.objects.delete("pods", "x-1");
+  await untilHealthy();
+});

@@ -57,6 +57,8 @@ export class SimulatedEnvironment {
   podsCreated = 0;
   /** UIDs of the claims whose pods crash on every start. */
   readonly crashing = new Set<string>();
+  /** UIDs of the claims whose volumes cannot be mounted. */
+  readonly unmountable = new Set<string>();
   /** The provider rounds each new volume up to this size. */
   smallestVolume = "0";
   /** Whether the kubelets copy a changed ConfigMap into the running pods. */
@@ -267,6 +269,7 @@ export class SimulatedEnvironment {
     const cluster = labels?.[LABELS.cluster] ?? "";
     const clusterUid = flagValue(containers[0]?.command, "cluster-uid");
     if (!disk || claim.status?.phase === "Pending") return undefined;
+    if (this.unmountable.has(claim.metadata.uid)) return this.#failMount(pod, claim.spec.volumeName);
     if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
     const hasPolicyMount = mountsPolicy({ spec: { containers } });
     const file = hasPolicyMount ? this.#policyFile(cluster) : undefined;
@@ -323,6 +326,16 @@ export class SimulatedEnvironment {
       containerStatuses,
     });
     return `${name} has no image`;
+  }
+
+  #failMount({ metadata: { name, uid }, status }: StoredObject, volume: string): string | undefined {
+    if (status !== undefined) return undefined;
+    const containerStatuses = [{ name: "member", state: { waiting: { reason: "ContainerCreating" } } }];
+    this.#objects.setStatus("pods", name, { conditions: [this.#readyCondition(false)], containerStatuses });
+    const note = `MountVolume.NewMounter initialization failed for volume "${volume}" : path "/mnt/a" does not exist`;
+    const event = { type: "Warning", reason: "FailedMount", note, regarding: { kind: "Pod", name, uid } };
+    this.#objects.create("events", { kind: "Event", metadata: { name: `${uid}.mount` }, ...event });
+    return `${name} cannot mount its volume`;
   }
 
   #crash({ metadata: { name }, ...pod }: StoredObject): string | undefined {

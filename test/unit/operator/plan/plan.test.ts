@@ -453,7 +453,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "does not replace a voter whose pod has a volume from another cluster",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Foreign")] }),
         "Wait MemberUnhealthy",
-        "x-2 has a volume from another cluster",
+        "x-2 has a volume that is not its own",
       ],
       [
         "does not replace a voter whose pod is about to start",

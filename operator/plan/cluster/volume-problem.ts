@@ -1,0 +1,42 @@
+import { claimName, podName } from "../../types/names.ts";
+import type { Observation, Pod, Waiting } from "./observation.ts";
+
+/**
+ * Describes a volume that cannot be mounted. Only the user can tell whether a local disk is lost: a Node that was
+ * created again under its old name may have kept it.
+ */
+export function mountFailureMessage(
+  observation: Observation,
+  { name, ordinal, mountFailure }: Pod,
+): string | undefined {
+  if (!mountFailure) return undefined;
+  const node = observation.claims.find((claim) => claim.ordinal === ordinal)?.node;
+  if (!mountFailure.isOfData || !node) return `${name} cannot mount a volume (${mountFailure.report})`;
+  const problem = `${name} cannot mount its volume on the node ${node.name} (${mountFailure.report})`;
+  // Without a quorum, no member can be replaced.
+  if (!observation.members) return problem;
+  return `${problem}: if that disk is lost, for example because the node was re-created, run ${deleteDiskCommand(observation, ordinal)}`;
+}
+
+/** Describes a volume that holds data which is not the pod's own. */
+export function foreignVolumeMessage(observation: Observation, { name, ordinal }: Pod, process: Waiting): string {
+  const { memberId, ownerClusterId: clusterId, former, message } = process;
+  const { members, recorded, cluster } = observation;
+  const detail = message === undefined ? "" : ` (${message})`;
+  if (former || (clusterId !== undefined && clusterId !== recorded.clusterId))
+    return `${name} has a volume from another cluster${detail}`;
+  const owner = members?.find(({ id }) => id === memberId);
+  if (clusterId !== undefined && memberId !== undefined && members && !owner) {
+    const remedy = `erase that volume or delete its PersistentVolume, and run ${deleteDiskCommand(observation, ordinal)}`;
+    return `${name} has the old volume of member ${memberId}, which was removed from this cluster: ${remedy}`;
+  }
+  if (owner?.ordinal === undefined || owner.ordinal === ordinal)
+    return `${name} has a volume that is not its own${detail}`;
+  const ownerName = podName(cluster.name, owner.ordinal);
+  return `${name} has the volume of ${ownerName}, which is still a member: bind it to the PVC ${claimName(cluster.name, owner.ordinal)}`;
+}
+
+/** Returns the command that gives a member a new volume, in quotes. */
+export function deleteDiskCommand({ cluster: { name } }: Observation, ordinal: number): string {
+  return `"kubectl delete pvc/${claimName(name, ordinal)} pod/${podName(name, ordinal)} --wait=false"`;
+}
