@@ -25,6 +25,7 @@ COPY package.json package-lock.json ./
 COPY tools/node/package.json tools/node/
 ARG TARGETPLATFORM
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
+    if [ -s /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi && \
     case "$TARGETPLATFORM" in linux/amd64*) cpu=x64 ;; linux/arm64*) cpu=arm64 ;; *) cpu=$(node -p process.arch) ;; esac && \
     npm ci --omit=dev --cpu="$cpu" --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc && \
@@ -42,6 +43,7 @@ RUN node tools/build/runtime-root.ts /runtime
 # Adds the libraries and the build tools from the same lock file. It uses `npm install`, because `npm ci` would fetch everything again.
 FROM production AS build
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
+    if [ -s /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi && \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc
 COPY LICENSE tsconfig.json tsconfig.build.json ./

@@ -1,6 +1,7 @@
-import { chmodSync, cpSync, existsSync, mkdirSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { NODE_VERSION } from "./pinned-node.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
@@ -18,8 +19,9 @@ if (process.versions.node !== NODE_VERSION)
 
 /** `env` is needed to start Node with several flags, which a `#!` line cannot do by itself. */
 const PROGRAMS = [process.execPath, "/usr/bin/env"];
+const CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt";
 /** The name resolution settings and the system's CA certificates. They are copied only if they exist. */
-const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", "/etc/ssl/certs/ca-certificates.crt"];
+const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", CA_BUNDLE];
 
 // Load the native modules, so that the report below includes their shared libraries.
 createRequire(import.meta.url)("leveldown");
@@ -35,6 +37,11 @@ const libraries = sharedObjects.filter((path) => path.startsWith("/") && !path.s
 
 for (const path of new Set([...PROGRAMS, ...libraries, ...SETTINGS.filter((file) => existsSync(file))]))
   cpSync(path, join(folder, path), { recursive: true, dereference: true });
+// Node's slim images have no bundle. Node has a list of its own, but etcdctl does not.
+if (!existsSync(CA_BUNDLE)) {
+  mkdirSync(dirname(join(folder, CA_BUNDLE)), { recursive: true });
+  writeFileSync(join(folder, CA_BUNDLE), `${rootCertificates.join("\n")}\n`);
+}
 mkdirSync(join(folder, "tmp"), { recursive: true });
 // Make it world-writable, regardless of the umask.
 chmodSync(join(folder, "tmp"), 0o1777);
