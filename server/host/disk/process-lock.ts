@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { DiskLock } from "../../ports/disk.ts";
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { openDatabase, callLeveldown, isDamageError } from "../leveldb/leveldown-database.ts";
+import { loadLeveldown } from "../leveldb/load-leveldown.ts";
 
 /**
  * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB database in a folder of its own.
@@ -15,6 +16,8 @@ import { openDatabase, callLeveldown, isDamageError } from "../leveldb/leveldown
  * No other code may open the LOCK file, because closing any descriptor of it releases the lock (POSIX).
  */
 export async function holdProcessLock(folder: string): Promise<DiskLock> {
+  // A module that does not load is not an error of the disk.
+  await loadLeveldown();
   try {
     await fs.mkdir(folder, { recursive: true, mode: 0o700 });
     const database = await openDatabase(folder, MINIMAL_OPTIONS).catch(async (error: unknown) => {

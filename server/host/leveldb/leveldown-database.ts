@@ -1,12 +1,7 @@
-import leveldownModule, { type LevelDown } from "leveldown";
+import type { LevelDown } from "leveldown";
 import { messageOf } from "../../base/message-of.ts";
 import { DiskError } from "../../ports/disk-error.ts";
-
-/**
- * The leveldown binding, which only this file loads. The cast is needed because leveldown is a CommonJS module whose
- * typings declare a default export that does not exist in Node. Its prebuilt N-API binary needs no install script.
- */
-const leveldown = leveldownModule as unknown as (location: string) => LevelDown;
+import { loadLeveldown } from "./load-leveldown.ts";
 
 /**
  * LevelDB's settings. Compression is off by default, because etcd stores values uncompressed and the quota counts them
@@ -27,6 +22,7 @@ export interface DatabaseOptions {
  * the database is closed or the process exits.
  */
 export async function openDatabase(location: string, options: DatabaseOptions): Promise<LevelDown> {
+  const leveldown = await loadLeveldown();
   // By default, leveldown converts anything that is not a Buffer to a string, although its native code accepts any byte
   // array.
   const database = Object.assign(leveldown(location), { _serializeKey: identity, _serializeValue: identity });
