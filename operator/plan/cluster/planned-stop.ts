@@ -26,6 +26,12 @@ export function hasJustResumed({ recorded: { operation }, nowMs }: Observation):
   return operation?.type === "Resume" && nowMs - operation.startedMs < RESTART_LIMIT_MS;
 }
 
+/** Checks whether the members of a hibernated cluster are about to start, or are still within their time to start. */
+export function isResuming(observation: Observation): boolean {
+  const { statefulSet, recorded } = observation;
+  return recorded.quorumLostAt === undefined && (statefulSet?.replicas === 0 || hasJustResumed(observation));
+}
+
 function plannedRestart({ recorded: { operation }, statefulSet, pods, nowMs }: Observation): PlannedStop | undefined {
   if (operation?.type !== "Rollout" || operation.phase !== "DeletePod") return undefined;
   const size = statefulSet?.replicas ?? 0;

@@ -16,7 +16,7 @@ import {
 } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Process } from "../observation.ts";
-import { plannedStop } from "../planned-stop.ts";
+import { isResuming, plannedStop } from "../planned-stop.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
@@ -177,7 +177,7 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
     return { type, status: "True", reason: failureReason(observation, ordinals), message: [...problems].join("; ") };
   const refusal = refusalSummary(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
-  const healthy = isActive ? "all members are healthy" : "no pod reports a failure";
+  const healthy = isActive && observation.members ? "all members are healthy" : "no pod reports a failure";
   return { type, status: "False", reason: "AllMembersHealthy", message: healthy };
 }
 
@@ -214,7 +214,10 @@ function quorumHealthy(observation: Observation): Update {
   const planned = plannedStop(observation);
   if (planned) return { type, status: "False", ...planned };
   const unconfirmed = unconfirmedQuorum(observation);
-  if (!unconfirmed) return { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
+  if (!unconfirmed) {
+    const reason = isResuming(observation) ? "Resuming" : "QuorumLost";
+    return { type, status: "False", reason, message: quorumText(observation) };
+  }
   if (!observation.members) return { type, status: "Unknown", ...unconfirmed };
   const message = "a quorum confirms reads, although the operator could not check every voter";
   return { type, status: "True", reason: "QuorumHealthy", message };

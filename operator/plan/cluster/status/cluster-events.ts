@@ -153,8 +153,9 @@ function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClust
     const previous = previousStatus.conditions?.find((condition) => condition.type === type);
     const current = newStatus.conditions?.find((condition) => condition.type === type);
     if (!current || current.status === "Unknown") return [];
-    // A planned restart that takes too long becomes an outage, although the condition's status stays the same.
-    const isOverdue = previous?.reason === "RolloutInProgress" && current.reason === "QuorumLost";
+    // A planned restart or a resumption that takes too long becomes an outage, although the condition's status stays the same.
+    const isOverdue =
+      ["RolloutInProgress", "Resuming"].includes(previous?.reason ?? "") && current.reason === "QuorumLost";
     if (current.status === previous?.status && !isOverdue) return [];
     if (current.status === "True") {
       // Report QuorumRestored only if the quorum was lost, not when it first forms.

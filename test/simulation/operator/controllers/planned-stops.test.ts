@@ -43,3 +43,19 @@ test("a stop that the operator did not plan raises the warnings at once", async 
   await simulation.settle();
   expect(warnings).toEqual(expect.arrayContaining(["ClusterUnavailable", "QuorumLost"]));
 });
+
+test.each([
+  ["resumes", {}, false],
+  ["cannot start its members within two minutes", { image: { repository: `localhost/${BAD_IMAGE}` } }, true],
+])("a hibernated cluster that %s reports a lost quorum only if it is overdue", async (_name, spec, isLost) => {
+  const warnings = await watchWarnings(3);
+  await simulation.settle({ replicas: 0, ...spec });
+  const reasons = new Set();
+  simulation.beforeReconcile = () =>
+    simulation.cluster().status.conditions.forEach(({ reason }) => reasons.add(reason));
+  await simulation.settle({ replicas: 3 });
+  expect(reasons).not.toContain("QuorumLost");
+  simulation.passTime(120_000);
+  await simulation.settle();
+  expect([reasons.has("QuorumLost"), warnings.includes("QuorumLost")]).toEqual([isLost, isLost]);
+});
