@@ -52,7 +52,9 @@ function mayVoteFromSilentNode({ members = [] }: Observation, { ordinal, process
 /** Checks whether this many pods form a majority. In a takeover, the voters of the other etcd complete it. */
 function isMajority({ members, recorded, statefulSet, takeOver }: Observation, podCount: number): boolean {
   const replicas = statefulSet?.replicas ?? 0;
-  const size = members?.filter(({ isLearner }) => !isLearner).length ?? recorded.voters ?? replicas;
+  // The status may still count a voter that the last step has removed.
+  const recordedSize = (recorded.voters ?? replicas) - Number(recorded.operation?.phase === "RemoveMember");
+  const size = members?.filter(({ isLearner }) => !isLearner).length ?? recordedSize;
   const external = members
     ? members.filter(({ isLearner, source }) => !isLearner && source?.kind === "Running" && source.healthy).length
     : Math.max(0, takeOver ? size - replicas : 0);
