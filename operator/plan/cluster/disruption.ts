@@ -1,4 +1,6 @@
+import { faultsOf } from "./member-pod.ts";
 import type { Member, Pod } from "./observation.ts";
+import type { Operation } from "./operation.ts";
 import { majority } from "./quorum.ts";
 
 /**
@@ -35,6 +37,17 @@ export function readyPodsToKeep(
   const size = voting.length + (isJoining ? 1 : 0);
   const minAvailable = Math.max(votersToKeep(size), isLeaving ? votersToKeep(size - 1) + 1 : 0) + readyNonVoters.length;
   return isReplacingVolume ? Math.max(minAvailable, votersToKeep(Math.min(desiredReplicas, size + 1))) : minAvailable;
+}
+
+/**
+ * Returns the number of ready pods while damage has left at most one of three or more intact, and 0 otherwise. A drain
+ * could then destroy the last intact copy. The budget gives way while the operator evicts the member that it replaces.
+ */
+export function readyPodsToKeepForDamage(pods: readonly Pod[], operation: Operation | undefined): number {
+  const ready = pods.filter((pod) => pod.ready);
+  const intact = ready.filter((pod) => (faultsOf(pod).damage ?? []).length === 0);
+  const isEvicting = operation?.type === "Replace" && ["DeleteClaim", "DeletePod"].includes(operation.phase);
+  return ready.length >= 3 && intact.length <= 1 && !isEvicting ? ready.length : 0;
 }
 
 /** Returns how many of `size` voters must stay available. */

@@ -19,13 +19,13 @@ export function intactVoters(observation: Observation): readonly Member[] {
  * damaged ones.
  */
 export function discardObstacle(observation: Observation, voter: Member): string | undefined {
-  const damaged = damagedVoters(observation).find(({ id }) => id !== voter.id);
+  const [damaged] = damagedVoters(observation);
   const pod = podAt(observation, voter.ordinal);
   if (!damaged || (pod && hasFreshVolume(pod))) return undefined;
   const intact = intactVoters(observation);
   if (intact.some(({ id }) => id === voter.id)) return replaceFirst(observation, damaged);
   const isCopyKept = intact.some(({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true);
-  return isCopyKept ? undefined : "no other healthy voter has intact data";
+  return isCopyKept ? undefined : "no other healthy voter has intact data on a PVC that stays";
 }
 
 /** Explains why known damage forbids restarting a pod whose member runs. */

@@ -45,7 +45,7 @@ const DISRUPTION = {
     protectSurvivors: {
       type: "boolean",
       description:
-        "Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum. If unset, status.protectSurvivors decides, which is true for a new cluster.",
+        "Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum, or has at most one member without damaged data. If unset, status.protectSurvivors decides, which is true for a new cluster.",
     },
   },
 } as const satisfies Schema;

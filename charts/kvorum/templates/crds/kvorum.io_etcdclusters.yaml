@@ -1405,7 +1405,7 @@ spec:
                       default: AlwaysAllow
                     protectSurvivors:
                       type: boolean
-                      description: Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum. If unset, status.protectSurvivors decides, which is true for a new cluster.
+                      description: Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum, or has at most one member without damaged data. If unset, status.protectSurvivors decides, which is true for a new cluster.
                 service:
                   type: object
                   description: The Service NAME-client, which routes clients to the members that are serving.

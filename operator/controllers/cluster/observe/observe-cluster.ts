@@ -9,7 +9,7 @@ import type {
   Process,
 } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
-import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
+import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
 import type { Step } from "../../../plan/cluster/step.ts";
@@ -107,8 +107,7 @@ export async function observeCluster(
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstOrdinalWithoutCertificate);
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
-  const minAvailable =
-    members && readyPodsToKeep(pods, members, cluster.spec.replicas, recorded.operation?.type === "Renew");
+  const minAvailable = members && budgetMinimum(cluster, pods, members, recorded);
   const isRestricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
   const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
@@ -257,4 +256,16 @@ function parseOperation(stored: NonNullable<NonNullable<EtcdCluster["status"]>["
     ...(memberID !== undefined && { memberId: memberID }),
     ...(podUid !== undefined && { podUid }),
   };
+}
+
+/** Computes `minAvailable` of the PodDisruptionBudget. */
+function budgetMinimum(
+  { spec, status }: EtcdCluster,
+  pods: Observation["pods"],
+  members: NonNullable<Observation["members"]>,
+  { operation }: Observation["recorded"],
+): number {
+  const { protectSurvivors = status?.protectSurvivors } = spec.disruption;
+  const forQuorum = readyPodsToKeep(pods, members, spec.replicas, operation?.type === "Renew");
+  return Math.max(forQuorum, protectSurvivors ? readyPodsToKeepForDamage(pods, operation) : 0);
 }

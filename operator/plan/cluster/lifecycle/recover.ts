@@ -2,6 +2,7 @@ import { podName } from "../../../types/names.ts";
 import { volumesNeedingBackup } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { unhealthyPodMessage } from "../member-pod.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
@@ -42,12 +43,15 @@ function notSurvivorMessage(observation: Observation, { member }: Recovery): str
 
 /**
  * Backs up every running member. This includes learners, which may have writes that no surviving voter has. The backups
- * run one at a time, because a backup store on a volume may support only one Job at once.
+ * run one at a time, because a backup store on a volume may support only one Job at once. A damaged member
+ * would refuse its snapshot, so unless it is the named one, only its volume is read later.
  */
-function backUpRunningMembers(observation: Observation, { backups }: Recovery): Decision | undefined {
+function backUpRunningMembers(observation: Observation, { backups, member }: Recovery): Decision | undefined {
   const inFlight = observation.recorded.operation;
   const retryAdvice = "increase spec.recovery.attempt to take new snapshots";
   for (const { name, ordinal, process } of runningMembers(observation)) {
+    const isDamaged = memberDamage(observation, ordinal) !== undefined;
+    if (isDamaged && name !== member) continue;
     const backup = backups.find((candidate) => candidate.ordinal === ordinal);
     const message = `backing up ${name} before stopping any pod`;
     // The operation in progress keeps its phase, so that it continues if the quorum returns.
@@ -58,8 +62,10 @@ function backUpRunningMembers(observation: Observation, { backups }: Recovery): 
       };
     if (backup.state === "Pending")
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
-    if (backup.state !== "Verified")
-      return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${retryAdvice}`);
+    if (backup.state !== "Verified") {
+      const advice = isDamaged ? `${name} has damaged data: name an intact member, or salvage its volume` : retryAdvice;
+      return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${advice}`);
+    }
     // This happens if the quorum returned briefly between two observations.
     if (backup.revision < process.revision)
       return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${retryAdvice}`);

@@ -2,6 +2,7 @@ import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import type { Decision } from "../decision.ts";
+import { memberDamage } from "../member-damage.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
@@ -111,7 +112,7 @@ function noSurvivorMessage(observation: Observation): string {
  * reported loss is a lower bound. Each entry beyond the commit index may add one revision. If an older CRD prunes
  * `survivor`, the plugin relies on the first three words.
  */
-function describeSurvivor(observation: Observation, { name, process }: Survivor, lostAt: string): string {
+function describeSurvivor(observation: Observation, { name, ordinal, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;
   const known = [...members, ...runningMembers(observation).map((member) => member.process)];
   const laterEntries = Math.max(0, (process.lastEntry?.index ?? 0) - process.raftIndex);
@@ -119,5 +120,6 @@ function describeSurvivor(observation: Observation, { name, process }: Survivor,
   const log =
     laterEntries > 0 ? ` and ${String(laterEntries)} later log ${laterEntries === 1 ? "entry" : "entries"}` : "";
   const contact = members.find((memberStatus) => memberStatus.name === name)?.lastContactTime ?? lostAt;
-  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})`;
+  const damage = memberDamage(observation, ordinal) ? "; its data is damaged, so it may need a salvage instead" : "";
+  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${damage}`;
 }

@@ -1,4 +1,5 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import { memberDamage } from "../member-damage.ts";
 import type { Observation, Pod } from "../observation.ts";
 
 /** The pod of a running member, which can provide a snapshot even without a quorum. */
@@ -6,9 +7,15 @@ export interface Survivor extends Pod {
   readonly process: RunningMember;
 }
 
-/** Lists the running voters that a recovery can rebuild the cluster from, the most up-to-date one first. */
+/**
+ * Lists the running voters that a recovery can rebuild the cluster from, the most up-to-date one first. Damaged ones
+ * come last, because they would refuse the snapshot.
+ */
 export function survivors(observation: Observation): readonly Survivor[] {
-  return runningMembers(observation).filter(({ process }) => !process.isLearner);
+  const rank = ({ ordinal }: Survivor): number => (memberDamage(observation, ordinal) ? 1 : 0);
+  return runningMembers(observation)
+    .filter(({ process }) => !process.isLearner)
+    .toSorted((a, b) => rank(a) - rank(b));
 }
 
 /**

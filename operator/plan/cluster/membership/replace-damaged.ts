@@ -35,14 +35,12 @@ export function replaceDamaged(observation: QuorateObservation): Decision | unde
 }
 
 /**
- * Chooses the damaged voter to replace first: one whose replacement has begun, or else one that is down, because the
- * quorum needs those that run.
+ * Chooses the damaged voter to replace first: one that is down, because the quorum needs those that run. Among equals,
+ * it is the one whose replacement has begun.
  */
 export function nextToReplace(observation: Observation): Member | undefined {
-  const rank = (voter: Member): number => {
-    if (claimAt(observation, voter.ordinal)?.terminating === true) return 0;
-    return refusesToStart(observation, voter) ? 1 : 2;
-  };
+  const rank = (voter: Member): number =>
+    (refusesToStart(observation, voter) ? 0 : 2) + (claimAt(observation, voter.ordinal)?.terminating === true ? 0 : 1);
   return damagedVoters(observation).toSorted((a, b) => rank(a) - rank(b) || (a.ordinal ?? 0) - (b.ordinal ?? 0))[0];
 }
 
@@ -66,11 +64,12 @@ export function replacementObstacle(observation: QuorateObservation, voter: Memb
 /** Explains why another voter cannot keep its vote and its volume, or cannot prove that its copy is intact. */
 function copyObstacle(observation: Observation, damaged: Member, other: Member): string | undefined {
   const name = memberName(observation, other);
-  // Replacing a member that is down costs no vote, so two such members need not wait for each other.
-  const areBothDown = refusesToStart(observation, other) && !isHealthy(observation, damaged);
-  if (!isHealthy(observation, other) && !areBothDown) return `${name} is unhealthy`;
+  const isDamaged = memberDamage(observation, other.ordinal) !== undefined;
+  if (isDamaged && isHealthy(observation, other)) return undefined;
   if (claimAt(observation, other.ordinal)?.terminating === true) return `the PVC of ${name} is being deleted`;
-  if (memberDamage(observation, other.ordinal)) return undefined;
+  // Replacing a member that is down costs no vote, so two such members need not wait for each other.
+  if (isDamaged && refusesToStart(observation, other) && !isHealthy(observation, damaged)) return undefined;
+  if (!isHealthy(observation, other)) return `${name} is unhealthy`;
   const proof = copyProof(observation, damaged, other);
   if (proof.kind === "Unsupported") return `the image of ${name} is too old to verify its data`;
   return proof.kind === "Failed" ? `${name} failed to verify its data (${proof.error})` : undefined;

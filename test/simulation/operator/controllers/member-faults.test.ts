@@ -96,6 +96,17 @@ test("no member is replaced if the proofs find damage on all the others", async 
   expect(condition("DataDamaged")?.message).toContain("because no other voter has intact data");
 });
 
+test.each([
+  [["x-1"], true, 2],
+  [["x-1", "x-2"], true, 3],
+  [["x-1", "x-2"], false, 2],
+])("with damage on %j and protectSurvivors %s, the budget keeps %i pods", async (pods, protectSurvivors, kept) => {
+  await createCluster({ disruption: { protectSurvivors } });
+  for (const pod of pods) damageDisk(simulation, pod);
+  await simulation.settle();
+  expect(simulation.objects.list("disruptionBudgets")[0]["spec"].minAvailable).toBe(kept);
+});
+
 test("a volume that was repaired by hand is kept, although its member still reports the finding", async () => {
   await createCluster();
   const claims = uids("claims");

@@ -6,6 +6,7 @@ import type {
   Recovery,
   SurvivorBackup,
 } from "../../../../../../operator/plan/cluster/observation.ts";
+import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
 
@@ -101,4 +102,25 @@ test("without a quorum, the message includes the API server's error for a pod th
   const statefulSet = { replicas: 3, templateObserved: true, problem: "exceeded quota" };
   const { message } = plan(observed(3, { members: undefined, pods: [survivor(2)], statefulSet }));
   expect(message).toContain("x-0 has no pod (exceeded quota)");
+});
+
+const damage = [{ file: "1.val", reason: "corrupt" }];
+
+test("a recovery does not wait for the snapshot of another, damaged member, and reads its volume instead", () => {
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry, damage }) });
+  expect(plan(recovering({}, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [1] });
+});
+
+test("a recovery from a damaged member whose snapshot fails stops no pod, and advises no further attempt", () => {
+  const { pods, ...observation } = recovering({ backups: [{ ...BACKUP, state: "Failed" }] });
+  const damaged = pod(2, { process: running(2, { healthy: false, lastEntry, damage }) });
+  const { reason, message } = plan({ ...observation, pods: pods.with(2, damaged) });
+  expect([reason, message]).toEqual(["RecoveryBlocked", expect.stringContaining("name an intact member")]);
+});
+
+test("the status advises a recovery from the intact survivor, and says that the other one is damaged", () => {
+  const damaged = pod(0, { process: running(0, { healthy: false, lastEntry, damage }) });
+  const pods = [damaged, survivor(1), ...[2, 3, 4].map((ordinal) => waiting(ordinal, "Empty"))];
+  const observation = observed(5, { members: undefined, pods });
+  expect(recoveryPossible(observation, plan(observation)).message).toMatch(/x-0 has .*is damaged.*member: x-1,/);
 });

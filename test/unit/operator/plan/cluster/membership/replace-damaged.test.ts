@@ -167,6 +167,11 @@ test("with two damaged members of three, the intact one verifies its data, and t
 
 test.each([
   ["refuses to start", damaged([damagedPod(1), REFUSING]), { kind: "DeleteClaim", ordinal: 2 }],
+  [
+    "refuses to start while the other has lost its claim",
+    damaged([damagedPod(1), REFUSING], withClaim(1, { terminating: true })),
+    { kind: "DeleteClaim", ordinal: 2 },
+  ],
   ["has lost its claim", damaged([damagedPod(1)], withClaim(2, { terminating: true })), { name: "x-2" }],
 ])("of two damaged members, the one that %s is replaced first", (_, observation, step) => {
   expect(plan(observation).step).toMatchObject(step);
