@@ -47,6 +47,7 @@ export const SUITES = {
  */
 export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/cluster/cluster-simulation.test.ts",
+  "test/simulation/operator/damage-exploration.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
   "test/simulation/operator/planted-bugs.test.ts",
   "test/simulation/operator/controllers/**/*.test.ts",

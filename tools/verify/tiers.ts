@@ -169,6 +169,11 @@ const verify: readonly Step[] = [
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
   { name: "nodes-explored", command: suite("explore", "--nodes", "--members=3", "--faults=2", "--removed=tell") },
   { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
+  { name: "damage-explored", command: suite("explore", "--damaged", "--members=3", "--faults=1", "--removed=tell") },
+  {
+    name: "damage-random",
+    command: suite("explore", "--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell"),
+  },
   {
     name: "recovery-explored",
     command: suite("explore", "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),

@@ -1,3 +1,4 @@
+import { canLeaderSendSnapshot, nextDamageEvent } from "./damage-model.ts";
 import {
   incarnationView,
   isAlive,
@@ -33,7 +34,13 @@ export interface ModelEvent {
  * act before or after any of these events.
  */
 export function nextEnvironmentEvent(world: World): ModelEvent | undefined {
-  return nextRaftEvent(world) ?? nextSlotEvent(world) ?? nextJobEvent(world) ?? nextRecoveryEvent(world);
+  return (
+    nextRaftEvent(world) ??
+    nextSlotEvent(world) ??
+    nextJobEvent(world) ??
+    nextRecoveryEvent(world) ??
+    nextDamageEvent(world)
+  );
 }
 
 /**
@@ -71,7 +78,7 @@ function nextRaftEvent(world: World): ModelEvent | undefined {
     });
   }
   const learner = world.members.find((member) => member.isLearner && !member.isCaughtUp && isAlive(world, member));
-  if (!learner || !isServing(world)) return undefined;
+  if (!learner || !isServing(world) || !canLeaderSendSnapshot(world)) return undefined;
   return createEvent(world, `${learner.id} catches up`, (next) => {
     for (const member of next.members) if (member.id === learner.id) member.isCaughtUp = true;
   });
@@ -169,8 +176,9 @@ function terminatePod(_: World, { pod }: Slot): void {
   if (pod) pod.isTerminating = true;
 }
 
-function startProcess(_: World, { pod }: Slot): void {
+function startProcess(_: World, { pod, claim }: Slot): void {
   if (pod) {
+    pod.isRefusing = claim?.blocksStart === true;
     pod.isUp = true;
     pod.isOld = false;
   }

@@ -2,6 +2,7 @@ import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
 import { hasServingQuorum } from "../../../operator/plan/cluster/quorum.ts";
 import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
+import { beginPass } from "./damage-model.ts";
 import { executeRestoreInPlace, replaceDisk } from "./execute-restore-in-place.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
@@ -182,6 +183,8 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
         (world) =>
           grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: step.memberId }),
       ];
+    case "VerifyData":
+      return [(world) => beginPass(world, step.podUid, step.request)];
     case "DeletePod":
     case "DeleteClaim":
       return [(world) => deleteObject(world, step.uid)];
@@ -199,7 +202,6 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":
-    case "VerifyData":
     case "Defragment":
     case "DisarmNoSpace":
       throw new Error(

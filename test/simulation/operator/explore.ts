@@ -3,7 +3,7 @@ import { DEFAULT_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./ru
 import { parseNumber, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 
-const KINDS = [...new Set([...DEFAULT_FAULTS, ...FORESEEABLE_FAULTS])];
+const KINDS = [...new Set([...DEFAULT_FAULTS, ...FORESEEABLE_FAULTS, "operator cut off"])];
 
 const values = suiteCommand(
   "explore",
@@ -22,6 +22,7 @@ cluster does not reach its desired state after the faults stop. Without options,
   .option("--adopted", "start with the volumes that a deleted cluster left behind", false)
   .option("--recovered", "start without a quorum, and with a survivor named in spec.recovery", false)
   .option("--nodes", "cross every operation, or with --recovered the recovery, with dead and cordoned nodes", false)
+  .option("--damaged", "cross every operation with damaged members, and with an operator that is cut off", false)
   .option("--courses <n>", "run N random walks, for state spaces that are too large to explore fully", parseNumber)
   .option("--seed <n>", "seed of the random walks", parseNumber, 1)
   .parse()
@@ -53,9 +54,9 @@ function runAll(): void {
   const randomWalks = values.courses === undefined ? undefined : { count: values.courses, seed: values.seed };
   for (const [members, faults] of sizes) {
     for (const removed of behaviors) {
-      const { restored, adopted, recovered, nodes } = values;
+      const { restored, adopted, recovered, nodes, damaged } = values;
       const { states } = runAndReport(
-        { members, faults, removed, restored, adopted, recovered, nodes },
+        { members, faults, removed, restored, adopted, recovered, nodes, damaged },
         kinds,
         randomWalks,
       );

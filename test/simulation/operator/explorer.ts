@@ -1,5 +1,6 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Observation } from "../../../operator/plan/cluster/observation.ts";
+import { clusterConditions } from "../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
@@ -7,7 +8,7 @@ import { type FaultOptions, possibleFaults, possibleRecoveries } from "./faults.
 import { LivenessChecker } from "./liveness.ts";
 import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";
 import { checkDecision, checkWorld } from "./safety.ts";
-import { checkStatus } from "./check-status.ts";
+import { checkStatus, type Conditions } from "./check-status.ts";
 import { Violation } from "./violation.ts";
 import type { World } from "./world.ts";
 import { worldKey } from "./world-key.ts";
@@ -17,6 +18,8 @@ export interface Exploration extends FaultOptions {
   /** The maximum number of faults in one sequence of events. */
   readonly faults: number;
   readonly plan: (observation: Observation) => Decision;
+  /** Replaces the operator's own function, to plant a bug. */
+  readonly conditions?: Conditions;
   readonly removed: RemovedMemberBehavior;
 }
 
@@ -218,7 +221,7 @@ class Explorer {
     const decision = this.#options.plan(observation);
     const label = labelPrefix + decisionLabel(decision);
     const execution = this.#withTrace(node, label, () => {
-      if (isFresh) checkStatus(world, observation, decision);
+      if (isFresh) checkStatus(world, observation, decision, this.#options.conditions ?? clusterConditions);
       checkDecision(world, decision, isFresh);
       return executeStep(world, decision, cached);
     });

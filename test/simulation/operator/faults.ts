@@ -1,3 +1,4 @@
+import { backgroundPasses, damageFaults, endPass } from "./damage-model.ts";
 import type { ModelEvent } from "./environment.ts";
 import { deleteNode } from "./node-model.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
@@ -23,6 +24,10 @@ export type FaultKind =
   | "node deleted"
   /** The operator gets no response from a healthy pod. */
   | "pod hidden"
+  /** The operator gets no response from any pod. The links return one at a time. */
+  | "operator cut off"
+  /** A member's data is damaged, makes it exit, or is repaired by hand. */
+  | "damage"
   /** A third party deletes the pod. */
   | "eviction"
   /** The pod and its claim are lost. */
@@ -101,6 +106,10 @@ export function possibleFaults(world: World, options: FaultOptions): readonly Mo
         return restoreFault(world, kind);
       case "recovery upset":
         return recoveryFaults(world);
+      case "damage":
+        return damageFaults(world);
+      case "operator cut off":
+        return [createEvent(world, kind, cutOffOperator)];
       case "time":
         return hasPendingTimeout(world) ? [createEvent(world, "10 minutes pass", passTime)] : [];
       case "election":
@@ -130,6 +139,7 @@ export function possibleRecoveries(world: World): readonly ModelEvent[] {
   });
   return [
     ...slots,
+    ...(world.replacesDamaged === undefined ? [] : backgroundPasses(world)),
     ...world.slots.flatMap(({ claim }, ordinal) => {
       if (claim?.nodeGone !== "Recently") return [];
       return [createEvent(world, `nodeGoneFor passes for ${ordinal}`, (next) => ageGoneNode(slotAt(next, ordinal)))];
@@ -153,6 +163,7 @@ export function endFaults(world: World): World {
   next.refused = isUnusable(world.appliedTemplate) ? [] : world.refused.filter((key) => isNonessential(world, key));
   next.backedOff = next.refused;
   for (const slot of next.slots) if (slot.isDown || slot.isHidden || slot.isCordoned) recover(slot);
+  for (const slot of next.slots) endPass(slot);
   // Where `spec.autoReplace` cannot act, the user deletes the claim and the pod.
   if (!next.hasAutoReplace || next.nodeView === "Forbidden")
     for (const slot of next.slots) if (slot.claim?.nodeGone) Object.assign(slot, { pod: undefined, claim: undefined });
@@ -175,13 +186,18 @@ function isNonessential({ restore, recovery, recorded, appliedIncarnation }: Wor
   return refusal.startsWith("ApplyObject") && !(isChangingIncarnation && refusal.includes("StatefulSet"));
 }
 
-/** Lets the timeouts expire: of the operation, a failed Job, deleted Nodes and the pods that are not members. */
+/** Lets the timeouts expire: of the operation, a failed Job, deleted Nodes, passes and the pods that are not members. */
 export function passTime(world: World): void {
   const { recorded } = world;
   if (recorded.operation) recorded.operation = { ...recorded.operation, startedMs: LONG_AGO_MS };
   for (const pod of nonMemberPods(world)) pod.isOld = true;
   if (world.job?.state === "Failed") world.job = { ...world.job, state: "FailedLongAgo" };
   for (const slot of world.slots) ageGoneNode(slot);
+  for (const { pod } of world.slots) if (pod?.pass) pod.pass = { ...pod.pass, isOld: true };
+}
+
+function cutOffOperator({ slots }: World): void {
+  for (const slot of slots) slot.isHidden ||= slot.pod !== undefined;
 }
 
 function ageGoneNode({ claim }: Slot): void {
@@ -309,7 +325,8 @@ function slotFault(world: World, kind: SlotFaultKind, slot: Slot, ordinal: numbe
 
 function wipe({ pod, claim }: Slot): void {
   if (claim?.disk.kind === "Owned") claim.disk = { ...claim.disk, kind: "Lost" };
-  if (pod) pod.isUp = false;
+  if (claim) Object.assign(claim, { damage: undefined, blocksStart: false });
+  if (pod) Object.assign(pod, { isUp: false, pass: undefined });
 }
 
 function createEvent(world: World, label: string, change: (next: World) => void): ModelEvent {

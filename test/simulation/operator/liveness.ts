@@ -1,5 +1,6 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Observation } from "../../../operator/plan/cluster/observation.ts";
+import { isDamageBeyondRepair } from "./damage-model.ts";
 import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
 import { endFaults, passTime } from "./faults.ts";
@@ -114,8 +115,11 @@ function canServeWithoutDeadNodes(world: World): boolean {
 /** Checks whether the cluster is in its desired state, or needs manual intervention and the operator reports that. */
 function isFinalState(world: World, { step, reason }: Decision): boolean {
   if (world.desiredSize === 0 && step.kind === "None") return isHibernated(world);
+  if (isDamageBeyondRepair(world)) return step.kind === "Wait" || step.kind === "None";
   if (isRestoreDue(world) && !needsIntervention(world)) return false;
   if (isRecoveryDue(world)) return false;
+  // A renewal asks the user to delete the pod of a claim that the user has deleted.
+  if (reason === "RenewalBlocked") return world.slots.some(({ claim }) => claim?.isTerminating);
   if (hasLostQuorumOfDisks(world) || needsIntervention(world))
     return step.kind === "Wait" && BLOCKED_REASONS.includes(reason);
   return step.kind === "None" && isInDesiredState(world);
@@ -181,7 +185,7 @@ function isHibernated({ slots, replicas }: World): boolean {
 function isInDesiredState(world: World): boolean {
   const { slots, members, desiredSize, appliedTemplate, template, pending, refused, isDrifted, recorded } = world;
   if ((appliedTemplate !== template || isDrifted) && refused.length === 0) return false;
-  if (recorded.restoring) return false;
+  if (recorded.restoring || slots.some(({ claim }) => claim?.damage)) return false;
   if (slots.some(({ claim }) => claim && claim.storage !== world.storage)) return false;
   if (isJoint(world) || pending || members.length !== desiredSize) return false;
   const areMembersCorrect = members.every(

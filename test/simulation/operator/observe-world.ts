@@ -1,4 +1,5 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
+import { observedFaults, recordedDamage } from "./damage-model.ts";
 import { observedGoneNodes, observedPodNode, observedVolumeNode } from "./node-model.ts";
 import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";
 import { incarnationView, isAlive, hasPreparedRestore, isServing } from "./raft-model.ts";
@@ -32,14 +33,16 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       restore: restoring !== undefined && !hasClusterId,
       tls: { mode: "Disabled" },
       ...(cached.hasAutoReplace && { nodeGoneForMs: NOW_MS - LONG_AGO_MS }),
+      ...(cached.replacesDamaged && { replacesDamaged: true }),
       ...(cached.isAdopting && { adopt: FORMER_UID }),
     },
     recorded: {
       ...(hasClusterId && { clusterId: clusterIdOf(incarnation) }),
       ...(seed && { seed }),
-      ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
+      ...((hasClusterId || cached.recovery) && { voters: recordedVoters(cached) }),
       ...(operation && { operation }),
       ...observedGoneNodes(cached),
+      ...(cached.replacesDamaged !== undefined && { members: recordedDamage(cached) }),
     },
     statefulSet:
       cached.replicas === undefined
@@ -87,6 +90,15 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       retryAtMs: NOW_MS + 1,
     })),
   };
+}
+
+/** Returns `status.voters`. It still counts a removed voter until the next reconcile that reaches a quorum. */
+function recordedVoters({ members, recorded: { operation } }: World): number {
+  const isJustRemoved =
+    operation?.phase === "RemoveMember" &&
+    operation.podUid === undefined &&
+    !members.some(({ id }) => id === operation.memberId);
+  return members.filter(({ isLearner }) => !isLearner).length + Number(isJustRemoved);
 }
 
 /**
@@ -165,7 +177,8 @@ function observePod(
 
 const UNREACHABLE: Process = { kind: "Unreachable" };
 
-function observeProcess(world: World, { pod, claim, isDown }: Slot, removedBehavior: RemovedMemberBehavior): Process {
+function observeProcess(world: World, slot: Slot, removedBehavior: RemovedMemberBehavior): Process {
+  const { pod, claim, isDown } = slot;
   if (!pod?.isUp || isDown || !claim) return UNREACHABLE;
   const { disk } = claim;
   if (hasPreparedRestore(pod, claim)) return { kind: "Waiting", volume: "Empty" };
@@ -181,13 +194,12 @@ function observeProcess(world: World, { pod, claim, isDown }: Slot, removedBehav
         ? { kind: "Starting", memberId }
         : { kind: "Waiting", volume: "Granted", memberId };
     }
-    case "Owned":
-      return memberProcess(
-        incarnationView(world, disk.incarnation),
-        disk,
-        removedBehavior,
-        pod.template === LOW_QUOTA_TEMPLATE ? LOW_QUOTA : QUOTA,
-      );
+    case "Owned": {
+      if (pod.isRefusing) return { kind: "Starting", memberId: disk.memberId, ...observedFaults(world, slot) };
+      const quota = pod.template === LOW_QUOTA_TEMPLATE ? LOW_QUOTA : QUOTA;
+      const process = memberProcess(incarnationView(world, disk.incarnation), disk, removedBehavior, quota);
+      return process.kind === "Running" ? Object.assign(process, observedFaults(world, slot)) : process;
+    }
   }
 }
 

@@ -11,7 +11,7 @@ export type MemberStep = Extract<
 export function isAlive(world: World, { id, ordinal }: ModelMember): boolean {
   const { pod, claim, isDown } = slotAt(world, ordinal);
   if (isDown || pod?.isUp !== true || pod.isTerminating || pod.incarnation !== diskIncarnation(claim)) return false;
-  return claim?.disk.kind === "Owned" && claim.disk.memberId === id;
+  return !pod.isRefusing && claim?.disk.kind === "Owned" && claim.disk.memberId === id;
 }
 
 /**

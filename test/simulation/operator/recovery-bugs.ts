@@ -61,9 +61,14 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     name: "treats an unreachable quorum as lost",
     plan: (observation: Observation) => {
       const decision = plan(observation);
-      if (decision.reason !== "QuorumLost") return decision;
-      const pods = observation.pods.map((pod) => ({ ...pod, process: { ...pod.process, healthy: false } }));
-      return plan({ ...observation, pods, members: undefined });
+      if (decision.reason !== "MembersUnreachable") return decision;
+      const pods = observation.pods.map((pod) => ({
+        ...pod,
+        ready: false,
+        process: { ...pod.process, healthy: false },
+      }));
+      const blind = plan({ ...observation, pods, members: undefined });
+      return blind.step.kind === "Wait" ? decision : blind;
     },
     violation: /a cluster that serves is rebuilt/,
     members: 2,

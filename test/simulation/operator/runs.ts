@@ -1,4 +1,5 @@
 import { plan } from "../../../operator/plan/plan.ts";
+import { damagedWorlds } from "./damage-model.ts";
 import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
 import { autoReplaceWorlds, operationWorlds, withNodeViews } from "./node-model.ts";
@@ -43,6 +44,17 @@ export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
 /** The faults of a run with nodes. */
 const NODE_FAULTS: readonly FaultKind[] = ["node down", "cordon", "restore given up"];
 
+/** The faults of a run with damage. */
+const DAMAGE_FAULTS: readonly FaultKind[] = [
+  "damage",
+  "node down",
+  "operator cut off",
+  "eviction",
+  "disk gone",
+  "claim deleted",
+  "election",
+];
+
 /** The parameters of an exploration, such as the cluster size and the number of faults. */
 export interface Run {
   readonly members: number;
@@ -58,6 +70,8 @@ export interface Run {
   readonly nodes?: boolean;
   /** Whether a run with nodes sets `spec.autoReplace`, and also deletes Nodes. */
   readonly autoReplace?: boolean;
+  /** Whether the run crosses each operation with damaged members, and with `DAMAGE_FAULTS`. */
+  readonly damaged?: boolean;
 }
 
 /** Returns three start states: a new cluster, a healthy cluster, and one that must scale down to a single member. */
@@ -78,10 +92,18 @@ export function createExploration(
     recovered = false,
     nodes = false,
     autoReplace = false,
+    damaged = false,
   }: Run,
   kinds = DEFAULT_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
+  if (damaged) {
+    // The leader, a follower, two of each kind, and all.
+    const sets = [[0], [1], [0, 1], [1, 2], sizes.slice(0, -1)].filter((set) =>
+      set.every((ordinal) => ordinal < members),
+    );
+    return { starts: damagedWorlds(members, sets), faults, plan, removed, sizes, kinds: DAMAGE_FAULTS };
+  }
   if (nodes && autoReplace) {
     const starts = withNodeViews(autoReplaceWorlds(members));
     return { starts, faults, plan, removed, sizes, kinds: [...NODE_FAULTS, "node deleted"] };
@@ -114,7 +136,7 @@ export function runAndReport(run: Run, kinds = DEFAULT_FAULTS, randomWalks?: Ran
   const { states, transitions, depth, perFaults } = stats;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   const variant = run.restored ? ", restored in place" : run.adopted ? ", adopted" : run.recovered ? ", recovered" : "";
-  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}${run.nodes ? ", with nodes" : ""}${run.autoReplace ? " and autoReplace" : ""}`;
+  const summary = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${variant}${run.nodes ? ", with nodes" : ""}${run.autoReplace ? " and autoReplace" : ""}${run.damaged ? ", damaged" : ""}`;
   const walkSummary = randomWalks ? `, ${randomWalks.count} random walks from seed ${randomWalks.seed}` : "";
   process.stdout.write(
     `operator plan, ${summary}${walkSummary}: ${states} states (${perFaults.join(" + ")}), ${transitions} transitions, ` +

@@ -1,6 +1,8 @@
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import type { Step } from "../../../operator/plan/cluster/step.ts";
+import { checkDamagedReplacement, checkDamageNotWorse } from "./check-damage.ts";
 import { checkFormerDataKept, checkIncarnations } from "./check-incarnations.ts";
+import { isKnownDamaged } from "./damage-model.ts";
 import { checkAutoReplace, checkStopCanFinish } from "./node-model.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, diskIncarnation } from "./raft-model.ts";
@@ -36,12 +38,18 @@ export function checkDecision(world: World, { step, reason, message, operation }
     "BackUpSurvivor",
     ...ADOPTION_STEPS,
   ].includes(step.kind);
-  mustHold(needsNoRecord || operation?.phase === step.kind, `${step.kind} was not written down as what is in flight`);
+  // The transfer from a damaged leader, and the restart of a pod that refuses to start, belong to no operation.
+  const isAside = reason === "DataDamaged" || (step.kind === "DeletePod" && isRefusing(world, step.uid));
+  mustHold(
+    needsNoRecord || isAside || operation?.phase === step.kind,
+    `${step.kind} was not written down as what is in flight`,
+  );
   if (step.kind === "GrantSeed") checkNoSecondBootstrap(world);
   if (isFresh) checkWithoutQuorum(world, step);
   if (isFresh) checkSingleMembershipChange(world, step);
   if (isFresh) checkNewIncarnation(world, step);
   if (isFresh) checkForeseeableFailures(world, step);
+  if (isFresh && world.replacesDamaged !== undefined) checkDamageNotWorse(world, step);
   if (isFresh && world.nodeView) checkStopCanFinish(world, step);
   if (isFresh && step.kind === "RemoveMember") checkRemoval(world, step.memberId);
   if (isFresh && step.kind === "ScaleStatefulSet") checkScale(world, step.replicas);
@@ -53,7 +61,9 @@ export function checkDecision(world: World, { step, reason, message, operation }
   }
   if (step.kind === "DeleteClaim") {
     checkFormerDataKept(world, step.uid);
-    if (memberOnClaim(world, step.uid)) checkAutoReplace(world, step.ordinal, isFresh);
+    const member = memberOnClaim(world, step.uid);
+    if (member && world.replacesDamaged !== undefined) checkDamagedReplacement(world, member, isFresh);
+    else if (member) checkAutoReplace(world, step.ordinal, isFresh);
   }
   if (step.kind === "StartReplace" || step.kind === "FinishReplace") {
     const voter = world.members.find(({ id }) => id === step.memberId);
@@ -118,19 +128,24 @@ function checkNoSecondBootstrap({ members, recorded, slots, isAdopting }: World)
 }
 
 /**
- * Checks that, without a quorum, the operator only adds pods, restarts a pod that a rollout took down, applies objects,
- * or takes steps toward a recovery, a restore or an adoption.
+ * Checks that, without a quorum, the operator only adds pods, restarts a pod that a rollout took down or that refuses
+ * to start, applies objects, or takes steps toward a recovery, a restore or an adoption.
  */
 function checkWithoutQuorum(world: World, step: Step): void {
   if (!world.recorded.hasClusterId || isServing(world)) return;
   const isScaleUp = step.kind === "ScaleStatefulSet" && step.replicas > (world.replicas ?? 0);
-  const isRolloutRestart = step.kind === "DeletePod" && isCreatedByRollout(world, step.uid);
+  const isRolloutRestart =
+    step.kind === "DeletePod" && (isCreatedByRollout(world, step.uid) || isRefusing(world, step.uid));
   mustHold(
     isScaleUp ||
       isRolloutRestart ||
       ["None", "Wait", "ApplyObject", "BackUpSurvivor", "BeginReplacement", ...ADOPTION_STEPS].includes(step.kind),
     `${step.kind} while the quorum is lost`,
   );
+}
+
+function isRefusing({ slots }: World, uid: string): boolean {
+  return slots.some(({ pod, claim }) => pod?.uid === uid && pod.isRefusing && claim?.isTerminating === false);
 }
 
 /** Checks whether the pod replaces one that a rollout deleted. */
@@ -184,8 +199,8 @@ function checkLeaderLast(world: World, uid: string): void {
 }
 
 /**
- * Checks that only surplus voters are removed, except by a renewal. A reachable voter must also not be the leader, and must be the live
- * voter with the highest ordinal.
+ * Checks that only surplus voters are removed, except by a renewal. A reachable voter must also not be the leader, and must be damaged,
+ * or the live voter with the highest ordinal.
  */
 function checkRemoval(world: World, id: string): void {
   const removed = world.members.find((member) => member.id === id);
@@ -198,19 +213,19 @@ function checkRemoval(world: World, id: string): void {
   const higher = world.members.find((member) => {
     return member.ordinal > removed.ordinal && !member.isLearner && isAlive(world, member);
   });
-  mustHold(!higher, `RemoveMember ${removed.ordinal} before ${higher?.ordinal}`);
+  mustHold(!higher || isKnownDamaged(world, removed), `RemoveMember ${removed.ordinal} before ${higher?.ordinal}`);
 }
 
 /**
  * Checks that a renewal removes one member at a time, and only once the next claim would be the right one. It may remove
- * a live voter only while all others are alive.
+ * a live, reachable voter only while all others are alive.
  */
 function checkRenewal(world: World, removed: ModelMember): void {
   const { members, desiredSize, storage, appliedStorage, leader } = world;
   const removal = `a renewal removes member ${removed.ordinal}`;
   mustHold(members.length >= Math.max(desiredSize, 3), `${removal} from only ${members.length} members`);
   mustHold(appliedStorage === storage, `${removal} before the StatefulSet has the new claim template`);
-  if (!isAlive(world, removed)) return;
+  if (!isAlive(world, removed) || world.slots[removed.ordinal]?.isHidden) return;
   mustHold(leader !== removed.id, `${removal}, which leads`);
   const down = members.find((member) => !isAlive(world, member));
   mustHold(!down, `${removal} while member ${down?.ordinal} is down`);

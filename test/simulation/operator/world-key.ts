@@ -13,6 +13,7 @@ export function worldKey(world: World): string {
   let key = `${desiredSize} ${template}${appliedTemplate} ${replicas ?? "-"}|`;
   if (world.nodeView) key += world.nodeView;
   if (world.hasAutoReplace) key += "a";
+  if (world.replacesDamaged !== undefined) key += world.replacesDamaged ? "D" : "K";
   if (world.storage + world.appliedStorage > 0) key += `s${world.storage}${world.appliedStorage}`;
   if (world.isDrifted) key += "d";
   if (world.arePodsRefused) key += "r";
@@ -70,11 +71,13 @@ function slotKey(world: World, { pod, claim, isDown, isCordoned, isHidden }: Slo
   let key = (isDown ? "/!" : "/") + (isHidden ? "?" : "") + (isCordoned ? "#" : "");
   if (pod) {
     const flags = (pod.isTerminating ? 1 : 0) + (pod.isUp ? 2 : 0) + (pod.isOld ? 4 : 0) + pod.template * 8;
-    key += String.fromCharCode(64 + flags) + (pod.isPending ? "^" : "");
+    key += String.fromCharCode(64 + flags) + (pod.isPending ? "^" : "") + (pod.isRefusing ? "%" : "");
+    if (pod.pass) key += `(${memberRef(world, pod.pass.purpose)}${pod.pass.state}${pod.pass.isOld ? "old" : ""})`;
   }
   if (!claim) return key;
   if (claim.storage > 0) key += `s${claim.storage}`;
   if (claim.nodeGone) key += claim.nodeGone;
+  if (claim.damage) key += claim.damage + (claim.blocksStart ? "!" : "");
   return key + (claim.isTerminating ? "t" : "c") + diskKey(world, claim.disk);
 }
 

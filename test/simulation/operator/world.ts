@@ -63,6 +63,8 @@ export interface World {
   nodeView: NodeView | undefined;
   /** Whether `spec.autoReplace.nodeGoneFor` is set. */
   hasAutoReplace: boolean;
+  /** `spec.autoReplace.damagedData`. Undefined in the runs without damage, in which no member reports any. */
+  replacesDamaged: boolean | undefined;
   nextId: number;
 }
 
@@ -131,6 +133,11 @@ export interface ModelPod {
   isUp: boolean;
   /** Whether it has been in its current state for a long time. */
   isOld: boolean;
+  /** Whether its process runs no member, because of damage. */
+  isRefusing: boolean;
+  /** The last pass over its data that the operator has requested, for the damaged member with the ID `purpose`. */
+  pass:
+    { readonly purpose: string; readonly state: "Running" | "Clean" | "Damaged"; readonly isOld: boolean } | undefined;
 }
 
 export interface ModelClaim {
@@ -149,6 +156,10 @@ export interface ModelClaim {
   filledFor: number | undefined;
   /** When the volume's Node was deleted, if it was. Long ago means that `spec.autoReplace.nodeGoneFor` has passed. */
   nodeGone: "Recently" | "LongAgo" | undefined;
+  /** Latent damage is not reported yet. After a repair by hand, the member reports its finding until a pass has ended. */
+  damage: "Latent" | "Found" | "Repaired" | undefined;
+  /** Whether the damage keeps the member from starting again. */
+  blocksStart: boolean;
 }
 
 /**
@@ -223,6 +234,7 @@ export function emptyWorld(capacity: number, desiredSize: number): World {
     pending: undefined,
     nodeView: undefined,
     hasAutoReplace: false,
+    replacesDamaged: undefined,
     nextId: 1,
   };
 }
@@ -272,6 +284,8 @@ export function newPod(world: World): ModelPod {
     isPending: false,
     isUp: false,
     isOld: false,
+    isRefusing: false,
+    pass: undefined,
   };
 }
 
@@ -287,6 +301,8 @@ export function newClaim(world: World, disk: Disk = { kind: "Empty" }): ModelCla
     setAside: undefined,
     filledFor: undefined,
     nodeGone: undefined,
+    damage: undefined,
+    blocksStart: false,
   };
 }
 
