@@ -1,3 +1,4 @@
+import { FOLLOWS_REDIRECTS } from "../../server/client/calls.ts";
 import type { ClientOptions } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
 import { maintenanceClient } from "./maintenance-client.ts";
@@ -63,8 +64,9 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
     authRevision: async () => Number(checkClusterId(await client.auth.authStatus({}, callOptions)).authRevision),
     close: () => client.close(),
     async *watch(startRevision, signal) {
-      // With this header, a member without a leader cancels the watch instead of leaving it idle.
-      const stream = client.watch.watch({ metadata: { hasleader: "true" } });
+      // With these headers, a member without a leader cancels the watch instead of leaving it idle. A damaged member
+      // also closes the connection, so that the next watch can reach another one through the Service.
+      const stream = client.watch.watch({ metadata: { hasleader: "true", ...FOLLOWS_REDIRECTS } });
       const cancel = (): void => stream.cancel();
       signal.addEventListener("abort", cancel);
       try {
