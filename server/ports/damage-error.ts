@@ -37,13 +37,13 @@ export function damageOf(error: unknown): Damage | undefined {
 
 /**
  * Checks whether a read has failed on the stored bytes that it asked for, so that the rest of the store stays usable.
- * A bad sector gives EIO. That is no proof of damage, because a network volume can give it for a moment.
+ * A bad sector gives EIO, and a truncated table EINVAL. Neither proves damage, because a volume can give them for other
+ * reasons.
  */
 export function isUnreadable(error: unknown): error is DiskError {
   if (error instanceof DamageError) return true;
-  return (
-    error instanceof DiskError && error.code === "EIO" && (error.operation === "read" || error.operation === "scan")
-  );
+  if (!(error instanceof DiskError) || (error.code !== "EIO" && error.code !== "EINVAL")) return false;
+  return error.operation === "read" || error.operation === "scan";
 }
 
 /** A handler of rejections for work that can do without unreadable data. It rethrows every other error. */

@@ -20,15 +20,18 @@ export function refuseUnreadable(node: Node, call: CallContext, repetition: Repe
 
 /** Returns the error for a call that needs an unreadable record. If it can, it sends the client to the other members. */
 export function unreadableError(node: Node, call: CallContext, repetition: Repetition): DomainError {
-  if (repetition === "never" || !canSendAway(node, call)) return new DomainError("damaged");
+  if (repetition === "never" || !hasOtherVoter(node)) return new DomainError("damaged");
   // A client behind a load balancer reaches another member only on a new connection.
-  call.origin?.drain?.();
+  if (canSendAway(node, call)) call.origin?.drain?.();
   if (repetition === "write" && isFromGoClient(call)) return new DomainError("not-submitted");
   return new DomainError("impaired", { detail: "its copy of a record that the request needs is damaged" });
 }
 
 /** Checks whether another voter exists, and whether the call's client would try it. */
-export function canSendAway({ config, machine, selfId }: Node, call: CallContext): boolean {
-  const hasOtherVoter = machine.membership.members.some(({ id, isLearner }) => id !== selfId && !isLearner);
-  return config.redirectsClients && hasOtherVoter && followsRedirects(call);
+export function canSendAway(node: Node, call: CallContext): boolean {
+  return node.config.redirectsClients && hasOtherVoter(node) && followsRedirects(call);
+}
+
+function hasOtherVoter({ machine, selfId }: Node): boolean {
+  return machine.membership.members.some(({ id, isLearner }) => id !== selfId && !isLearner);
 }

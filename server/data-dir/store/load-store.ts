@@ -5,6 +5,7 @@ import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets
 import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { forEachRow } from "../../backend/read-ahead.ts";
+import { isUnreadable } from "../../ports/damage-error.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
 /**
@@ -27,14 +28,21 @@ export async function loadStore(
   };
   await forEachRow(store, PRIVATE_ROWS, loadRow);
   const savedIndex = await usableSavedIndex(store);
-  if (!savedIndex) {
+  let hasLoadedPage = false;
+  const loadPage = ([, page]: StoreRow): void => {
+    hasLoadedPage = true;
+    loader.loadIndexPage(page);
+    loader.checkMemory(compactedRevision);
+  };
+  // A scan of pages that are known to be damaged fails at once, and the records may be intact.
+  const onPageError = (error: unknown): false => {
+    if (hasLoadedPage || !isUnreadable(error)) throw error;
+    return false;
+  };
+  if (!savedIndex || !(await forEachRow(store, pageRange(savedIndex), loadPage).then(() => true, onPageError))) {
     await forEachRow(store, ALL_BUCKETS, loadRow);
     return run(loader.finish());
   }
-  await forEachRow(store, pageRange(savedIndex), ([, page]) => {
-    loader.loadIndexPage(page);
-    loader.checkMemory(compactedRevision);
-  });
   const laterRecords = bucketRange("key", encodeRevision(savedIndex.revision + 1, 0, false));
   await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
   await forEachRow(store, { from: laterRecords.from, to: ALL_BUCKETS.to }, loadRow);

@@ -1,4 +1,4 @@
-import { link, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { link, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
 
@@ -36,6 +36,14 @@ export async function writeDamagedRows(folder: string, list: readonly DamagedRow
   });
   await writeFile(`${path}.new`, JSON.stringify(saved), { flush: true });
   await rename(`${path}.new`, path);
+}
+
+/** Checks whether a table is still the file that was kept. If it has been replaced, LevelDB may have the old one open. */
+export async function isKeptTable(path: string): Promise<boolean> {
+  const [table, kept] = await Promise.all(
+    [path, path + KEPT_TABLE_SUFFIX].map((file) => stat(file).catch(() => undefined)),
+  );
+  return table !== undefined && table.ino === kept?.ino;
 }
 
 async function keepTables(folder: string, tables: ReadonlySet<string>): Promise<void> {

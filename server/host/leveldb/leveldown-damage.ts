@@ -27,18 +27,21 @@ export async function checkStoreFiles(folder: string, maxTableBytes: number): Pr
   }
   const recorded = await readDamagedRows(folder);
   const damaged: DamagedRows[] = [];
-  for (const rows of recorded) {
-    const table = manifest.tables.find(({ path }) => path === rows.damage.file);
-    const found = table && (await findTableDamage(table));
-    if (found?.isOrdered === false) throw new DamageError("open", found.damage);
-    if (!table || found) damaged.push(rows);
+  for (const [file, rows] of Map.groupBy(recorded, ({ damage }) => damage.file)) {
+    const table = manifest.tables.find(({ path }) => path === file);
+    // The table may have been repaired, or have more damage by now.
+    const found = table && (await findDamagedBlocks(table));
+    const disordered = found?.find((block) => !isOrdered(block));
+    if (disordered) throw new DamageError("open", disordered.damage);
+    damaged.push(...(found?.map(({ damage, first, last }) => ({ damage, first, last })) ?? rows));
   }
-  if (damaged.length < recorded.length) await writeDamagedRows(folder, damaged);
+  // The member must start even if the disk is full.
+  if (recorded.length > 0) await writeDamagedRows(folder, damaged).catch(() => undefined);
   let bytes = 0;
   for (const table of manifest.tables.toReversed()) {
     if (bytes >= maxTableBytes) break;
     const isRecorded = damaged.some(({ damage }) => damage.file === table.path);
-    const found = isRecorded ? undefined : await findTableDamage(table);
+    const [found] = isRecorded ? [] : await findDamagedBlocks(table);
     if (found) throw new DamageError("open", found.damage);
     bytes += table.sizeBytes;
   }
@@ -73,15 +76,13 @@ export function withRecoveryAdvice(error: unknown, folder: string): unknown {
   return new DamageError(error.operation, { file: folder, reason: messageOf(error.cause) });
 }
 
-/** Returns the first damage in a table, and whether the keys of all damaged blocks are still in order. */
-async function findTableDamage(
-  table: TableFile,
-): Promise<{ readonly damage: Damage; readonly isOrdered: boolean } | undefined> {
+async function findDamagedBlocks(table: TableFile): Promise<readonly DamagedBlock[]> {
   const found: DamagedBlock[] = [];
   for await (const { damaged } of readTable(table)) found.push(...damaged);
-  return found[0] && { damage: found[0].damage, isOrdered: found.every(isOrdered) };
+  return found;
 }
 
+/** Checks whether the keys of a damaged block are still in order. */
 function isOrdered({ block, first, last }: DamagedBlock): boolean {
   if (!block) return false;
   let previous: Uint8Array | undefined;

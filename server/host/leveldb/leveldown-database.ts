@@ -63,6 +63,7 @@ const ERROR_CODES: readonly (readonly [text: string, code: string])[] = [
   ["Disk quota exceeded", "EDQUOT"],
   ["Too many open files", "EMFILE"],
   ["Input/output error", "EIO"],
+  ["Invalid argument", "EINVAL"],
 ];
 
 function withErrnoCode(error: Error): Error {

@@ -4,7 +4,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { writeDamagedRows } from "./damaged-rows-file.ts";
+import { isKeptTable, writeDamagedRows } from "./damaged-rows-file.ts";
 import { fileNumbers, manifestPath, numberedPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
 import { readTable } from "./leveldb-table.ts";
 import { verifyLog } from "./leveldown-damage.ts";
@@ -96,9 +96,9 @@ export class LeveldownVerifier {
       yield { position, bytes, damage: found ? [found.damage] : [] };
     }
     const others = this.#damaged.filter(({ damage }) => damage.file !== table.path);
-    // An administrator has repaired the table, and LevelDB has not copied it before that.
-    if (isIntact && others.length < this.#damaged.length && (await this.#liveTables()).has(table.number))
-      await this.#record(others);
+    if (!isIntact || others.length === this.#damaged.length) return;
+    // An administrator has repaired the table in place, and LevelDB has not copied it before that.
+    if ((await isKeptTable(table.path)) && (await this.#liveTables()).has(table.number)) await this.#record(others);
   }
 
   async #remember(found: DamagedRows): Promise<void> {

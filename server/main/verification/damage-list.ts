@@ -31,9 +31,11 @@ export class DamageList {
     return this.#foundInPass.size > 0;
   }
 
-  /** Checks whether `add` would report this damage. */
-  isNew({ file }: Damage): boolean {
-    return !this.#foundInPass.has(file) && (this.#byFile.has(file) || this.#byFile.size < MAX_FILES);
+  /** Checks whether `add` would report this damage. A finding that names a record replaces one that does not. */
+  isNew({ file, revision }: Damage): boolean {
+    const known = this.#byFile.get(file);
+    if (!known) return this.#byFile.size < MAX_FILES;
+    return !this.#foundInPass.has(file) || (known.revision === undefined && revision !== undefined);
   }
 
   add(damage: Damage): void {

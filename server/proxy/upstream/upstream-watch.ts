@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { messageOf } from "../../base/message-of.ts";
 import { Watch, WatchRequestSchema, WatchResponseSchema, type WatchResponse } from "../../proto/gen/rpc_pb.js";
+import { faultStatus } from "../../rpc/fault-status.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import { pause } from "../../timers/pause.ts";
 import type { KeyInterval, KeyNamespace } from "../keys/key-namespace.ts";
@@ -10,6 +11,8 @@ import type { OpenWatch, WatchSink } from "../watch/watch-ranges.ts";
 
 /** The delay before a watch whose member failed is resumed on another member. */
 const RESUME_PAUSE_MS = 100;
+/** Other calls also advance the round-robin, so a watch needs several rounds to be sure that it has tried each endpoint. */
+const ATTEMPTS_PER_ENDPOINT = 10;
 
 /**
  * Returns a function that opens watches on the cluster. If its member fails, a watch resumes on another member from
@@ -38,6 +41,8 @@ class UpstreamWatch implements WatchSource {
   readonly #sink: WatchSink;
   #isClosed = false;
   #isCreated = false;
+  /** How often a member with damaged data has canceled the watch since its last event. */
+  #damagedMembers = 0;
   #cancel: () => void = () => undefined;
 
   constructor(upstream: Upstream, namespace: KeyNamespace | undefined, origin: Origin, sink: WatchSink) {
@@ -81,6 +86,9 @@ class UpstreamWatch implements WatchSource {
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: createRequest } }));
     for await (const response of stream) {
       if (this.#isClosed) return;
+      const isDamaged = response.canceled && response.cancelReason === faultStatus.damaged[1];
+      if (isDamaged && ++this.#damagedMembers < this.#upstream.endpoints.length * ATTEMPTS_PER_ENDPOINT) return;
+      if (response.events.length > 0) this.#damagedMembers = 0;
       this.#deliver(response);
     }
   }

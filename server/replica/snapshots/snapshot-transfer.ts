@@ -79,9 +79,7 @@ export class SnapshotTransfer implements Pick<
     } catch (error) {
       if (error instanceof ScanAbortedError || isCanceled(error)) return undefined;
       if (!isUnreadable(error)) throw error;
-      this.#options.onUnreadable();
-      // Raft asks again at once.
-      await pause(this.#options.clock, UNREADABLE_DELAY_MS);
+      await this.#onUnreadable();
       return undefined;
     }
   }
@@ -90,9 +88,15 @@ export class SnapshotTransfer implements Pick<
     try {
       yield* snapshot.read();
     } catch (error) {
-      if (isUnreadable(error)) this.#options.onUnreadable();
+      if (isUnreadable(error)) await this.#onUnreadable();
       throw error;
     }
+  }
+
+  /** The failure is delayed, because Raft asks for the next snapshot at once. */
+  #onUnreadable(): Promise<void> {
+    this.#options.onUnreadable();
+    return pause(this.#options.clock, UNREADABLE_DELAY_MS);
   }
 
   async receiveSnapshot(

@@ -29,7 +29,7 @@ export class StoreFlusher {
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
   #isStopped = false;
-  #flushedRevision: Revision = 0;
+  #flushedRevision: Revision;
   #flushedTotals: RecordTotals = { rows: 0, bytes: 0 };
 
   constructor(
@@ -46,6 +46,7 @@ export class StoreFlusher {
     this.#stats = stats;
     this.#limits = limits;
     this.#syncLog = syncLog;
+    this.#flushedRevision = replica.machine.mvcc.currentRevision;
   }
 
   /** Schedules a flush. Call it after applying entries. */
@@ -116,13 +117,15 @@ export class StoreFlusher {
     }
   }
 
-  /** Waits for the running flush, then runs a task during which no flush can start. */
+  /** Waits for the running flush, then runs a task during which no flush can start. It may replace the replica. */
   async runWithoutFlushing(task: () => Promise<void>): Promise<void> {
     while (this.#running) await this.#running;
+    const { machine } = this.#replica;
     const running = task();
     this.#running = running;
     try {
       await running;
+      if (this.#replica.machine !== machine) this.#flushedRevision = this.#replica.machine.mvcc.currentRevision;
     } finally {
       this.#running = undefined;
     }

@@ -12,6 +12,7 @@ import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { flipBit } from "../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startProxy } from "../proxy/running-proxy.ts";
 
 const GO_CLIENT = { "client-api-version": "3.6" };
 const large = (text: string): string => text.padEnd(4000, ".");
@@ -107,4 +108,19 @@ test.concurrent("damaged leaders pass leadership on until the intact member send
   expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual([large("value 0"), large("value 1")]);
   expect(must(intact.lineWith("sending database snapshot"))).toContain("index");
   expect(voters.map(({ isRunning }) => isRunning)).toEqual([true, true, true]);
+});
+
+test("the gRPC proxy opens a watch on another member if the first cannot read a previous value", async (context) => {
+  const cluster = await damagedCluster(context);
+  const { client } = await startProxy("kvorum", "grpc-proxy", cluster.endpoints);
+  const stream = client.watch.watch();
+  const responses = stream[Symbol.asyncIterator]();
+  // Each range has its own upstream watch, and the endpoints are used round-robin.
+  const ends = ["k/2", "k/3", "k/4"];
+  for (const end of ends) {
+    await stream.send({ requestUnion: { case: "createRequest", value: { key: bytes("k/"), rangeEnd: bytes(end) } } });
+    await responses.next();
+  }
+  await cluster.member(2).client.call(KV.method.deleteRange, { key: bytes("k/"), rangeEnd: bytes("k0") }, 30_000);
+  for (const _ of ends) expect((await responses.next()).value).toMatchObject({ canceled: false, events: [{}, {}] });
 });

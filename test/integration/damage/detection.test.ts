@@ -7,6 +7,7 @@ import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { filesEndingWith, findText, flipBit } from "../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { NO_FLUSH } from "./lone-member.ts";
 
 const FINDING = "found damaged data";
 const DATA_LOSS = 15;
@@ -14,8 +15,8 @@ const LARGE = `large value ${"x".repeat(4000)}`;
 const SMALL = `small value ${"y".repeat(48)}`;
 
 /** Starts a member with a record in a value file at revision 2, and one in a table of LevelDB at revision 3. */
-async function memberWithData({ onTestFinished }: TestContext): Promise<ClusterMember> {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
+async function memberWithData({ onTestFinished }: TestContext, ...flags: readonly string[]): Promise<ClusterMember> {
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, flags });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const member = cluster.member(0);
@@ -72,6 +73,7 @@ test.concurrent("a sole member fails only the calls that need a damaged value, a
   for (const call of [
     () => client.call(KV.method.txn, { compare, success }),
     () => client.call(KV.method.txn, { success: [{ request: { case: "requestTxn", value: { compare, success } } }] }),
+    () => client.call(KV.method.txn, { failure: [{ request: { case: "requestTxn", value: { compare, success } } }] }),
     () => client.call(KV.method.put, { key, ignoreValue: true }),
     () => client.call(KV.method.put, { key, prevKv: true }),
     () => client.call(KV.method.deleteRange, { key, prevKv: true }),
@@ -108,7 +110,8 @@ test.concurrent("a write that first meets a damaged previous value says that it 
 });
 
 test.concurrent("a sole member cancels only the watchers that need a damaged value", async (context) => {
-  const member = await memberWithData(context);
+  // The watchers must find their history even before the first flush of this process.
+  const member = await memberWithData(context, NO_FLUSH);
   flipBit(member.dataDir, ".val", "large value");
   await member.client.put("large", "new");
   const client = new Client({ endpoints: [member.clientUrl] });

@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRequire } from "node:module";
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -9,9 +9,9 @@ import { compareBytes } from "../../../../server/base/bytes.ts";
 import { callLeveldown } from "../../../../server/host/leveldb/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { damageOf } from "../../../../server/ports/damage-error.ts";
+import { damageOf, isUnreadable } from "../../../../server/ports/damage-error.ts";
 import { withRecoveryAdvice } from "../../../../server/host/leveldb/leveldown-damage.ts";
-import { flipBit } from "../../../support/storage/damaged-files.ts";
+import { filesEndingWith, flipBit, overwrite } from "../../../support/storage/damaged-files.ts";
 import { rewriteTables } from "../../../support/storage/rewrite-tables.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
@@ -247,6 +247,26 @@ describe("a damaged database", () => {
     await store.close();
   });
 
+  test("a table that is replaced stays damaged until a start, which also finds further damage in it", async () => {
+    const { folder } = await storeWithLog();
+    const open = () => openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable: () => {} });
+    const store = await open();
+    const verify = () => Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
+    const table = must(filesEndingWith(folder, ".ldb")[0]);
+    writeFileSync(`${table}.copy`, readFileSync(table));
+    flipBit(folder, ".ldb", "vvvv");
+    await verify();
+    renameSync(`${table}.copy`, table);
+    await verify();
+    await expect(store.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
+    await store.close();
+    overwrite(table, 39 * 4000 + 2000, text("w"));
+    const restarted = await open();
+    expect(await restarted.getMany([text("k10")])).toEqual([text("v".repeat(4000))]);
+    await expect(restarted.getMany([text("k49")])).rejects.toThrow("does not match its checksum");
+    await restarted.close();
+  });
+
   test.each([
     ["Corruption: bad entry in block", true],
     ["IO error: /d/000005.ldb: No such file or directory", true],
@@ -255,6 +275,7 @@ describe("a damaged database", () => {
   ])("whether LevelDB's error '%s' proves damage is %s", async (message, isDamage) => {
     const error = await callLeveldown("read", "/d", (done) => done(new Error(message))).catch((cause) => cause);
     expect(damageOf(withRecoveryAdvice(error, "/d")) !== undefined).toBe(isDamage);
+    expect(isUnreadable(withRecoveryAdvice(error, "/d"))).toBe(true);
   });
 
   test.each(["MANIFEST", "CURRENT"])("opening fails with recovery advice if the %s file is damaged", async (name) => {

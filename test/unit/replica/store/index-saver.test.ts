@@ -9,6 +9,7 @@ import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
 import {
+  pageKey,
   readSavedIndexHeader,
   usableSavedIndex,
   type SavedIndexHeader,
@@ -17,6 +18,7 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
 import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
+import { DamageError } from "../../../../server/ports/damage-error.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];
@@ -209,4 +211,24 @@ test("saved versions that have since been compacted do not count against the quo
   await flusher.flush();
   expect(await usableSavedIndex(store)).toMatchObject({ pages: 5 });
   expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
+});
+
+test("a start reads the records if the pages of the saved index are known to be damaged", async () => {
+  const { member, store, clock, flusher, saver } = setUp(1);
+  member.put("key", "value");
+  saver.saveIfDue();
+  while (!(await usableSavedIndex(store))) {
+    clock.advance(1000);
+    await new Promise(setImmediate);
+  }
+  await flusher.stop();
+  const scan = store.scan.bind(store);
+  store.scan = (range) => {
+    if (Buffer.compare(range.from, pageKey(0, 0)) === 0)
+      throw new DamageError("scan", { file: "1.ldb", reason: "bad" });
+    return scan(range);
+  };
+  const machine = new StateMachine(MACHINE_OPTIONS);
+  await loadStore(store, machine);
+  expect([machine.mvcc.savedRevision, machine.mvcc.keyCount]).toEqual([0, 1]);
 });

@@ -36,6 +36,17 @@ describe("the store flusher", () => {
     flusher = new StoreFlusher(replica, clock, (error) => failures.push(error));
   });
 
+  test("knows the store's revision before its first flush, also after a snapshot has replaced the store", async () => {
+    const [loaded, installed] = [new TestMachine(), new TestMachine()];
+    loaded.put("a", "1");
+    for (const key of ["a", "b"]) installed.put(key, "1");
+    const replica = { machine: loaded.machine, store, storeFolder: "", confState };
+    const started = new StoreFlusher(replica, clock, () => {});
+    expect(started.flushedRevision).toBe(2);
+    await started.runWithoutFlushing(async () => void (replica.machine = installed.machine));
+    expect(started.flushedRevision).toBe(3);
+  });
+
   test("writes applied changes after a short delay, in one synced batch", async () => {
     testMachine.put("a", "1");
     flusher.onApplied();
