@@ -29,8 +29,8 @@ import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
 import type { LogStats } from "./log-stats.ts";
 import { LogCompactor } from "./log-compactor.ts";
-import type { BacklogSpace, LogBacklog } from "./log-backlog.ts";
-import type { LogRetention } from "./log-retention.ts";
+import type { LogBacklog } from "./log-backlog.ts";
+import type { LogRetention, RetentionSpace } from "./log-retention.ts";
 import { makeBacklog } from "./make-backlog.ts";
 import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
@@ -44,7 +44,7 @@ import { ImpairmentDetector } from "./impairment-detector.ts";
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
-  readonly backlogSpace: BacklogSpace;
+  readonly retentionSpace: RetentionSpace;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -86,15 +86,15 @@ export class Consensus implements Log {
     const { recovered, clock, logger, members, removedIds, initialPeers } = options;
     this.#log = buildInMemoryLog(recovered);
     const { backlog, retention } = makeBacklog({
-      ...options.backlogSpace,
-      clock,
-      logger,
+      ...options,
+      ...options.retentionSpace,
       log: this.#log,
       raft: () => this.#raft,
-      isConnected: this.#isConnected,
+      network: () => this.#network,
       onStepped: this.#onStepped,
     });
     this.#retention = retention;
+    options.stats.retainedBytes = () => options.wal.retainedBytes;
     this.#raft = this.#makeRaft(backlog);
     this.#members = new KnownMembers({
       current: members.map(({ id }) => id),
@@ -396,7 +396,6 @@ export class Consensus implements Log {
     const snapshotDispatcher = new SnapshotDispatcher({
       client,
       raft: this.#raft,
-      log: this.#log,
       retention: this.#retention,
       network: this.#network,
       onStepped: this.#onStepped,

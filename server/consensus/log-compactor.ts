@@ -6,17 +6,10 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { LogRetention } from "./log-retention.ts";
 
-/**
- * Entries that a follower needs after a snapshot are normally moved to temporary files (`LogBacklog`). If that fails,
- * they may use this multiple of `catchUpBytes` in memory, up to `MAX_RETAINED_BYTES`.
- */
-const RETAINED_BYTES_FACTOR = 2;
-const MAX_RETAINED_BYTES = 128 * 1024 * 1024;
-
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
-  readonly retention: Pick<LogRetention, "needsEntriesUpTo" | "retainUpTo">;
+  readonly retention: Pick<LogRetention, "findFirstNeeded">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */
@@ -45,21 +38,12 @@ export class LogCompactor {
     const startMs = clock.monotonicMs();
     await wal.append({ entries: [], snapshot: metadata, sync: true });
     onMarkerWritten?.(clock.monotonicMs() - startMs);
-    await wal.releaseBelow(index);
+    await wal.releaseBelow(index, retention.findFirstNeeded());
     logger.info("saved snapshot", { "snapshot-index": index });
     const compactIndex = this.#lastCompactableIndex(index);
     if (compactIndex <= log.firstIndex() - 1) return;
-    const fitsInMemory = (): boolean => this.#fitsInMemory(compactIndex);
-    if (retention.needsEntriesUpTo(compactIndex) && !(await retention.retainUpTo(compactIndex, fitsInMemory))) return;
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
-  }
-
-  #fitsInMemory(last: Index): boolean {
-    const { log, catchUpBytes } = this.#options;
-    let bytes = 0;
-    for (let entryIndex = log.firstIndex(); entryIndex <= last; entryIndex++) bytes += log.dataBytes(entryIndex);
-    return bytes <= Math.min(MAX_RETAINED_BYTES, RETAINED_BYTES_FACTOR * catchUpBytes);
   }
 
   /**

@@ -3,132 +3,173 @@ import { messageOf } from "../base/message-of.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
+import type { Wal } from "../wal/wal.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
-/**
- * How long entries are still retained for a follower after it has caught up or disconnected (etcd's
- * releaseDelayAfterSnapshot).
- */
+const MIB = 1024 * 1024;
+/** How long a hold lasts after its member has caught up or disconnected (etcd's releaseDelayAfterSnapshot). */
 const RELEASE_DELAY_MS = 30_000;
-/**
- * The backlog stops growing at this size, or at the size of the snapshot if that is larger. Beyond that, sending a new
- * snapshot is cheaper.
- */
-const MAX_BACKLOG_BYTES = 1024 * 1024 * 1024;
+/** A smaller snapshot takes about a second, so it is always cheap enough. */
+const MIN_SNAPSHOT_BYTES = 32 * MIB;
+/** Replaying a byte of the log costs more than importing one, so the log may have only this share of a snapshot's size. */
+const LOG_SHARE = 1 / 2;
+/** A snapshot's receiver may need this much of the log, or the snapshot's size if that is larger. */
+const MIN_HELD_BYTES = 1024 * MIB;
+/** Retained segments leave this much of the disk free, and at least as much as they take. */
+const MIN_FREE_BYTES = 256 * MIB;
+const MEASURE_INTERVAL_MS = 1000;
 
-export interface LogRetentionOptions {
-  readonly log: Pick<MemoryStorage, "firstIndex">;
-  readonly backlog: Pick<LogBacklog, "bytes" | "extendTo" | "dropUpTo">;
+/** The sizes that limit the retention. */
+export interface RetentionSpace {
+  /** Returns the approximate size of a snapshot of the current state. */
+  readonly snapshotBytes: () => number;
+  /** Returns the free space on the WAL's file system. */
+  readonly freeBytes: () => Promise<number>;
+}
+
+/** What this member knows about another one. */
+export interface PeerPosition {
+  readonly id: NodeId;
+  /** An entry that the member's log is known to reach, or 0. It may be from before this process started. */
+  readonly index: Index;
+  /** Whether the member is connected, and is known to need entries that precede the in-memory log. */
+  readonly isWaiting: boolean;
+}
+
+export interface LogRetentionOptions extends RetentionSpace {
+  readonly log: Pick<MemoryStorage, "firstIndex" | "snapshot">;
+  readonly wal: Pick<Wal, "sizeFrom" | "retainedBytes" | "dropRetained">;
+  readonly backlog: Pick<LogBacklog, "beginAfter" | "firstIndex">;
   readonly clock: Clock;
   readonly logger: Logger;
-  /**
-   * Returns the follower's match index. Returns undefined unless this member is the leader and is connected to the
-   * follower.
-   */
-  readonly matchIndex: (id: NodeId) => Index | undefined;
+  readonly peers: () => readonly PeerPosition[];
 }
 
 /** The state of a snapshot transfer for which entries are retained. The sender of the snapshot keeps it up to date. */
 export interface HeldTransfer {
   isSending: boolean;
-  sizeBytes: number;
 }
 
-/** A record that keeps log entries from being discarded while one follower needs them. */
+/** Keeps the entries that a member will need after the snapshot that it receives. */
 interface Hold extends HeldTransfer {
-  /** The follower needs the entries after this index. */
-  after: Index;
+  readonly after: Index;
+  /** Whether this member has sent the snapshot. */
+  isOwn: boolean;
   lastNeededAtMs: number;
 }
 
 /**
- * Decides which compacted entries stay in the backlog, a set of temporary files that extends the leader's in-memory
- * log. A follower needs every entry that is written while it receives, imports and loads a snapshot. Without those
- * entries it would need another snapshot, and might never catch up. Each such follower therefore has a hold, which
- * records the entries that it still needs.
+ * Decides how much of the WAL stays on disk for other members. Every member does so for every other one, so the entries
+ * survive a restart and a change of the leader. Each member is judged alone, so one that is too far behind costs no
+ * other its entries.
+ *
+ * A member that is behind keeps its entries as long as they are cheaper than a snapshot. A member that receives a
+ * snapshot has a hold with a higher limit, because it would otherwise need another one, and might never catch up.
  */
 export class LogRetention {
   readonly #options: LogRetentionOptions;
   readonly #holds = new Map<NodeId, Hold>();
+  /** The members that retained segments serve, so that their loss is logged once. */
+  #served = new Set<NodeId>();
+  #maxRetainedBytes = Infinity;
+  #measuredMs = -Infinity;
+  #isTrimming = false;
 
   constructor(options: LogRetentionOptions) {
     this.#options = options;
   }
 
-  /**
-   * Checks whether a follower is reading from the backlog or still has a hold. `next` is the index of the next entry
-   * that the follower needs.
-   */
-  isCatchingUp(id: NodeId, next: Index): boolean {
-    return next < this.#options.log.firstIndex() || this.#holds.has(id);
+  /** The entry after which Raft's log begins, including the backlog. */
+  get logBeginsAfter(): Index {
+    return (this.#options.backlog.firstIndex ?? this.#options.log.firstIndex()) - 1;
   }
 
-  /**
-   * Creates a hold for a follower, just before a snapshot is taken for it. The hold replaces any earlier hold of that
-   * follower.
-   */
+  /** Checks whether a follower reads from the backlog or has just got a snapshot. `next` is the entry that it needs. */
+  isCatchingUp(id: NodeId, next: Index): boolean {
+    return next < this.#options.log.firstIndex() || this.#holds.get(id)?.isOwn === true;
+  }
+
+  /** Creates a hold for a follower, just before a snapshot is taken for it. */
   hold(id: NodeId): HeldTransfer {
+    // An earlier leader's snapshot may still be arriving.
+    const earlier = this.#holds.get(id);
+    const hold = earlier?.isOwn === false ? earlier : this.#createHold(id);
+    return Object.assign(hold, { isOwn: true, isSending: true });
+  }
+
+  /** Returns the first entry that any member needs from the WAL, or Infinity. Also adjusts the backlog to that. */
+  findFirstNeeded(): Index {
+    const { peers, backlog } = this.#options;
+    const positions = peers();
+    for (const id of this.#holds.keys()) if (!positions.some((peer) => peer.id === id)) this.#holds.delete(id);
+    const served = new Set<NodeId>();
+    const first = Math.min(...positions.map((peer) => this.#firstNeededBy(peer, served)));
+    this.#served = served;
+    backlog.beginAfter(first);
+    return first;
+  }
+
+  /** Deletes the segments that no member needs any more, or that no longer fit. */
+  tick(): void {
+    const { wal, logger } = this.#options;
+    this.findFirstNeeded();
+    if (wal.retainedBytes === 0) this.#maxRetainedBytes = Infinity;
+    if (wal.retainedBytes === 0 || this.#isTrimming) return;
+    this.#isTrimming = true;
+    void this.#trim()
+      .catch((error: unknown) => logger.warn("failed to delete retained WAL segments", { error: messageOf(error) }))
+      .finally(() => (this.#isTrimming = false));
+  }
+
+  async #trim(): Promise<void> {
+    const { wal, clock, freeBytes } = this.#options;
+    if (clock.monotonicMs() >= this.#measuredMs + MEASURE_INTERVAL_MS) {
+      this.#measuredMs = clock.monotonicMs();
+      const availableBytes = wal.retainedBytes + (await freeBytes());
+      this.#maxRetainedBytes = Math.max(0, Math.min(availableBytes / 2, availableBytes - MIN_FREE_BYTES));
+    }
+    await wal.dropRetained(this.findFirstNeeded());
+  }
+
+  /** The first needed entry is the last that the member has, because an append names that entry's term. */
+  #firstNeededBy(peer: PeerPosition, served: Set<NodeId>): Index {
+    const { wal, logger, snapshotBytes } = this.#options;
+    const hold = this.#currentHold(peer);
+    const first = Math.max(peer.index, hold?.after ?? 0);
+    const absentBytes = snapshotBytes() < MIN_SNAPSHOT_BYTES ? 0 : snapshotBytes() * LOG_SHARE;
+    const maxBytes = hold ? Math.max(MIN_HELD_BYTES, snapshotBytes()) : absentBytes;
+    const size = maxBytes > 0 && (first > 0 || hold) ? wal.sizeFrom(first) : undefined;
+    if (size && size.bytes <= maxBytes && size.retainedBytes <= this.#maxRetainedBytes) {
+      if (size.retainedBytes > 0 && hold?.isOwn !== false) served.add(peer.id);
+      return first;
+    }
+    if (this.#served.has(peer.id)) {
+      const reason = size && size.bytes <= maxBytes ? "the disk is too full" : "a snapshot is cheaper";
+      logger.warn("stopped retaining the log for a member, which will get a snapshot", {
+        "remote-peer-id": hexId(peer.id),
+        reason,
+      });
+    }
+    this.#holds.delete(peer.id);
+    // The leader is about to send a snapshot, which may outlast its leadership.
+    return peer.isWaiting && absentBytes > 0 ? this.#createHold(peer.id).after : Infinity;
+  }
+
+  #currentHold({ id, isWaiting }: PeerPosition): Hold | undefined {
+    const { clock } = this.#options;
+    const hold = this.#holds.get(id);
+    if (!hold) return undefined;
+    const nowMs = clock.monotonicMs();
+    if (hold.isSending || isWaiting) hold.lastNeededAtMs = nowMs;
+    else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
+    return this.#holds.get(id);
+  }
+
+  #createHold(id: NodeId): Hold {
     const { log, clock } = this.#options;
-    const hold: Hold = {
-      isSending: true,
-      sizeBytes: 0,
-      after: log.firstIndex() - 1,
-      lastNeededAtMs: clock.monotonicMs(),
-    };
+    const after = log.snapshot().metadata.index;
+    const hold = { after, isOwn: false, isSending: false, lastNeededAtMs: clock.monotonicMs() };
     this.#holds.set(id, hold);
     return hold;
-  }
-
-  /** Releases the entries that no follower still needs. */
-  tick(): void {
-    if (this.#holds.size === 0) return;
-    const { log, clock, matchIndex } = this.#options;
-    const nowMs = clock.monotonicMs();
-    for (const [id, hold] of this.#holds) {
-      const match = matchIndex(id);
-      hold.after = Math.max(hold.after, match ?? 0);
-      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.lastNeededAtMs = nowMs;
-      else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
-    }
-    this.#options.backlog.dropUpTo(this.#lastUnneededIndex);
-  }
-
-  /** Checks whether a follower needs any entry up to `index`. */
-  needsEntriesUpTo(index: Index): boolean {
-    return this.#lastUnneededIndex < index;
-  }
-
-  /**
-   * Copies the entries up to `index` to the backlog, and returns whether they may be compacted. If they cannot be
-   * written to disk, they stay in memory as long as they fit. If they do not fit, or if the backlog has reached its
-   * size limit, all holds are dropped.
-   */
-  async retainUpTo(index: Index, fitsInMemory: () => boolean): Promise<boolean> {
-    const { backlog } = this.#options;
-    const maxBytes = Math.max(MAX_BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
-    if (backlog.bytes >= maxBytes) this.#dropAllHolds(`the backlog has reached ${String(maxBytes)} bytes`);
-    else {
-      try {
-        await backlog.extendTo(index);
-      } catch (error) {
-        if (fitsInMemory()) return false;
-        this.#dropAllHolds(messageOf(error));
-      }
-    }
-    backlog.dropUpTo(this.#lastUnneededIndex);
-    return true;
-  }
-
-  get #lastUnneededIndex(): Index {
-    return Math.min(...Array.from(this.#holds.values(), ({ after }) => after));
-  }
-
-  #dropAllHolds(reason: string): void {
-    const fields = { "remote-peer-ids": Array.from(this.#holds.keys(), hexId).join(","), reason };
-    this.#options.logger.warn(
-      "dropped the Raft log backlog; followers that needed it will get another snapshot",
-      fields,
-    );
-    this.#holds.clear();
   }
 }

@@ -11,4 +11,6 @@ export class LogStats {
   readonly markerSeconds = new Distribution(DISK_BOUNDS_S);
   walBytes = 0;
   lateHeartbeats = 0;
+  /** Returns the size of the WAL segments that are kept only for other members. */
+  retainedBytes = (): number => 0;
 }

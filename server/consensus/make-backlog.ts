@@ -1,32 +1,35 @@
 import type { NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
+import type { Network } from "../ports/network.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import { LogBacklog, type BacklogSpace } from "./log-backlog.ts";
-import { LogRetention } from "./log-retention.ts";
+import type { Wal } from "../wal/wal.ts";
+import { LogBacklog } from "./log-backlog.ts";
+import { LogRetention, type PeerPosition, type RetentionSpace } from "./log-retention.ts";
 
-export interface MakeBacklogOptions extends BacklogSpace {
+export interface MakeBacklogOptions extends RetentionSpace {
+  readonly selfId: NodeId;
+  readonly wal: Wal;
   readonly log: MemoryStorage;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the Raft node. This is a function because the node is created later, and depends on the backlog. */
+  /** These are functions, because the Raft node and the network are created later. */
   readonly raft: () => Pick<RawNode, "status" | "sendHeartbeat">;
-  readonly isConnected: (id: NodeId) => boolean;
+  readonly network: () => Pick<Network, "activeSinceMs" | "isEtcd" | "reportedIndex">;
   /** Called when Raft may have messages to send. */
   readonly onStepped: () => void;
 }
 
 /**
- * Creates a leader's backlog, which keeps compacted entries in temporary files for followers that are receiving a
- * snapshot. Also creates the `LogRetention` that decides which entries to keep, and connects both to Raft's follower
- * progress.
+ * Creates the backlog, which serves compacted entries from the WAL, and the `LogRetention` that decides which of them to
+ * keep. It connects both to the progress of the other members.
  */
 export function makeBacklog(options: MakeBacklogOptions): {
   readonly backlog: LogBacklog;
   readonly retention: LogRetention;
 } {
-  const { log, raft, isConnected, onStepped } = options;
+  const { log, raft, onStepped } = options;
   const backlog = new LogBacklog({
     ...options,
     // The response to a heartbeat makes Raft fetch that follower's next entries again.
@@ -35,10 +38,22 @@ export function makeBacklog(options: MakeBacklogOptions): {
       onStepped();
     },
   });
-  const retention = new LogRetention({
-    ...options,
-    backlog,
-    matchIndex: (id) => (isConnected(id) ? raft().status().progress.get(id)?.match : undefined),
+  return { backlog, retention: new LogRetention({ ...options, backlog, peers: () => peerPositions(options) }) };
+}
+
+/**
+ * A Kvorum member reports its position to every peer. The leader's match index is newer, but relying on it would delete
+ * entries that this member believes to be needed once it no longer leads.
+ */
+function peerPositions({ selfId, log, raft, network }: MakeBacklogOptions): readonly PeerPosition[] {
+  const { configuration, progress } = raft().status();
+  const { incoming, outgoing, learners } = configuration;
+  const ids = [...new Set([...incoming, ...outgoing, ...learners])].filter((id) => id !== selfId);
+  return ids.map((id) => {
+    const match = progress.get(id)?.match;
+    // Only the leader learns the position of an etcd.
+    const index = network().isEtcd(id) ? match : network().reportedIndex(id);
+    const isBehind = index !== undefined && Math.max(index, match ?? 0) + 1 < log.firstIndex();
+    return { id, index: index ?? 0, isWaiting: isBehind && network().activeSinceMs(id) !== undefined };
   });
-  return { backlog, retention };
 }

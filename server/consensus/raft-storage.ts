@@ -19,8 +19,8 @@ export function buildInMemoryLog({ snapshot, entries, hardState, appliedIndex }:
 }
 
 /**
- * Returns the storage that Raft reads. It combines the in-memory log with the backlog, which holds older entries in
- * temporary files. Raft resumes at the applied index, so it gets the configuration as of that index. Earlier membership
+ * Returns the storage that Raft reads. It combines the in-memory log with the backlog, which reads older entries from
+ * the WAL. Raft resumes at the applied index, so it gets the configuration as of that index. Earlier membership
  * changes were validated when they were applied, and must not be validated again.
  */
 export function raftStorage(log: MemoryStorage, backlog: LogBacklog, confState: ConfState | undefined): Storage {

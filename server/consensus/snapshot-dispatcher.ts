@@ -2,14 +2,12 @@ import type { NodeId } from "../base/ids.ts";
 import type { LogClient } from "../ports/log.ts";
 import type { Network } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
-import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { LogRetention } from "./log-retention.ts";
 
 export interface SnapshotDispatcherOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
-  readonly log: Pick<MemoryStorage, "firstIndex">;
-  readonly retention: Pick<LogRetention, "hold">;
+  readonly retention: Pick<LogRetention, "hold" | "logBeginsAfter">;
   readonly network: Pick<Network, "sendSnapshot">;
   readonly client: Pick<LogClient, "offerSnapshot">;
   /** Called after Raft has received input. */
@@ -32,7 +30,7 @@ export class SnapshotDispatcher {
    * that snapshot.
    */
   async send(message: Message): Promise<void> {
-    const { raft, log, retention, network, client, onStepped } = this.#options;
+    const { raft, retention, network, client, onStepped } = this.#options;
     const { to } = message;
     if (this.#inFlight.has(to)) return;
     this.#inFlight.add(to);
@@ -50,13 +48,12 @@ export class SnapshotDispatcher {
       return;
     }
     const { data, metadata, sizeBytes } = snapshot;
-    transfer.sizeBytes = sizeBytes;
     const release = async (): Promise<void> => {
       finishTransfer();
       await snapshot.release();
     };
     network.sendSnapshot(
-      { ...message, index: log.firstIndex() - 1, snapshot: { data, metadata } },
+      { ...message, index: retention.logBeginsAfter, snapshot: { data, metadata } },
       { sizeBytes, read: () => snapshot.read(), release },
     );
   }

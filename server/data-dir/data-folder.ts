@@ -77,7 +77,7 @@ export async function removeLeftovers(disk: Disk, folder: DataFolder, currentSto
     if (name.startsWith("store-") && path !== currentStorePath) await disk.remove(path);
   }
   for (const name of await disk.list(folder.snapshots)) {
-    // Leave other files alone. --wal-dir may have put the WAL here.
+    // Leave other files alone. --wal-dir may have put the WAL here. Only earlier releases write backlog files.
     if (name.startsWith("store-") || name.endsWith(".snap.db") || name.endsWith(".backlog"))
       await disk.remove(join(folder.snapshots, name));
   }

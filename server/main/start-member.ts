@@ -7,6 +7,7 @@ import { cryptoRandom } from "../host/crypto-random.ts";
 import { memberStoreOpener } from "../host/store/open-store.ts";
 import { memberClock, nodeClock } from "../host/node-clock.ts";
 import { collectDropped } from "../host/v8/major-collection.ts";
+import { freeBytes } from "../host/disk/free-space.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { watchFolders } from "../host/disk/folder-watch.ts";
@@ -104,6 +105,7 @@ export async function startMember({
       disk: measuredDisk(disk, folder.wal, stats.log),
       stats,
       folder,
+      freeBytes,
       clock,
       collectDropped,
       clientClock: nodeClock,

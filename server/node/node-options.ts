@@ -16,7 +16,7 @@ import type { DataFolder } from "../data-dir/data-folder.ts";
 import type { NodeStats } from "../replica/node-stats.ts";
 import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import type { OpenStore, Recovered } from "../data-dir/recovered.ts";
-import type { BacklogSpace } from "../consensus/log-backlog.ts";
+import type { RetentionSpace } from "../consensus/log-retention.ts";
 import type { KnownDamage } from "../ports/known-damage.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
@@ -106,6 +106,8 @@ export interface NodeDependencies {
   readonly walSegmentBytes?: number | undefined;
   readonly lock: (folder: string) => Promise<DiskLock>;
   readonly openStore: OpenStore;
+  /** Returns the free space on a folder's file system. */
+  readonly freeBytes: (folder: string) => Promise<number>;
   readonly clock: Clock;
   /** A separate clock for work that is done on behalf of clients. Defaults to `clock`. */
   readonly clientClock?: Clock | undefined;
@@ -146,7 +148,7 @@ export interface NodeDependencies {
 /** The components that a log needs in addition to its `LogStart`. */
 export interface LogComponents {
   readonly wal: Recovered["wal"];
-  readonly backlogSpace: BacklogSpace;
+  readonly retentionSpace: RetentionSpace;
   readonly stats: LogStats;
   readonly client: LogClient;
   readonly leadership: Leadership;

@@ -256,9 +256,9 @@ export class NodeRuntime {
   #openLog(): Log {
     const start = logStart(this.#config, this.#recovered, this.#requests.requestTimeoutMs);
     const { wal } = this.#recovered;
-    const { stats, backlogSpace } = this.#state;
+    const { stats, retentionSpace } = this.#state;
     const [client, leadership] = [this.#makeLogClient(), this.#leadership];
-    return this.#dependencies.openLog(start, { wal, backlogSpace, stats: stats.log, client, leadership });
+    return this.#dependencies.openLog(start, { wal, retentionSpace, stats: stats.log, client, leadership });
   }
 
   /** Creates the callbacks through which the Raft log calls the state machine and its components. */

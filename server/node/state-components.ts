@@ -20,7 +20,7 @@ import { StoreReader } from "../replica/store/store-reader.ts";
 import { SLICED_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
-import type { BacklogSpace } from "../consensus/log-backlog.ts";
+import type { RetentionSpace } from "../consensus/log-retention.ts";
 import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients or peers. */
@@ -37,7 +37,7 @@ export interface StateComponents {
   readonly snapshots: SnapshotSource;
   readonly installer: SnapshotInstaller;
   readonly defragmenter: Defragmenter;
-  readonly backlogSpace: BacklogSpace;
+  readonly retentionSpace: RetentionSpace;
   readonly stats: NodeStats;
   readonly knownDamage: KnownDamage;
   /** The number of reads in progress that keep a compaction from deleting rows. */
@@ -113,7 +113,10 @@ export function makeStateComponents(
       readers: [pins, scanPins],
       onFailure,
     }),
-    backlogSpace: { disk, folder: folder.snapshots, hasFreeSpace: (bytes) => replica.store.hasFreeSpace(bytes) },
+    retentionSpace: {
+      snapshotBytes: () => replica.machine.sizes.dbSizeInUse,
+      freeBytes: () => dependencies.freeBytes(folder.wal),
+    },
     defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats, collectDropped }),
   };
 }

@@ -57,6 +57,8 @@ export interface Network {
    * unnoticed.
    */
   isSeenSincePause(id: NodeId): boolean;
+  /** Returns the applied index that a Kvorum peer has last reported, also to an earlier process, or 0. */
+  reportedIndex(id: NodeId): Index;
   /** Checks whether the peer has been identified as an etcd server. */
   isEtcd(id: NodeId): boolean;
   /** Checks whether the peer has asked for announcements on its current connection. If not, `send` drops them. */

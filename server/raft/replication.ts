@@ -33,7 +33,8 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   if (progress.isPaused) return false;
   const index = progress.next - 1;
   const logTerm = raft.log.term(index);
-  if (logTerm === undefined) return sendSnapshot(raft, to, progress);
+  // A term within the log is unknown only while the storage reads it from disk.
+  if (logTerm === undefined) return progress.next < raft.log.firstIndex && sendSnapshot(raft, to, progress);
   const isThrottled =
     (progress.state === "probe" || progress.inflights.bytes >= CATCH_UP_WINDOW_BYTES) &&
     raft.config.isCatchingUp?.(to, progress.next);

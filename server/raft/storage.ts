@@ -16,7 +16,7 @@ export interface Storage {
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined;
   /**
    * Returns the term of an entry, including the one just before the first. Returns undefined if it is compacted or does
-   * not exist yet.
+   * not exist yet, and also while an applied entry must first be read from disk.
    */
   term(index: Index): Term | undefined;
   /** The first index that `entries` can return; older ones are part of the snapshot. */

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { ServerResponse } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
@@ -166,6 +166,10 @@ export class PeerNetwork implements Network {
 
   acceptsAnnouncements(id: NodeId): boolean {
     return this.#peers.get(id)?.acceptsAnnouncements ?? false;
+  }
+
+  reportedIndex(id: NodeId): Index {
+    return this.#options.logs?.appliedIndex(id) ?? 0;
   }
 
   isEtcd(id: NodeId): boolean {

@@ -1,5 +1,6 @@
 import type { Index } from "../base/ids.ts";
 import type { Entry } from "../proto/raft-message.ts";
+import type { WalSnapshot } from "./record.ts";
 import type { WalItem } from "./wal-contents.ts";
 
 /** Receives the committed entries of a log. */
@@ -31,7 +32,7 @@ export class CommittedEntries {
   readonly visit = (item: WalItem): void => {
     if (item.kind === "entry") this.#addPending(item.entry);
     else if (item.kind === "hard-state") this.#commitTo(item.hardState.commit);
-    else if (item.kind === "snapshot") this.#skipTo(item.snapshot.index);
+    else if (item.kind === "snapshot") this.#onMarker(item.snapshot);
   };
 
   /** The last index that was delivered to the visitor or skipped. */
@@ -67,6 +68,14 @@ export class CommittedEntries {
       this.#visitor.entry(entry);
       this.#deliveredIndex = entry.index;
     }
+  }
+
+  /** A marker commits the entries up to its own. A received snapshot replaces them instead, even if they are longer. */
+  #onMarker({ index, term }: WalSnapshot): void {
+    const entry = this.#pending[index - this.#deliveredIndex - 1];
+    if (entry?.term === term) return this.#commitTo(index);
+    if (entry) this.#pending = [];
+    this.#skipTo(index);
   }
 
   /** Reports a gap up to `index`, if `index` is beyond the entries read so far. A snapshot covers that range. */

@@ -59,6 +59,8 @@ interface SegmentContext {
   readonly isLast: boolean;
   readonly crc: number;
   readonly windowBytes?: number;
+  /** The offset at which an earlier replay has stopped. */
+  readonly offset?: number;
 }
 
 /** Reads one segment. `crc` is the running CRC at its start, or 0 if that is unknown. */
@@ -69,7 +71,7 @@ export async function replaySegment(
 ): Promise<SegmentEnd> {
   const window = new ReadWindow(file, await file.size(), segmentContext.windowBytes ?? WINDOW_BYTES);
   let crc = segmentContext.crc;
-  let offset = 0;
+  let offset = segmentContext.offset ?? 0;
   for (;;) {
     const frame = readFrame(window, offset, segmentContext.isLast);
     if (typeof frame === "number") {

@@ -6,9 +6,11 @@ import type { Disk, DiskFile } from "../ports/disk.ts";
 import type { Entry, HardState } from "../proto/raft-message.ts";
 import { RecordWriter, type WalSnapshot } from "./record.ts";
 import { type LogEnd, replaySegments } from "./replay.ts";
-import { type SegmentName, segmentName, parseSegmentNames, segmentsFrom } from "./segment-name.ts";
+import { SegmentFiles } from "./segment-files.ts";
+import { segmentName, parseSegmentNames } from "./segment-name.ts";
 import { PREPARED_FILE, SegmentPreparer } from "./segment-preparer.ts";
 import { existingSegments, type LogPosition, neededSegments, WalCollector, type WalContents } from "./wal-contents.ts";
+import { WalCursor } from "./wal-cursor.ts";
 import { WalError } from "./wal-error.ts";
 
 /**
@@ -63,8 +65,6 @@ export interface WalAppend {
 /** The settings of a log. All have defaults. */
 export interface WalOptions {
   readonly segmentBytes?: number | undefined;
-  /** Whether `releaseBelow` keeps old segments on disk, for tools that inspect the whole history. */
-  readonly keepReleasedSegments?: boolean | undefined;
 }
 
 interface PendingAppend {
@@ -84,7 +84,7 @@ interface InitialState {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
   readonly lastIndex: Index;
-  readonly segments: readonly SegmentName[];
+  readonly segments: SegmentFiles;
   readonly tail: Tail;
   readonly crc: number;
 }
@@ -107,11 +107,10 @@ export class Wal {
   readonly #disk: Disk;
   readonly #folder: string;
   readonly #segmentBytes: number;
-  readonly #keepReleasedSegments: boolean;
   readonly #preparer: SegmentPreparer;
   readonly #metadata: Uint8Array;
   readonly #writer: RecordWriter;
-  #segments: readonly SegmentName[];
+  readonly #segments: SegmentFiles;
   #file: DiskFile;
   #offset: number;
   /** The offset up to which the segment's blocks are allocated. */
@@ -130,7 +129,6 @@ export class Wal {
     this.#disk = disk;
     this.#folder = folder;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
-    this.#keepReleasedSegments = options.keepReleasedSegments ?? false;
     this.#preparer = new SegmentPreparer(disk, folder, this.#segmentBytes);
     this.#metadata = initialState.metadata;
     this.#writer = new RecordWriter(initialState.crc);
@@ -169,7 +167,8 @@ export class Wal {
     await disk.syncFolder(folder);
     await disk.syncFolder(dirname(folder));
     const tail = { file: await disk.open(join(folder, name.file), "existing"), offset: writer.length };
-    const initialState = { metadata, hardState: EMPTY_STATE, lastIndex: 0, segments: [name], tail, crc: writer.crc };
+    const segments = await SegmentFiles.load(disk, folder, [name]);
+    const initialState = { metadata, hardState: EMPTY_STATE, lastIndex: 0, segments, tail, crc: writer.crc };
     return new Wal(disk, folder, initialState, options);
   }
 
@@ -183,8 +182,8 @@ export class Wal {
     folder: string,
     { from, ...options }: WalOptions & { readonly from: LogPosition },
   ): Promise<WalContents & { readonly wal: Wal }> {
-    const segments = await existingSegments(disk, folder);
-    const needed = neededSegments(folder, segments, from.index);
+    const live = await existingSegments(disk, folder);
+    const needed = neededSegments(folder, live, from.index);
     const collector = new WalCollector(from);
     const end = await replaySegments(disk, folder, needed, collector.visit);
     const contents = collector.finish(folder);
@@ -195,6 +194,7 @@ export class Wal {
     const file = await openTail(disk, join(folder, last.file), end, options.segmentBytes ?? SEGMENT_BYTES);
     const { metadata, hardState } = contents;
     const tail = { file, offset: end.offset };
+    const segments = await SegmentFiles.load(disk, folder, live);
     const initialState = { metadata, hardState, lastIndex: collector.lastIndex, segments, tail, crc: end.crc };
     const wal = new Wal(disk, folder, initialState, options);
     await wal.#preparer.discard();
@@ -213,13 +213,37 @@ export class Wal {
     });
   }
 
-  /** Deletes the segments that a replay from the snapshot at `index` does not need (etcd's ReleaseLockTo and purge). */
-  async releaseBelow(index: Index): Promise<void> {
-    const needed = segmentsFrom(this.#segments, index);
-    if (needed === undefined || this.#keepReleasedSegments) return;
-    const released = this.#segments.slice(0, this.#segments.length - needed.length);
-    this.#segments = needed;
-    for (const segment of released) await this.#disk.remove(join(this.#folder, segment.file));
+  /**
+   * Releases the segments that a replay from the snapshot at `index` does not need (etcd's ReleaseLockTo and purge). It
+   * retains those that hold entries from `keptFrom` on, and deletes the others.
+   */
+  releaseBelow(index: Index, keptFrom: Index = index): Promise<void> {
+    return this.#segments.release(index, keptFrom);
+  }
+
+  /** Deletes the retained segments that hold no entry from `keptFrom` on. */
+  dropRetained(keptFrom: Index): Promise<void> {
+    return this.#segments.dropRetained(keptFrom);
+  }
+
+  get retainedBytes(): number {
+    return this.#segments.retainedCount * this.#segmentBytes;
+  }
+
+  /** Estimates the size of the log from an entry on, and of its retained part. Undefined if that entry is deleted. */
+  sizeFrom(index: Index): { readonly bytes: number; readonly retainedBytes: number } | undefined {
+    const count = this.#segments.countFrom(index);
+    if (!count) return undefined;
+    const { firstIndex } = this.#segments.newest;
+    const newestShare =
+      index <= firstIndex ? 1 : Math.max(0, this.#lastIndex - index) / Math.max(1, this.#lastIndex - firstIndex);
+    const bytes = count.sealed * this.#segmentBytes + newestShare * this.#offset;
+    return { bytes, retainedBytes: count.retained * this.#segmentBytes };
+  }
+
+  /** Returns a reader of the committed entries from `first` on. */
+  cursor(first: Index): WalCursor {
+    return new WalCursor(this.#segments, first);
   }
 
   /** Waits for the pending appends, syncs them and closes the files. */
@@ -229,6 +253,7 @@ export class Wal {
     this.#failure = { error: new WalError("the WAL is closed", this.#folder) };
     if (!failure) await this.#file.datasync();
     await this.#file.close();
+    await this.#segments.settle();
     await this.#preparer.discard();
   }
 
@@ -315,7 +340,7 @@ export class Wal {
    */
   async #startNextSegment(): Promise<void> {
     await this.#file.close();
-    const name = segmentName(must(this.#segments.at(-1)).sequence + 1, this.#lastIndex + 1);
+    const name = segmentName(this.#segments.newest.sequence + 1, this.#lastIndex + 1);
     const writer = this.#writer;
     writer.clear();
     writer.crcRecord();
@@ -331,7 +356,7 @@ export class Wal {
     this.#file = await this.#disk.open(finalPath, "existing");
     this.#offset = writer.length;
     this.#allocatedEnd = isPreallocated ? this.#segmentBytes : 0;
-    this.#segments = [...this.#segments, name];
+    this.#segments.add(name);
   }
 }
 

@@ -4,6 +4,7 @@ export const SUITES = {
   archive: "test/bench/archive.ts",
   "archive-inventory": "test/bench/archive-inventory.ts",
   backup: "test/integration/backup.ts",
+  absence: "test/integration/absence.ts",
   "catch-up": "test/integration/catch-up.ts",
   chart: "test/integration/chart.ts",
   "chart-upgrade": "test/integration/chart-upgrade.ts",

@@ -138,6 +138,7 @@ const verify: readonly Step[] = [
   { name: "random-damage", command: withRandomSeed(withEnv("KVORUM_DAMAGE_RUNS=600", testFiles("random-damage"))) },
   { name: "standstills", command: withRandomSeed(suite("standstills")) },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
+  { name: "absence", command: suite("absence") },
   { name: "mixed-clusters", command: suite("mixed-clusters") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },

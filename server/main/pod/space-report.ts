@@ -30,7 +30,8 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
     isMemoryFull: indexMemory.hasCausedNoSpaceAlarm || indexMemory.isFull,
     isDefragmenting: stats.disk.defragsRunning > 0,
     hasDefragmentationFailed: node.hasDefragmentationFailed,
-    volumeFreeBytes,
+    // The member gives that space up by itself, so it is no reason to expand the volume.
+    volumeFreeBytes: volumeFreeBytes === undefined ? undefined : volumeFreeBytes + stats.log.retainedBytes(),
   };
 }
 

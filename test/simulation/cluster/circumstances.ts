@@ -36,6 +36,8 @@ export interface Circumstances {
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   readonly walSegmentBytes: number;
+  /** The size that a snapshot counts as. With a large one, an absent member catches up from retained WAL segments. */
+  readonly snapshotBytes: number;
   /** The minimum number of records at which a member saves its key index to the store. */
   readonly savedIndexRecords: number;
 }
@@ -69,5 +71,6 @@ export function randomCircumstances(random: Random): Circumstances {
     walSegmentBytes: pick([4096, 16_384, 65_536]),
     savedIndexRecords: pick([5, 50, 500]),
     earlyCommitPercent: pick([100, 100, 60]),
+    snapshotBytes: pick([0, 1e9]),
   };
 }

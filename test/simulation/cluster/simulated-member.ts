@@ -197,6 +197,7 @@ export class SimulatedMember {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: this.#world.circumstances.walSegmentBytes,
       lock: (path) => disk.lock(path),
+      freeBytes: () => Promise.resolve(Infinity),
       openStore: async (path) =>
         openValueFileStore(
           await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
@@ -245,7 +246,11 @@ export class SimulatedMember {
       onCommitted?.(this, batch);
       client.onCommitted(batch);
     };
-    return { ...components, client: { ...client, onCommitted: observeCommit } };
+    const retentionSpace = {
+      ...components.retentionSpace,
+      snapshotBytes: () => this.#world.circumstances.snapshotBytes,
+    };
+    return { ...components, retentionSpace, client: { ...client, onCommitted: observeCommit } };
   }
 
   #logger(process: SimulatedProcess): Logger {

@@ -1,4 +1,4 @@
-import type { NodeId } from "../../../server/base/ids.ts";
+import type { Index, NodeId } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Network, PeerAddress, PeerCalls, SnapshotBody } from "../../../server/ports/network.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
@@ -32,6 +32,7 @@ export interface NetworkConditions {
 }
 
 const LINK_LATENCY_MS = 3;
+const REPORT_INTERVAL_MS = 2000;
 /** TCP's first retransmission timeout. Each later one is twice as long. */
 const RETRANSMISSION_MS = 200;
 
@@ -49,6 +50,8 @@ export class SimulatedNetwork {
   readonly #heldUntilMs = new Map<string, number>();
   /** The processes whose machine has lost power. They close no connection. */
   readonly #vanished = new WeakSet<SimulatedProcess>();
+  /** The applied index that each member has last reported to each other one. */
+  readonly #reports = new Map<string, { readonly index: Index; readonly atMs: number }>();
   readonly conditions: NetworkConditions = { dropped: 0, late: 0, latestMs: 0 };
   /** A one-way delay that every message and call gets, as between distant members. */
   extraLatencyMs = 0;
@@ -119,6 +122,7 @@ export class SimulatedNetwork {
       updatePeer: () => undefined,
       removePeer: (id) => void peers.delete(id),
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
+      reportedIndex: (id) => this.#reportedIndex(listener, id),
       isEtcd: () => false,
       acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
       isSeenSincePause: () => true,
@@ -156,6 +160,16 @@ export class SimulatedNetwork {
       hashKv: (urls, revision, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.hashKv(revision)),
       entryOutcome: (urls, index, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.entryOutcome(index)),
     };
+  }
+
+  /** A report arrives with each heartbeat of a link, and its receiver keeps it across restarts. */
+  #reportedIndex(listener: ConnectedListener, id: NodeId): Index {
+    const link = `${String(listener.handlers.selfId)} ${String(id)}`;
+    const isDue = this.#time.nowMs >= (this.#reports.get(link)?.atMs ?? -Infinity) + REPORT_INTERVAL_MS;
+    const peer = isDue && this.#activeSince(listener, id) !== undefined ? this.#listeners.get(id) : undefined;
+    if (peer)
+      this.#reports.set(link, { index: peer.handlers.comparison.appliedIndexToReport(), atMs: this.#time.nowMs });
+    return this.#reports.get(link)?.index ?? 0;
   }
 
   /** Discards the proposals that wait in the sockets of paused peers. */

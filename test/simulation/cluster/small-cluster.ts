@@ -7,7 +7,7 @@ import type { NodeConfig } from "../../../server/node/node-options.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
-import { randomCircumstances } from "./circumstances.ts";
+import { randomCircumstances, type Circumstances } from "./circumstances.ts";
 import { SimulatedMember } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -19,7 +19,12 @@ export class SmallCluster {
   readonly network: SimulatedNetwork;
   #failure: unknown;
 
-  constructor(size: number, random: Random, config: Partial<NodeConfig> = {}) {
+  constructor(
+    size: number,
+    random: Random,
+    config: Partial<NodeConfig> = {},
+    circumstances: Partial<Circumstances> = {},
+  ) {
     const time = this.time;
     this.network = new SimulatedNetwork(time, random);
     const world = {
@@ -33,6 +38,8 @@ export class SmallCluster {
         snapshotCount: 10_000,
         earlyCommitPercent: 100,
         walSegmentBytes: 1 << 20,
+        snapshotBytes: 0,
+        ...circumstances,
       },
       config,
       onLog: () => undefined,

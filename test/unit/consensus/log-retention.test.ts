@@ -2,144 +2,222 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import { LogBacklog } from "../../../server/consensus/log-backlog.ts";
 import { LogCompactor } from "../../../server/consensus/log-compactor.ts";
-import { LogRetention } from "../../../server/consensus/log-retention.ts";
-import { raftStorage } from "../../../server/consensus/raft-storage.ts";
+import { LogRetention, type PeerPosition } from "../../../server/consensus/log-retention.ts";
+import { buildInMemoryLog, raftStorage } from "../../../server/consensus/raft-storage.ts";
 import { EntryType, type Entry } from "../../../server/proto/raft-message.ts";
 import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
+import { Wal } from "../../../server/wal/wal.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 const confState = { voters: [1n], learners: [2n], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const HOUR_MS = 3_600_000;
+const MIB = 1024 * 1024;
+const SEGMENT_BYTES = 10_000;
+/** The retention sees each segment, which holds ten entries, as 64 MiB. */
+const SCALE = (64 * MIB) / SEGMENT_BYTES;
 
 function entry(index: number): Entry {
-  return { type: EntryType.Normal, term: Math.ceil(index / 7), index, data: new Uint8Array(150_000).fill(index) };
+  return { type: EntryType.Normal, term: Math.ceil(index / 7), index, data: new Uint8Array(1000).fill(index) };
 }
 
-/**
- * Creates a leader that began to send a snapshot at index 10, and has since compacted its log at 20 and 30. The backlog
- * is a set of files that keep the compacted entries which the follower needs after the snapshot.
- */
-async function createLeaderSendingSnapshot(catchUpBytes = 0) {
-  const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
-  await disk.makeFolder("/snap");
-  const state: { match: number | undefined; hasFreeSpace: boolean } = { match: 0, hasFreeSpace: true };
-  const shared = { log, clock, logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() } };
-  const backlog = new LogBacklog({
-    ...shared,
-    disk,
-    folder: "/snap",
-    hasFreeSpace: async () => state.hasFreeSpace,
-    onLoaded: vi.fn(),
-  });
-  const retention = new LogRetention({ ...shared, backlog, matchIndex: () => state.match });
-  const wal = { append: async () => {}, releaseBelow: async () => {} };
-  const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes });
-  const appendTenAndCompact = (): Promise<void> => {
-    log.append(Array.from({ length: 10 }, (_, i) => entry(log.lastIndex() + 1 + i)));
-    return compactor.compact({ index: log.lastIndex(), confState });
-  };
-  const filesAfter = async (ms: number): Promise<readonly string[]> => {
-    clock.advance(ms);
-    retention.tick();
-    await nextIteration();
-    return disk.list("/snap");
-  };
-  await appendTenAndCompact();
-  const transfer = retention.hold(2n);
-  await appendTenAndCompact();
-  await appendTenAndCompact();
-  return {
-    ...shared,
-    disk,
-    state,
-    backlog,
-    transfer,
-    writeTen: appendTenAndCompact,
-    filesAfter,
-    storage: raftStorage(log, backlog, confState),
-  };
-}
+/** A member with a real WAL. It compacts its log after every ten entries. */
+class Member {
+  readonly clock = new ManualClock();
+  readonly disk = new SimulatedDisk();
+  readonly logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  peers: PeerPosition[] = [];
+  snapshotBytes = 10_000 * MIB;
+  /** The free space without the retained segments. */
+  availableBytes = Infinity;
+  log = new MemoryStorage();
+  wal!: Wal;
+  retention!: LogRetention;
+  storage!: ReturnType<typeof raftStorage>;
+  #compactor!: LogCompactor;
 
-test("entries that are written during a snapshot transfer move from memory to the backlog, where Raft can still read them", async () => {
-  const { log, storage } = await createLeaderSendingSnapshot();
-  expect([log.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
-  expect(storage.entries(11, 31, 0)).toEqual([]);
-  for (let index = 11; index <= 30; index++) {
-    storage.entries(index, 31, 0);
-    await nextIteration();
-    const { term } = entry(index);
-    expect(storage.entries(index, 31, 0)?.map((stored) => [stored.index, stored.term, stored.data?.at(-1)])).toEqual([
-      [index, term, index],
-    ]);
-    expect(storage.term(index)).toBe(term);
+  static async with(...positions: readonly number[]): Promise<Member> {
+    const member = new Member();
+    member.#connect(await Wal.create(member.disk, "/wal", { metadata: Uint8Array.of(1), segmentBytes: SEGMENT_BYTES }));
+    member.peers = positions.map((index, n) => ({ id: BigInt(n + 2), index, isWaiting: false }));
+    return member;
   }
+
+  async restart(): Promise<void> {
+    await this.wal.close();
+    const { metadata } = this.log.snapshot();
+    const { wal, ...contents } = await Wal.open(this.disk, "/wal", { from: metadata, segmentBytes: SEGMENT_BYTES });
+    this.log = buildInMemoryLog({ ...contents, snapshot: metadata, appliedIndex: metadata.index, confState });
+    this.#connect(wal);
+    await this.after(0);
+  }
+
+  async writeUpTo(last: number): Promise<void> {
+    while (this.log.lastIndex() < last) {
+      const entries = Array.from({ length: 10 }, (_, n) => entry(this.log.lastIndex() + 1 + n));
+      const { index, term } = entries[9];
+      await this.wal.append({ entries, hardState: { term, vote: 0n, commit: index }, sync: true });
+      this.log.append(entries);
+      await this.#compactor.compact({ index, confState });
+      await this.after(1000);
+    }
+  }
+
+  /** Returns the number of retained segments after some time. */
+  async after(ms: number): Promise<number> {
+    this.clock.advance(ms);
+    this.retention.tick();
+    await nextIteration();
+    return (await this.disk.list("/wal")).filter((name) => name.endsWith(".retained")).length;
+  }
+
+  /** Reads as Raft does for a follower that has `after`, and returns the indexes of the entries that are right. */
+  async readAfter(after: number): Promise<readonly number[]> {
+    const indexes: number[] = [];
+    for (
+      let next = after + 1;
+      next <= this.log.lastIndex() && next >= this.storage.firstIndex();
+      await nextIteration()
+    ) {
+      if (this.storage.term(next - 1) === undefined) continue;
+      expect(this.storage.term(next - 1)).toBe(entry(next - 1).term);
+      for (const stored of this.storage.entries(next, this.log.lastIndex() + 1, 3000) ?? []) {
+        expect(stored).toEqual(entry(next));
+        indexes.push(next++);
+      }
+    }
+    return indexes;
+  }
+
+  #connect(wal: Wal): void {
+    this.wal = wal;
+    const shared = { log: this.log, clock: this.clock, logger: this.logger };
+    const backlog = new LogBacklog({ ...shared, wal, onLoaded: vi.fn() });
+    const scaled = {
+      get retainedBytes() {
+        return wal.retainedBytes * SCALE;
+      },
+      dropRetained: (index: number) => wal.dropRetained(index),
+      sizeFrom(index: number) {
+        const size = wal.sizeFrom(index);
+        return size && { bytes: size.bytes * SCALE, retainedBytes: size.retainedBytes * SCALE };
+      },
+    };
+    this.retention = new LogRetention({
+      ...shared,
+      wal: scaled,
+      backlog,
+      peers: () => this.peers,
+      snapshotBytes: () => this.snapshotBytes,
+      freeBytes: async () => this.availableBytes - scaled.retainedBytes,
+    });
+    this.#compactor = new LogCompactor({
+      ...shared,
+      wal,
+      retention: this.retention,
+      catchUpEntries: 0,
+      catchUpBytes: 0,
+    });
+    this.storage = raftStorage(this.log, backlog, confState);
+  }
+}
+
+const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, n) => first + n);
+
+test("the entries of an absent member stay readable after a restart, and are deleted as it catches up", async () => {
+  const member = await Member.with(15);
+  await member.writeUpTo(60);
+  await member.restart();
+  expect([member.log.firstIndex(), member.storage.firstIndex(), await member.after(HOUR_MS)]).toEqual([61, 16, 4]);
+  expect(await member.readAfter(15)).toEqual(range(16, 60));
+  member.peers = [{ id: 2n, index: 35, isWaiting: true }];
+  expect(await member.after(0)).toBe(2);
+  member.peers = [];
+  expect([await member.after(0), member.storage.firstIndex()]).toEqual([0, 61]);
 });
 
-test("the backlog is kept however long the follower takes to load the snapshot, and shrinks as it catches up", async () => {
-  const { state, transfer, filesAfter } = await createLeaderSendingSnapshot();
-  expect(await filesAfter(HOUR_MS)).toHaveLength(2);
-  transfer.isSending = false;
-  expect(await filesAfter(HOUR_MS)).toHaveLength(2);
-  state.match = 25;
-  expect(await filesAfter(0)).toHaveLength(1);
-  state.match = 30;
-  expect(await filesAfter(0)).toEqual([]);
-});
-
-test("the backlog is deleted 30 seconds after the follower disconnects", async () => {
-  const { state, transfer, filesAfter } = await createLeaderSendingSnapshot();
-  transfer.isSending = false;
-  state.match = undefined;
-  expect(await filesAfter(29_999)).toHaveLength(2);
-  expect(await filesAfter(1)).toEqual([]);
-});
-
-test.each(["the disk is almost full", "it outgrows the snapshot"])("the backlog is dropped if %s", async (cause) => {
-  const {
-    state,
-    backlog,
-    transfer,
-    storage,
-    logger,
-    writeTen: appendTenAndCompact,
-    filesAfter,
-  } = await createLeaderSendingSnapshot();
-  transfer.sizeBytes = 10e9;
-  const bytes = vi.spyOn(backlog, "bytes", "get").mockReturnValue(9e9);
-  await appendTenAndCompact();
-  expect(storage.firstIndex()).toBe(11);
-  if (cause === "the disk is almost full") state.hasFreeSpace = false;
-  else bytes.mockReturnValue(10e9);
-  await appendTenAndCompact();
-  expect([storage.firstIndex(), await filesAfter(0)]).toEqual([51, []]);
-  expect(logger.warn).toHaveBeenCalledOnce();
-});
-
-test("corrupt entries in the backlog count as compacted", async () => {
-  const { disk, storage, filesAfter } = await createLeaderSendingSnapshot();
-  const [name = ""] = await filesAfter(0);
-  await (await disk.open(`/snap/${name}`, "existing")).write([Uint8Array.of(0)], 1000);
-  storage.entries(11, 31, 0);
-  await nextIteration();
-  expect(storage.entries(11, 31, 0)).toBeUndefined();
-});
-
-test("a snapshot from a newer leader hides the backlog", async () => {
-  const { log, storage } = await createLeaderSendingSnapshot();
-  log.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
-  expect([storage.firstIndex(), storage.term(20), storage.entries(20, 21, 0)]).toEqual([51, undefined, undefined]);
+test("two followers at different places read at the same time", async () => {
+  const member = await Member.with(15, 42);
+  await member.writeUpTo(60);
+  expect(await Promise.all([member.readAfter(15), member.readAfter(42)])).toEqual([range(16, 60), range(43, 60)]);
 });
 
 test.each([
-  ["move to the backlog once the disk has free space", true, 11],
-  ["are dropped at the memory limit", false, 51],
-])("entries that stay in memory because the disk is full %s", async (_, hasFreeSpace, expectedFirstIndex) => {
-  const { state, log, storage, writeTen: appendTenAndCompact } = await createLeaderSendingSnapshot(1_000_000);
-  state.hasFreeSpace = false;
-  await appendTenAndCompact();
-  expect([log.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
-  state.hasFreeSpace = hasFreeSpace;
-  await appendTenAndCompact();
-  expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, expectedFirstIndex]);
+  ["a snapshot of 642 MiB", { snapshotBytes: 642 * MIB }, 11, []],
+  ["a snapshot of 638 MiB", { snapshotBytes: 638 * MIB }, 41, ["a snapshot is cheaper"]],
+  ["513 MiB of space", { availableBytes: 513 * MIB }, 11, []],
+  ["511 MiB of space", { availableBytes: 511 * MIB }, 41, ["the disk is too full"]],
+])("with %s, 320 MiB for one member cost another nothing", async (_, sizes, oldest, reasons) => {
+  const member = Object.assign(await Member.with(11, 41), sizes);
+  await member.writeUpTo(60);
+  expect(member.storage.firstIndex()).toBe(oldest + 1);
+  expect(await member.readAfter(41)).toEqual(range(42, 60));
+  expect(member.logger.warn.mock.calls.map(([, { reason }]) => reason)).toEqual(reasons);
+});
+
+test.each([
+  [321, 1],
+  [319, 0],
+])("with %i MiB of space, %i segments of 64 MiB are retained", async (availableMib, count) => {
+  const member = Object.assign(await Member.with(11), { availableBytes: availableMib * MIB });
+  await member.writeUpTo(30);
+  expect(await member.after(1000)).toBe(count);
+});
+
+test.each([
+  [32 * MIB, 20],
+  [32 * MIB - 1, 21],
+])("with a snapshot of %i bytes, the log begins at %i", async (snapshotBytes, firstIndex) => {
+  const member = Object.assign(await Member.with(19), { snapshotBytes });
+  await member.writeUpTo(20);
+  expect(member.storage.firstIndex()).toBe(firstIndex);
+});
+
+async function leaderSendingSnapshot() {
+  const member = Object.assign(await Member.with(0), { snapshotBytes: MIB });
+  await member.writeUpTo(20);
+  const transfer = member.retention.hold(2n);
+  await member.writeUpTo(50);
+  return { member, transfer };
+}
+
+test("a snapshot's receiver keeps its entries however long it takes, until 30 s after it disconnects", async () => {
+  const { member, transfer } = await leaderSendingSnapshot();
+  expect(await member.after(HOUR_MS)).toBe(3);
+  transfer.isSending = false;
+  member.peers = [{ id: 2n, index: 0, isWaiting: true }];
+  expect(await member.after(HOUR_MS)).toBe(3);
+  expect(await member.readAfter(20)).toEqual(range(21, 50));
+  member.peers = [{ id: 2n, index: 0, isWaiting: false }];
+  expect([await member.after(29_999), await member.after(1)]).toEqual([3, 0]);
+});
+
+test("a snapshot's receiver loses its entries once they outgrow both the snapshot and 1 GiB", async () => {
+  const { member } = await leaderSendingSnapshot();
+  await member.writeUpTo(170);
+  expect(member.storage.firstIndex()).toBe(21);
+  await member.writeUpTo(190);
+  expect([member.storage.firstIndex(), await member.after(0)]).toEqual([191, 0]);
+});
+
+test("a follower keeps the entries for another member's snapshot, and still has them as the next leader", async () => {
+  const member = await Member.with(0);
+  await member.writeUpTo(20);
+  member.peers = [{ id: 2n, index: 0, isWaiting: true }];
+  await member.after(0);
+  await member.writeUpTo(50);
+  member.retention.hold(2n);
+  await member.writeUpTo(60);
+  expect(member.retention.logBeginsAfter).toBe(20);
+});
+
+test("a damaged retained segment costs a snapshot, and only to the members that need it", async () => {
+  const member = await Member.with(11, 35);
+  await member.writeUpTo(60);
+  const [name] = (await member.disk.list("/wal")).filter((file) => file.endsWith(".retained"));
+  await (await member.disk.open(`/wal/${name}`, "existing")).write([Uint8Array.of(0)], 5000);
+  await member.restart();
+  expect(await member.readAfter(11)).toEqual([]);
+  expect(await member.readAfter(35)).toEqual(range(36, 60));
+  expect(member.logger.warn).toHaveBeenCalledOnce();
 });

@@ -176,15 +176,6 @@ test("released segments are deleted, and reading from the snapshot still works",
   await expect(Wal.open(disk, folder, { from })).rejects.toThrow("no segment covers index 0");
 });
 
-test("released segments are not deleted if keepReleasedSegments is set", async () => {
-  const disk = await newDisk();
-  const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 1024, keepReleasedSegments: true });
-  for (let i = 1; i <= 20; i++) await wal.append({ entries: [entry(i, 200)], sync: true });
-  const before = await disk.list(folder);
-  await wal.releaseBelow(20);
-  expect(await disk.list(folder)).toEqual(before);
-});
-
 test("a snapshot that replaces the log may have an index far beyond the last entry", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], sync: true });

@@ -45,7 +45,7 @@ describe("the local snapshotter", () => {
     const replica = { machine: testMachine.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    const retention = { needsEntriesUpTo: () => false, retainUpTo: () => Promise.resolve(true) };
+    const retention = { findFirstNeeded: () => Infinity };
     compactor = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
