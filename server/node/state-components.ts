@@ -52,7 +52,7 @@ export function makeStateComponents(
   machine: StateMachineOptions,
   log: () => Log,
 ): StateComponents {
-  const { clock, logger, disk, folder, onFatal: onFailure } = dependencies;
+  const { clock, logger, disk, folder, freeBytes, onFatal: onFailure } = dependencies;
   const { replica } = recovered;
   const applied = new AppliedIndex(recovered.log.appliedIndex);
   /** Tracks reads in progress. Each read holds a pin, which keeps a later compaction from deleting rows. */
@@ -113,10 +113,7 @@ export function makeStateComponents(
       readers: [pins, scanPins],
       onFailure,
     }),
-    retentionSpace: {
-      snapshotBytes: () => replica.machine.sizes.dbSizeInUse,
-      freeBytes: () => dependencies.freeBytes(folder.wal),
-    },
+    retentionSpace: { snapshotBytes: () => replica.machine.sizes.dbSizeInUse, freeBytes: () => freeBytes(folder.wal) },
     defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats, collectDropped }),
   };
 }

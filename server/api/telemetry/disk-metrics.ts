@@ -11,11 +11,7 @@ export function registerDiskMetrics({ stats: { disk, log } }: Node, metrics: Met
   registerRows(metrics, {
     gauges: [
       ["etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", () => log.walBytes],
-      [
-        "kvorum_retained_wal_bytes",
-        "The size of the WAL segments that this member keeps only for members that are behind.",
-        () => log.retainedBytes(),
-      ],
+      ["kvorum_retained_wal_bytes", "Size of the WAL kept for members that are behind.", () => log.retainedBytes()],
       [
         "etcd_disk_defrag_inflight",
         "Whether or not defrag is active on the member. 1 means active, 0 means not.",

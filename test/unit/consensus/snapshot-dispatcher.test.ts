@@ -16,8 +16,7 @@ function createDispatcher(offered: OfferedSnapshot | undefined) {
   const sent: { readonly message: Message; readonly body: SnapshotBody }[] = [];
   const dispatcher = new SnapshotDispatcher({
     raft: { reportSnapshot, status: () => ({ progress: new Map() }) as never },
-    log: { firstIndex: () => 5 },
-    retention: { hold: () => ({ isSending: true, sizeBytes: 0 }) },
+    retention: { logBeginsAfter: 4, hold: () => ({ isSending: true }) },
     network: { sendSnapshot: (message, body) => void sent.push({ message, body }) },
     client: { offerSnapshot: () => Promise.resolve(offered) },
     onStepped: () => undefined,

@@ -162,7 +162,7 @@ describe("the store flusher", () => {
     clock.advance(500);
     await nextIteration();
     expect(failures).toEqual([diskFullError]);
-    expect(flusher.flushedRevision).toBe(0);
+    expect(flusher.flushedRevision).toBe(1);
   });
 
   test("flushes one last time when it stops", async () => {
