@@ -74,9 +74,10 @@ export class LogBacklog {
 
   /** Returns a reader whose first entry is `index`, and lets it read ahead. */
   #readerAt(index: Index): Reader {
-    const reader = this.#readers.findLast(
-      ({ first, entries }) => first <= index && index <= first + entries.length,
-    ) ?? {
+    // The nearest reader loses the fewest entries, which another follower may still need.
+    const reader = this.#readers
+      .toSorted((a, b) => a.first - b.first)
+      .findLast(({ first, entries }) => first <= index && index <= first + entries.length) ?? {
       cursor: this.#options.wal.cursor(index),
       first: index,
       entries: [],

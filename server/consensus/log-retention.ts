@@ -32,8 +32,9 @@ export interface PeerPosition {
   readonly id: NodeId;
   /** An entry that the member's log is known to reach, or 0. It may be from before this process started. */
   readonly index: Index;
-  /** Whether the member is connected, and is known to need entries that precede the in-memory log. */
-  readonly isWaiting: boolean;
+  /** Whether the member is known to need entries that precede the in-memory log. */
+  readonly isBehind: boolean;
+  readonly isConnected: boolean;
 }
 
 export interface LogRetentionOptions extends RetentionSpace {
@@ -140,7 +141,8 @@ export class LogRetention {
     const maxBytes = hold ? Math.max(MIN_HELD_BYTES, snapshotBytes()) : absentBytes;
     const size = maxBytes > 0 && (first > 0 || hold) ? wal.sizeFrom(first) : undefined;
     if (size && size.bytes <= maxBytes && size.retainedBytes <= this.#maxRetainedBytes) {
-      if (size.retainedBytes > 0 && hold?.isOwn !== false) served.add(peer.id);
+      // The report of a connected member lags, so it may only seem to be behind.
+      if (size.retainedBytes > 0 && (!peer.isConnected || hold?.isOwn === true)) served.add(peer.id);
       return first;
     }
     if (this.#served.has(peer.id)) {
@@ -152,15 +154,15 @@ export class LogRetention {
     }
     this.#holds.delete(peer.id);
     // The leader is about to send a snapshot, which may outlast its leadership.
-    return peer.isWaiting && absentBytes > 0 ? this.#createHold(peer.id).after : Infinity;
+    return peer.isConnected && peer.isBehind && absentBytes > 0 ? this.#createHold(peer.id).after : Infinity;
   }
 
-  #currentHold({ id, isWaiting }: PeerPosition): Hold | undefined {
+  #currentHold({ id, isConnected, isBehind }: PeerPosition): Hold | undefined {
     const { clock } = this.#options;
     const hold = this.#holds.get(id);
     if (!hold) return undefined;
     const nowMs = clock.monotonicMs();
-    if (hold.isSending || isWaiting) hold.lastNeededAtMs = nowMs;
+    if (hold.isSending || (isConnected && isBehind)) hold.lastNeededAtMs = nowMs;
     else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
     return this.#holds.get(id);
   }

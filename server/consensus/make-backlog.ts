@@ -42,18 +42,24 @@ export function makeBacklog(options: MakeBacklogOptions): {
 }
 
 /**
- * A Kvorum member reports its position to every peer. The leader's match index is newer, but relying on it would delete
- * entries that this member believes to be needed once it no longer leads.
+ * A Kvorum member reports its position to every peer. A leader also keeps the entry from which Raft would probe. It never
+ * goes by a higher one than the report, because it would miss the entries in between once it no longer leads.
  */
 function peerPositions({ selfId, log, raft, network }: MakeBacklogOptions): readonly PeerPosition[] {
   const { configuration, progress } = raft().status();
   const { incoming, outgoing, learners } = configuration;
   const ids = [...new Set([...incoming, ...outgoing, ...learners])].filter((id) => id !== selfId);
   return ids.map((id) => {
-    const match = progress.get(id)?.match;
+    const { match, next = Infinity } = progress.get(id) ?? {};
     // Only the leader learns the position of an etcd.
-    const index = network().isEtcd(id) ? match : network().reportedIndex(id);
-    const isBehind = index !== undefined && Math.max(index, match ?? 0) + 1 < log.firstIndex();
-    return { id, index: index ?? 0, isWaiting: isBehind && network().activeSinceMs(id) !== undefined };
+    const known = network().isEtcd(id) ? match : network().reportedIndex(id);
+    const probed = match !== undefined && match > 0 ? match : next - 1;
+    const isBehind = known !== undefined && Math.max(known, match ?? 0) + 1 < log.firstIndex();
+    return {
+      id,
+      index: Math.min(known ?? 0, probed),
+      isBehind,
+      isConnected: network().activeSinceMs(id) !== undefined,
+    };
   });
 }

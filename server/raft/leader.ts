@@ -1,4 +1,4 @@
-import { NO_NODE } from "../base/ids.ts";
+import { NO_NODE, type Index, type Term } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { commitByQuorum } from "./leader-log.ts";
@@ -65,10 +65,19 @@ function checkQuorum(raft: RaftState): void {
  */
 function handleRejection(raft: RaftState, message: Message, progress: Progress): void {
   const { rejectHint, logTerm } = message;
-  const hint = logTerm > 0 ? raft.log.findConflictByTerm(rejectHint, logTerm).index : rejectHint;
+  const hint = logTerm > 0 ? findProbeIndex(raft, rejectHint, logTerm) : rejectHint;
   if (!progress.maybeDecreaseTo(message.index, hint)) return;
   if (progress.state === "replicate") progress.becomeProbe();
   sendAppend(raft, message.from, { evenIfEmpty: true });
+}
+
+/**
+ * A search that reaches terms on disk would need a read for each entry, so the probe goes to the log's start instead.
+ * The follower responds to that with its commit index.
+ */
+function findProbeIndex({ log }: RaftState, rejectHint: Index, logTerm: Term): Index {
+  const { index, term } = log.findConflictByTerm(rejectHint, logTerm);
+  return term === 0 && index < rejectHint ? Math.min(index, log.firstIndex - 1) : index;
 }
 
 function handleAcknowledgment(raft: RaftState, message: Message, progress: Progress): void {

@@ -30,8 +30,7 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
     isMemoryFull: indexMemory.hasCausedNoSpaceAlarm || indexMemory.isFull,
     isDefragmenting: stats.disk.defragsRunning > 0,
     hasDefragmentationFailed: node.hasDefragmentationFailed,
-    // The member gives that space up by itself, so it is no reason to expand the volume.
-    volumeFreeBytes: volumeFreeBytes === undefined ? undefined : volumeFreeBytes + stats.log.retainedBytes(),
+    volumeFreeBytes,
   };
 }
 

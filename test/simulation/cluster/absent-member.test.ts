@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
+import { MessageType } from "../../../server/proto/raft-message.ts";
 import { FailingCluster, faults } from "./failing-cluster.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
 
 const CONFIG = { preVote: true, snapshotCount: 10, snapshotCatchUpEntries: 5 };
 
@@ -32,3 +34,47 @@ test.each([
     expect([must(absent.node).machine.mvcc.currentRevision, cluster.network.snapshots]).toEqual([181, snapshots]);
   },
 );
+
+async function largeCluster(): Promise<FailingCluster> {
+  const cluster = new FailingCluster(3, seededRandom(1), CONFIG, { snapshotBytes: 1e9, walSegmentBytes: 2048 });
+  await cluster.start();
+  await cluster.advance(3000);
+  return cluster;
+}
+
+const putMany = (cluster: FailingCluster, member: SimulatedMember, count: number) =>
+  cluster.finish(Array.from({ length: count }, () => cluster.put(member)));
+
+test("a former leader with a long uncommitted tail catches up within a few round trips", async () => {
+  const cluster = await largeCluster();
+  const [former, other] = [cluster.leader, must(cluster.followers[0])];
+  cluster.setLinks(former, false);
+  await putMany(cluster, former, 300);
+  for (let round = 0; round < 20; round++) await putMany(cluster, other, 20);
+  // The next leader begins its probes at the end of its log.
+  const [current, next] = [cluster.leader, must(cluster.followers.find((member) => member !== former))];
+  await cluster.runToCompletion(must(current.node).transferLeader(must(next.id)));
+  let rejections = 0;
+  cluster.network.isDropped = ({ type, reject }) => {
+    rejections += Number(type === MessageType.AppResp && reject);
+    return false;
+  };
+  cluster.setLinks(former, true);
+  await cluster.advanceUntil(() => must(former.node).machine.mvcc.currentRevision === 401);
+  expect([rejections <= 3, cluster.network.snapshots]).toEqual([true, 0]);
+});
+
+test("a follower that reports more than it has acknowledged gets no snapshot", async () => {
+  const cluster = await largeCluster();
+  const { leader, network } = cluster;
+  const follower = must(cluster.followers[0]);
+  network.isDropped = ({ type, from }) => type === MessageType.AppResp && from === follower.id;
+  await putMany(cluster, leader, 3);
+  await cluster.advance(3000);
+  follower.kill();
+  network.isDropped = () => false;
+  for (let round = 0; round < 10; round++) await putMany(cluster, leader, 10);
+  follower.start();
+  await cluster.advanceUntil(() => follower.node?.machine.mvcc.currentRevision === 104);
+  expect(network.snapshots).toBe(0);
+});

@@ -39,7 +39,7 @@ class Member {
   static async with(...positions: readonly number[]): Promise<Member> {
     const member = new Member();
     member.#connect(await Wal.create(member.disk, "/wal", { metadata: Uint8Array.of(1), segmentBytes: SEGMENT_BYTES }));
-    member.peers = positions.map((index, n) => ({ id: BigInt(n + 2), index, isWaiting: false }));
+    member.peers = positions.map((index, n) => ({ id: BigInt(n + 2), index, isBehind: true, isConnected: false }));
     return member;
   }
 
@@ -130,7 +130,7 @@ test("the entries of an absent member stay readable after a restart, and are del
   await member.restart();
   expect([member.log.firstIndex(), member.storage.firstIndex(), await member.after(HOUR_MS)]).toEqual([61, 16, 4]);
   expect(await member.readAfter(15)).toEqual(range(16, 60));
-  member.peers = [{ id: 2n, index: 35, isWaiting: true }];
+  member.peers = [{ id: 2n, index: 35, isBehind: true, isConnected: true }];
   expect(await member.after(0)).toBe(2);
   member.peers = [];
   expect([await member.after(0), member.storage.firstIndex()]).toEqual([0, 61]);
@@ -185,10 +185,10 @@ test("a snapshot's receiver keeps its entries however long it takes, until 30 s 
   const { member, transfer } = await leaderSendingSnapshot();
   expect(await member.after(HOUR_MS)).toBe(3);
   transfer.isSending = false;
-  member.peers = [{ id: 2n, index: 0, isWaiting: true }];
+  member.peers = [{ id: 2n, index: 0, isBehind: true, isConnected: true }];
   expect(await member.after(HOUR_MS)).toBe(3);
   expect(await member.readAfter(20)).toEqual(range(21, 50));
-  member.peers = [{ id: 2n, index: 0, isWaiting: false }];
+  member.peers = [{ id: 2n, index: 0, isBehind: true, isConnected: false }];
   expect([await member.after(29_999), await member.after(1)]).toEqual([3, 0]);
 });
 
@@ -203,7 +203,7 @@ test("a snapshot's receiver loses its entries once they outgrow both the snapsho
 test("a follower keeps the entries for another member's snapshot, and still has them as the next leader", async () => {
   const member = await Member.with(0);
   await member.writeUpTo(20);
-  member.peers = [{ id: 2n, index: 0, isWaiting: true }];
+  member.peers = [{ id: 2n, index: 0, isBehind: true, isConnected: true }];
   await member.after(0);
   await member.writeUpTo(50);
   member.retention.hold(2n);
