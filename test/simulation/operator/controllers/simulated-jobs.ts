@@ -81,7 +81,9 @@ export class SimulatedJobs {
     const pod = this.#findPod(job);
     if (!pod) {
       const owner = { apiVersion: "batch/v1", kind: "Job", name, uid, controller: true };
-      const metadata = { ...template.metadata, name: `${name}-${uid.slice(0, 5)}`, ownerReferences: [owner] };
+      // A stranded pod of an earlier Job keeps its name.
+      const suffix = this.#objects.find("pods", `${name}-abcde`) ? "fghij" : "abcde";
+      const metadata = { ...template.metadata, name: `${name}-${suffix}`, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
       if (this.losesNode?.test(name)) this.#strand(metadata.name, template.spec.containers[0].name);
       return `a pod of ${name} is created`;
