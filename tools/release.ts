@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { withFileLock } from "./kubernetes/file-lock.ts";
 import { imageSbom } from "./release/image-sbom.ts";
 import { parseBaseImage, isPinned } from "./release/pinned-base.ts";
-import { allCrds, checksums, packChart, packClient } from "./release/release-files.ts";
+import { allCrds, checksums, packChart, packClient, packPrograms } from "./release/release-files.ts";
 import { LOCAL_BASE, releaseImage, requireImageBuilder } from "./release/release-image.ts";
 import { releaseNotes } from "./release/release-notes.ts";
 import { validateRelease, type ReleaseRequest } from "./release/release.ts";
@@ -25,6 +25,7 @@ const program = new Command("npm run release --")
   .description("Makes the files of a release in a folder. Publishes nothing.")
   .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")
   .requiredOption("--image <registry/name>", "where the image will be pushed; the chart's default")
+  .option("--charts <registry/path>", "where the chart will be pushed, under the name kvorum (default: IMAGE/charts)")
   .option("--tag <tag>", "require this version, a finished changelog, a pinned base and no uncommitted changes")
   .option("--architectures <list>", "amd64, arm64 or both (the default), with a comma")
   .option(
@@ -64,8 +65,9 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
       releaseImage(release, { base, workFolder: tempFolder, archive: `${stem}.oci.tar` }),
     );
     for (const runtime of runtimes) writeFileSync(`${stem}-${runtime.architecture}.spdx.json`, imageSbom(runtime));
-    console.log("the chart and the client …");
+    console.log("the chart and the npm packages …");
     packChart(release, tempFolder, folder);
+    packPrograms(release, tempFolder, folder);
     packClient(tempFolder, folder);
     writeFileSync(`${stem}-crds.yaml`, allCrds());
     writeFileSync(join(folder, "NOTES.md"), notes);

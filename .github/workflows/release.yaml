@@ -13,6 +13,7 @@ concurrency: release-${{ github.ref }}
 
 env:
   IMAGE: ${{ vars.IMAGE || format('ghcr.io/{0}', github.repository) }}
+  CHARTS: ${{ vars.CHARTS || format('{0}/charts', vars.IMAGE || format('ghcr.io/{0}', github.repository)) }}
   TAG: ${{ github.event_name == 'push' && github.ref_name || '' }}
 
 jobs:
@@ -30,38 +31,67 @@ jobs:
       - run: npm ci
       - run: npm run check && npm test
       - name: Make the release
-        run: sudo env "PATH=$PATH" npm run release -- --repository "$GITHUB_REPOSITORY" --image "${IMAGE,,}" ${TAG:+--tag "$TAG"}
+        run: |
+          sudo env "PATH=$PATH" npm run release -- --repository "$GITHUB_REPOSITORY" --image "${IMAGE,,}" --charts "${CHARTS,,}" \
+            ${TAG:+--tag "$TAG"}
       - uses: actions/upload-artifact@v5
         with:
           name: release
           path: release/
           if-no-files-found: error
 
-  # A separate job, so that no npm package runs with access to the credentials.
+  # nightly.yaml sets this status on the commit that it has tested.
+  nightly:
+    if: github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      statuses: read
+    steps:
+      - name: Require a green nightly run of this commit
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          state=$(gh api --paginate "repos/$GITHUB_REPOSITORY/commits/$GITHUB_SHA/status" --jq '.statuses[] | select(.context == "nightly").state')
+          if [ "$state" != success ]; then
+            echo "::error::The nightly status of $GITHUB_SHA is ${state:-missing}. Run 'gh workflow run nightly.yaml -f ref=$GITHUB_SHA'. When it has passed, re-run this job."
+            exit 1
+          fi
+
+  # A separate job, so that no npm package runs with access to the credentials or to the signing identity.
   publish:
     if: github.event_name == 'push'
-    needs: make
+    needs: [make, nightly]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
       contents: write
       packages: write
+      # cosign exchanges this token for a short-lived certificate, so there is no key to store.
+      id-token: write
     steps:
+      - uses: actions/checkout@v5
+        with:
+          sparse-checkout: tools/release
+          persist-credentials: false
       - uses: actions/download-artifact@v6
         with:
           name: release
-      - run: sha256sum --check SHA256SUMS
+          path: release
+      - uses: sigstore/cosign-installer@v4.0.0
+        with:
+          cosign-release: v3.0.4
+      # The runner has Helm.
       - run: sudo apt-get update && sudo apt-get install --yes skopeo
-      - name: Push the image
+      - name: Sign the checksums, and push and sign the image and the chart
+        working-directory: release
         env:
           REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
           # The GitHub token is sent only to GitHub's own registry.
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || (startsWith(env.IMAGE, 'ghcr.io/') && github.token) || '' }}
-          REGISTRY_AUTH_FILE: ${{ runner.temp }}/registry.json
-        run: |
-          skopeo login --username "$REGISTRY_USER" --password-stdin "${IMAGE%%/*}" <<< "$REGISTRY_PASSWORD"
-          skopeo copy --all --preserve-digests "oci-archive:kvorum-${TAG#v}.oci.tar" "docker://${IMAGE,,}:${TAG#v}"
+        run: VERSION=${TAG#v} IMAGE=${IMAGE,,} CHARTS=${CHARTS,,} ../tools/release/publish.sh
       - name: Publish the release
+        working-directory: release
         env:
           GH_TOKEN: ${{ github.token }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}

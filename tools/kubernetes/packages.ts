@@ -29,7 +29,15 @@ type Package = keyof typeof PACKAGES;
  * them.
  */
 export function requirePackages(only?: readonly Package[]): void {
-  const missing = missingPackages().filter((name) => only?.includes(name as Package) ?? true);
+  installPackages(missingPackages().filter((name) => only?.includes(name as Package) ?? true));
+}
+
+/** Like `requirePackages`, for another program whose Debian package has the same name. */
+export function requireDebianProgram(name: string): void {
+  if (!isInstalled(name)) installPackages([name]);
+}
+
+function installPackages(missing: readonly string[]): void {
   if (missing.length === 0) return;
   const command = `apt-get install --yes --no-install-recommends ${missing.join(" ")}`;
   if (process.getuid?.() !== 0) throw new Error(`Debian packages are missing; type: sudo ${command}`);

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { buildClientPackage } from "../build/client-package.ts";
@@ -24,6 +24,15 @@ export function packClient(tempFolder: string, folder: string): void {
   const client = join(tempFolder, "client");
   buildClientPackage(client);
   execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: client });
+}
+
+/**
+ * Writes the package with the server and the kubectl plugin as kvorum-npm-VERSION.tgz, because the chart has the name
+ * that npm would choose. npm builds first, if a source has changed.
+ */
+export function packPrograms({ version }: Release, tempFolder: string, folder: string): void {
+  execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", tempFolder], { cwd: repositoryRoot });
+  renameSync(join(tempFolder, `kvorum-${version}.tgz`), join(folder, `kvorum-npm-${version}.tgz`));
 }
 
 /** Returns all CustomResourceDefinitions as one YAML stream. */

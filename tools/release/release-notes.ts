@@ -1,7 +1,7 @@
 import type { Release } from "./release.ts";
 
 /**
- * Returns the release notes: the installation command and the version's section of the changelog. Throws if the release
+ * Returns the release notes: the installation commands and the version's section of the changelog. Throws if the release
  * is tagged and the changelog still calls it unreleased.
  */
 export function releaseNotes(
@@ -9,7 +9,7 @@ export function releaseNotes(
   changelog: string,
   { isTagged }: { readonly isTagged: boolean },
 ): string {
-  const { version, repository, image, architectures } = release;
+  const { version, repository, image, charts, architectures } = release;
   const section = changelog.split(/^## /m).find((text) => text.split(/\s/, 1)[0] === version) ?? "";
   const [heading = "", ...lines] = section.trim().split("\n");
   if (lines.length === 0) throw new Error(`CHANGELOG.md says nothing under "## ${version}"`);
@@ -24,9 +24,12 @@ export function releaseNotes(
     .replaceAll(/(?<=\S)\n {2}(?!- )(?=\S)/g, " ");
   return `## Install
 
-    helm upgrade --install kvorum ${home}/releases/download/v${version}/kvorum-${version}.tgz --namespace kvorum-system --create-namespace
+    helm upgrade --install kvorum oci://${charts}/kvorum --version ${version} --namespace kvorum-system --create-namespace
+    curl -fLO ${home}/releases/download/v${version}/kvorum-npm-${version}.tgz
+    npm install --global ./kvorum-npm-${version}.tgz
 
-The image is \`${image}:${version}\`, for ${architectures.join(" and ")}. Check downloads with \`sha256sum --check --ignore-missing SHA256SUMS\`.
+The image is \`${image}:${version}\`, for ${architectures.join(" and ")}. The npm package has the server and \`kubectl kvorum\`.
+[Verify the signatures](${home}/blob/v${version}/docs/operator/install.md#verify-a-release) before you install.
 
 ## Changes
 

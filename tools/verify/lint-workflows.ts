@@ -8,6 +8,7 @@ import { repositoryRoot } from "../repository-root.ts";
 
 const ACTIONLINT_VERSION = "1.7.12";
 const SHELLCHECK_VERSION = "0.11.0";
+const PUBLISH_SCRIPT = "tools/release/publish.sh";
 
 const ACTIONLINT: GoModule = {
   name: "actionlint",
@@ -26,7 +27,12 @@ const { status, error } = spawnSync(actionlint, [`-shellcheck=${shellcheck}`, ..
 });
 if (error !== undefined) throw error;
 const verdicts = new Verdicts();
-await verdicts.conclude(() => void verdicts.check(status === 0, "actionlint found no problems"));
+await verdicts.conclude(() => {
+  verdicts.check(status === 0, "actionlint found no problems");
+  if (shellcheck === "") return;
+  const script = spawnSync(shellcheck, [PUBLISH_SCRIPT], { cwd: repositoryRoot, stdio: "inherit" });
+  verdicts.check(script.status === 0, `shellcheck found no problems in ${PUBLISH_SCRIPT}`);
+});
 
 /**
  * Returns the pinned shellcheck from conda-forge, or else the one on the PATH. Go cannot build it. Returns an empty

@@ -42,6 +42,9 @@ test.each([
   [{ repository: "name" }, "OWNER/NAME"],
   [{ image: "registry.example/Team/kvorum" }, "lower case"],
   [{ image: "registry.example/kvorum:1" }, "without a tag"],
+  [{ charts: "oci://registry.example:5000/charts" }, "without oci://"],
+  [{ charts: "other.example/charts" }, "the image's registry"],
+  [{ charts: "registry.example:5000/team" }, "would replace the image"],
   [{ tag: "v1.2.4" }, "this checkout is v1.2.3"],
   [{ architectures: "amd64,s390x" }, "--architectures takes"],
 ])("a release with %j is refused", (overrides, message) => {
@@ -56,7 +59,8 @@ test("mismatched versions are listed in the error", () => {
 
 test("the release notes contain the version's changelog section, with unwrapped lines and absolute links", () => {
   const [install, changes] = notesFor("1.2.3", true).split("## Changes\n\n");
-  expect(install).toContain("https://github.com/owner/name/releases/download/v1.2.3/kvorum-1.2.3.tgz");
+  expect(install).toContain("https://github.com/owner/name/releases/download/v1.2.3/kvorum-npm-1.2.3.tgz");
+  expect(install).toContain("oci://registry.example:5000/team/kvorum/charts/kvorum --version 1.2.3");
   expect(changes).toBe(
     "- see [this](https://github.com/owner/name/blob/v1.2.3/docs/a.md) and [that](https://etcd.io)\n  - below\n",
   );

@@ -1,0 +1,16 @@
+import { goBinary, type GoModule } from "./go-binaries.ts";
+
+/** The version of cosign that the tests use. The release workflow must install the same one. */
+export const COSIGN_VERSION = "3.0.4";
+
+const COSIGN: GoModule = {
+  name: "cosign",
+  require: [`github.com/sigstore/cosign/v3@v${COSIGN_VERSION}`],
+  conda: [`cosign=${COSIGN_VERSION}`],
+  builds: [{ name: "cosign", path: "github.com/sigstore/cosign/v3/cmd/cosign" }],
+};
+
+/** Fetches cosign unless it is in the cache, and returns its path. */
+export function cosignBinary(): string {
+  return goBinary([COSIGN], "cosign");
+}
