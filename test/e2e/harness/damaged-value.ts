@@ -17,9 +17,21 @@ export async function writeUnreadValue(cluster: ClusterUnderTest): Promise<numbe
 }
 
 /** Flips one bit of that value on a pod's volume. */
-export async function damageUnreadValue(test: TestCase, pod: string): Promise<void> {
-  const volume = await test.kubectl("get", "pvc", `data-${pod}`, "--output=jsonpath={.spec.volumeName}");
-  const folder = join(volumesFolder, volume.trim());
-  await waitUntil(`the value is in a value file of ${pod}`, () => findText(folder, ".val", TEXT));
-  flipBit(folder, ".val", TEXT);
+export function damageUnreadValue(test: TestCase, pod: string): Promise<void> {
+  return damageValues(test, { [pod]: [TEXT] });
+}
+
+/** Flips one bit in each value that contains one of a pod's texts. All bits flip at the same moment. */
+export async function damageValues(
+  test: TestCase,
+  textsByPod: Readonly<Record<string, readonly string[]>>,
+): Promise<void> {
+  const targets: (readonly [folder: string, text: string])[] = [];
+  for (const [pod, texts] of Object.entries(textsByPod)) {
+    const volume = await test.kubectl("get", "pvc", `data-${pod}`, "--output=jsonpath={.spec.volumeName}");
+    targets.push(...texts.map((text) => [join(volumesFolder, volume.trim()), text] as const));
+  }
+  for (const [folder, text] of targets)
+    await waitUntil(`"${text}" is in a value file in ${folder}`, () => findText(folder, ".val", text));
+  for (const [folder, text] of targets) flipBit(folder, ".val", text);
 }

@@ -1,13 +1,11 @@
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { loadProgram, nodeName } from "../../../tools/kubernetes/cluster.ts";
-import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { goBinary } from "../../../tools/programs/go-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
+import { startGoClient } from "./go-client.ts";
 import type { TestCase } from "./test-case.ts";
 
 const PROGRAM = "example-clients";
@@ -36,23 +34,8 @@ export class ExampleClients {
 
   /** Returns once every client has written. */
   static async start(test: TestCase): Promise<ExampleClients> {
-    build();
-    const container = {
-      name: PROGRAM,
-      image: await loadProgram(PROGRAM),
-      imagePullPolicy: "Never",
-      volumeMounts: [{ name: "connection", mountPath: "/etc/etcd" }],
-      securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
-    };
-    const spec = {
-      nodeName,
-      restartPolicy: "Never",
-      terminationGracePeriodSeconds: 1,
-      securityContext: { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } },
-      containers: [container],
-      volumes: [{ name: "connection", secret: { secretName: "x-connection" } }],
-    };
-    await test.apply({ apiVersion: "v1", kind: "Pod", metadata: { name: PROGRAM }, spec });
+    using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-example-"));
+    await startGoClient(test, PROGRAM, [writeExample(folder.path), join(import.meta.dirname, `${PROGRAM}.go`)]);
     const clients = new ExampleClients(test);
     await clients.waitUntilAllWrite();
     return clients;
@@ -101,12 +84,10 @@ export class ExampleClients {
   }
 }
 
-function build(): void {
-  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-example-"));
-  const example = join(folder.path, "client.go");
+/** Writes the chart's example into the folder, changed so that example-clients.go can call it. Returns its path. */
+function writeExample(folder: string): string {
+  const example = join(folder, "client.go");
   const source = readFileSync(join(repositoryRoot, "charts/kvorum/examples/client.go"), "utf8");
   writeFileSync(example, source.replace("main()", "example()").replace("client.Close()", "$&\nwriteForever(client)"));
-  const sources = [example, join(import.meta.dirname, `${PROGRAM}.go`)];
-  const builds = [{ name: PROGRAM, path: "." }];
-  goBinary([{ name: PROGRAM, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], PROGRAM);
+  return example;
 }
