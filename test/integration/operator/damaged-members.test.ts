@@ -69,12 +69,13 @@ test("if every member is damaged, the runbook's rewrite and a compaction repair 
     revision = (await client.kv.put({ key, value })).header.revision;
   }
   await client.kv.compact({ revision, physical: true });
-  const snapshotOf = async ({ clientUrl }) => {
-    const single = new Client({ endpoints: [clientUrl] });
-    return Array.fromAsync(single.maintenance.snapshot({})).finally(() => single.close());
-  };
   for (const member of cluster.members)
     await waitUntil("the member sends a snapshot", () => snapshotOf(member), { timeoutMs: 90_000, everyMs: 1000 });
   const [first, second] = await Promise.all(cluster.members.map((member) => member.client.hashKv(revision)));
   expect(first.hash).toBe(second.hash);
 });
+
+function snapshotOf({ clientUrl }: { readonly clientUrl: string }): Promise<unknown> {
+  const client = new Client({ endpoints: [clientUrl] });
+  return Array.fromAsync(client.maintenance.snapshot({})).finally(() => client.close());
+}
