@@ -8,7 +8,7 @@ import type { TestCase } from "./test-case.ts";
  * runs on the first node, which never fails.
  */
 export async function startGoClient(test: TestCase, name: string, sources: readonly string[]): Promise<void> {
-  const builds = [{ name, path: ".", seconds: 40 }];
+  const builds = [{ name, path: "." }];
   goBinary([{ name, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], name);
   const container = {
     name,
