@@ -350,6 +350,7 @@ export class NodeRuntime {
       requestTimeoutMs: this.#requests.requestTimeoutMs,
       moveLeaderFrom: (id) => this.#leaderTransfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
       canUseJoint: (mustRespond) => this.#versionMonitor.allAreKvorum(mustRespond),
+      canSwap: (successor, replaced) => this.#versionMonitor.canSwap(successor, replaced),
     });
   }
 

@@ -51,6 +51,8 @@ export interface MemberChangesOptions {
    * consensus. With `mustRespond`, a member's earlier response does not count.
    */
   readonly canUseJoint: (mustRespond?: boolean) => Promise<boolean>;
+  /** Checks whether enough members accept the joint change that swaps these two. */
+  readonly canSwap: (successor: NodeId, replaced: NodeId) => Promise<boolean>;
 }
 
 /** A requested membership change. */
@@ -172,7 +174,7 @@ export class MemberChanges {
   /** Promotes the learner and removes the member that it replaces, in one joint change. Works only on the leader. */
   async swapMembers(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
-    if (!(await this.#options.canUseJoint())) throw new DomainError("not-capable");
+    if (!(await this.#options.canSwap(successor, replaced))) throw new DomainError("not-capable");
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
       // Only the leader knows the successor's progress, so the client must retry on the next leader.
       await this.#options.moveLeaderFrom(replaced);
@@ -302,7 +304,9 @@ export class MemberChanges {
       first.type === ConfChangeType.AddLearnerNode ||
       first.type === ConfChangeType.UpdateNode ||
       (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
-    if (!isSimple && (await this.#options.canUseJoint(isNewVoter))) {
+    const { canSwap, canUseJoint } = this.#options;
+    const replaced = changes[1]?.nodeId;
+    if (!isSimple && (await (replaced === undefined ? canUseJoint(isNewVoter) : canSwap(first.nodeId, replaced)))) {
       const voterIds = this.#voters().map((voter) => voter.id);
       return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, voterIds) };
     }

@@ -146,6 +146,21 @@ export class VersionMonitor {
     );
   }
 
+  /**
+   * Checks whether a joint change can swap these members. A dead member may never have responded to this process, and
+   * must still be replaceable. So it is enough if no member is known to run etcd, and Kvorum members are a majority
+   * before and after the swap. If the silent member returns as an etcd, it gets a snapshot in place of the change.
+   */
+  async canSwap(successor: NodeId, replaced: NodeId): Promise<boolean> {
+    if (await this.allAreKvorum()) return true;
+    const { members } = this.#options.replica.machine.membership;
+    const isKvorum = (id: NodeId): boolean | undefined => id === this.#options.selfId || this.#kvorumMembers.get(id);
+    if (members.some(({ id }) => isKvorum(id) === false)) return false;
+    const before = members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+    const after = before.map((id) => (id === replaced ? successor : id));
+    return [before, after].every((voters) => voters.filter(isKvorum).length > voters.length / 2);
+  }
+
   async #decideClusterVersion(): Promise<void> {
     const { replica } = this.#options;
     const versions = await this.#fetchSortedVersions();

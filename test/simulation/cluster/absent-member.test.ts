@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { FailingCluster, faults } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 
@@ -77,4 +78,19 @@ test("a follower that reports more than it has acknowledged gets no snapshot", a
   follower.start();
   await cluster.advanceUntil(() => follower.node?.machine.mvcc.currentRevision === 104);
   expect(network.snapshots).toBe(0);
+});
+
+test("a dead member can be replaced after the others have restarted and forgotten its version", async () => {
+  const cluster = await largeCluster();
+  const dead = must(cluster.followers[0]);
+  const deadId = must(dead.id);
+  for (const member of cluster.members) member.kill();
+  for (const member of cluster.members) if (member !== dead) member.start();
+  await cluster.advance(8000);
+  const { members } = must(cluster.leader.node);
+  const replace = () => cluster.runToCompletion(members.replace(deadId, ["http://new:2380"], INTERNAL_CONTEXT));
+  await replace();
+  cluster.join("new");
+  await cluster.advance(8000);
+  expect((await replace()).phase).toBe("replaced");
 });

@@ -8,7 +8,7 @@ import type { Node } from "../../../server/node/node.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { randomCircumstances, type Circumstances } from "./circumstances.ts";
-import { SimulatedMember } from "./simulated-member.ts";
+import { SimulatedMember, type MemberWorld } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
@@ -17,6 +17,7 @@ export class SmallCluster {
   readonly members: readonly SimulatedMember[];
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
+  readonly #world: MemberWorld;
   #failure: unknown;
 
   constructor(
@@ -46,11 +47,19 @@ export class SmallCluster {
       onStarted: () => undefined,
       onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
     };
+    this.#world = world;
     const initialMembers = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
     this.members = initialMembers.map(
       ({ name, peerUrls }) =>
         new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => initialMembers, clusterState: "new" }),
     );
+  }
+
+  /** Starts a machine with an empty disk for a member that has been added. */
+  join(name: string): void {
+    const peerUrl = `http://${name}:2380`;
+    const all = [...this.members, { name, peerUrl }].map((each) => ({ name: each.name, peerUrls: [each.peerUrl] }));
+    new SimulatedMember({ name, peerUrl, world: this.#world, cluster: () => all, clusterState: "existing" }).start();
   }
 
   node(index = 0): Node {

@@ -71,6 +71,7 @@ function createMemberChanges(
     requestTimeoutMs: 1000,
     moveLeaderFrom: () => Promise.resolve(),
     canUseJoint: () => Promise.resolve(true),
+    canSwap: () => Promise.resolve(true),
   });
 }
 

@@ -175,6 +175,14 @@ describe("joint consensus", () => {
     expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
+  test.each([
+    ["is allowed if Kvorum members are a majority", [peerVersion("3.6.1", "0.1.0"), undefined], true],
+    ["is refused if they may be a minority", [undefined, undefined], false],
+    ["is refused if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
+  ])("a swap %s", async (_, versions, expected) => {
+    expect(await monitorWith(versions).monitor.canSwap(4n, 3n)).toBe(expected);
+  });
+
   test("joint consensus is used even if a member has not started yet", async () => {
     const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
     expect(await monitor.allAreKvorum()).toBe(true);
