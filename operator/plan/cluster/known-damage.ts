@@ -1,5 +1,5 @@
 import { memberDamage } from "./member-damage.ts";
-import { claimAt, hasFreshVolume, memberName, podAt } from "./member-pod.ts";
+import { claimAt, faultsOf, hasFreshVolume, memberName, podAt } from "./member-pod.ts";
 import type { Member, Observation, Pod } from "./observation.ts";
 import { healthyVoters, voters } from "./quorum.ts";
 
@@ -8,7 +8,7 @@ export function damagedVoters(observation: Observation): readonly Member[] {
   return voters(observation).filter(({ ordinal }) => memberDamage(observation, ordinal));
 }
 
-/** Returns the healthy voters without known damage. Only these can serve every request and send a snapshot. */
+/** Returns the healthy voters without known damage. Only these can serve every request. */
 export function intactVoters(observation: Observation): readonly Member[] {
   return healthyVoters(observation).filter(({ ordinal }) => !memberDamage(observation, ordinal));
 }
@@ -26,6 +26,19 @@ export function discardObstacle(observation: Observation, voter: Member): string
   if (intact.some(({ id }) => id === voter.id)) return replaceFirst(observation, damaged);
   const isCopyKept = intact.some(({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true);
   return isCopyKept ? undefined : "no other healthy voter has intact data on a PVC that stays";
+}
+
+/** Warns against deleting a volume that is out of reach, if it may hold the only intact copy. */
+export function keepDiskAdvice(observation: Observation, ordinal: number): string | undefined {
+  const voter = voters(observation).find((candidate) => candidate.ordinal === ordinal);
+  return voter && discardObstacle(observation, voter) !== undefined
+    ? "keep its PVC and bring its disk back, because every other healthy voter has damaged data"
+    : undefined;
+}
+
+/** Checks whether a healthy voter can send a snapshot. Damage in the WAL does not prevent that. */
+export function canSendSnapshot(observation: Observation, { ordinal }: Member): boolean {
+  return (faultsOf(podAt(observation, ordinal)).damage ?? []).every(({ file }) => file.endsWith(".wal"));
 }
 
 /** Explains why known damage forbids restarting a pod whose member runs. */

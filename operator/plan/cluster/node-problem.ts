@@ -1,5 +1,6 @@
 import { timestamp } from "../../types/condition.ts";
 import { podName } from "../../types/names.ts";
+import { keepDiskAdvice } from "./known-damage.ts";
 import type { Observation, Pod } from "./observation.ts";
 import type { ObservedNode } from "./observed-node.ts";
 import { deleteDiskCommand } from "./volume-problem.ts";
@@ -70,6 +71,8 @@ function volumeProblem(observation: Observation, ordinal: number, node: Observed
 function replacementAdvice(observation: Observation, ordinal: number): string {
   const { cluster, members } = observation;
   if (!members) return "";
+  const warning = keepDiskAdvice(observation, ordinal);
+  if (warning !== undefined) return `: ${warning}`;
   const command = `run ${deleteDiskCommand(observation, ordinal)}`;
   const goneSinceMs = nodeGoneSinceMs(observation, ordinal);
   if (cluster.nodeGoneForMs === undefined || goneSinceMs === undefined) return `: to replace the member, ${command}`;

@@ -1,4 +1,5 @@
 import { claimName, podName } from "../../types/names.ts";
+import { keepDiskAdvice } from "./known-damage.ts";
 import type { Observation, Pod, Waiting } from "./observation.ts";
 
 /**
@@ -15,6 +16,8 @@ export function mountFailureMessage(
   const problem = `${name} cannot mount its volume on the node ${node.name} (${mountFailure.report})`;
   // Without a quorum, no member can be replaced.
   if (!observation.members) return problem;
+  const warning = keepDiskAdvice(observation, ordinal);
+  if (warning !== undefined) return `${problem}: ${warning}`;
   return `${problem}: if that disk is lost, for example because the node was re-created, run ${deleteDiskCommand(observation, ordinal)}`;
 }
 

@@ -21,7 +21,7 @@ export function addRecover(program: Command, open: OpenSession): void {
     .command("recover")
     .description("rebuild a cluster that has lost its quorum for good, from one surviving member")
     .argument("<cluster>")
-    .option("--member <pod>", "the survivor whose data is kept (default: the most recent)")
+    .option("--member <pod>", "the survivor whose data is kept (default: the most recent intact one)")
     .option("--store <name>", STORE_HELP);
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();

@@ -1,12 +1,12 @@
-import { podName } from "../../../types/names.ts";
+import { claimName, podName } from "../../../types/names.ts";
 import { volumesNeedingBackup } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, unhealthyPodMessage } from "../member-pod.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
-import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
+import { type Survivor, isAhead, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** How long to wait for a starting member. A member that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
@@ -32,8 +32,25 @@ export function recover(observation: Observation, decision: Decision): Decision 
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
   return (
-    backUpRunningMembers(observation, recovery) ?? awaitStarting(observation) ?? beginRecovery(observation, chosen)
+    blockOnNewerDamaged(observation, chosen) ??
+    backUpRunningMembers(observation, recovery) ??
+    awaitStarting(observation) ??
+    beginRecovery(observation, chosen)
   );
+}
+
+/** No backup can read a damaged member, so only the user may give up the writes that it alone has. */
+function blockOnNewerDamaged(observation: Observation, chosen: Survivor): Decision | undefined {
+  const newer = runningMembers(observation).find(
+    ({ ordinal, process }) =>
+      isAhead(process, chosen.process) &&
+      memberDamage(observation, ordinal) !== undefined &&
+      claimAt(observation, ordinal)?.terminating === false,
+  );
+  if (!newer) return undefined;
+  const command = `kubectl delete pvc ${claimName(observation.cluster.name, newer.ordinal)} --wait=false`;
+  const problem = `${newer.name} has writes that ${chosen.name} lacks, and its damage prevents a backup`;
+  return blocked(observation, `${problem}: keep a copy of its volume for a salvage, and then run "${command}"`);
 }
 
 function notSurvivorMessage(observation: Observation, { member }: Recovery): string {

@@ -32,6 +32,11 @@ export function runningMembers({ pods }: Observation): readonly Survivor[] {
   );
 }
 
+/** Checks whether a member has writes or log entries that another one lacks. */
+export function isAhead(member: RunningMember, other: RunningMember): boolean {
+  return member.revision > other.revision || compareLogs(member, other) > 0;
+}
+
 function compareLogs({ lastEntry: a }: RunningMember, { lastEntry: b }: RunningMember): number {
   return a && b ? a.term - b.term || a.index - b.index : 0;
 }

@@ -1,7 +1,7 @@
 import type { Decision } from "../decision.ts";
-import { damagedVoters, intactVoters } from "../known-damage.ts";
+import { canSendSnapshot, damagedVoters } from "../known-damage.ts";
 import { RETRY_MS, wait } from "../make-decision.ts";
-import type { QuorateObservation } from "../quorum.ts";
+import { healthyVoters, type QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { discardSuperseded } from "../storage/renew-volumes.ts";
 import { replaceStatefulSet } from "../storage/replace-stateful-set.ts";
@@ -48,7 +48,11 @@ export function changeMembership(observation: QuorateObservation, overrides: Rul
 /** Adds no learner while every healthy voter is damaged, because each leader in turn would fail to send it a snapshot. */
 function blockWithoutSnapshot(observation: QuorateObservation, { step }: Decision): Decision | undefined {
   if (step.kind !== "AddLearner" && step.kind !== "StartReplace") return undefined;
-  if (damagedVoters(observation).length === 0 || intactVoters(observation).length > 0) return undefined;
+  if (
+    damagedVoters(observation).length === 0 ||
+    healthyVoters(observation).some((voter) => canSendSnapshot(observation, voter))
+  )
+    return undefined;
   const message = "no member can join, because no healthy voter has intact data to send: repair the damage first";
   return wait("MembershipBlocked", message, RETRY_MS.pod, observation.recorded.operation);
 }

@@ -45,6 +45,7 @@ export function takeOver(observation: Observation): Decision | undefined {
   const quorate = { ...observation, members };
   if (request.goal === "Finish" && sourceMembers(observation).length === 0) return finish(quorate, request);
   return (
+    blockOnDamage(quorate, request) ??
     removeStopped(quorate, request) ??
     (shouldGiveBack
       ? { ...giveBack(quorate), takeOverPhase: "GivingBack" }
@@ -65,6 +66,18 @@ function finish({ members }: QuorateObservation, { podsWithBorrowedName = [] }: 
   if (member?.ordinal === undefined) return endTakeOver("Finished");
   const step = { kind: "ResetPeerUrl", memberId: member.id, ordinal: member.ordinal } as const;
   return act(step, "TakingOver", `giving member ${member.id} its usual peer URL`);
+}
+
+/** Keeps the source's members while they may hold the only intact data. */
+function blockOnDamage(observation: QuorateObservation, { goal }: TakeOver): Decision | undefined {
+  const own = ownHealthyVoters(observation);
+  const isFinishing = goal === "Finish" && observation.cluster.desired > 0;
+  if (!isFinishing || own.length === 0 || own.some(({ ordinal }) => !memberDamage(observation, ordinal)))
+    return undefined;
+  const remedy =
+    "keep the etcd's members running, set spec.bootstrap.takeOver.goal to Hold, and replace a damaged member";
+  const message = `every healthy member of this cluster has damaged data: ${remedy}`;
+  return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.recorded.operation);
 }
 
 /**

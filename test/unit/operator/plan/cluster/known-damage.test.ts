@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { nodeProblem } from "../../../../../operator/plan/cluster/node-problem.ts";
+import { mountFailureMessage } from "../../../../../operator/plan/cluster/volume-problem.ts";
 import type { Observation, Pod } from "../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../operator/plan/plan.ts";
 import type { RunningMember } from "../../../../../operator/types/cluster/running-member.ts";
@@ -175,4 +177,39 @@ describe("a defragmentation", () => {
     const statefulSet = { replicas: 3, templateObserved: true, desiredLimits: { quotaBytes: 50 } };
     expect(next(cluster(members, { statefulSet }, { process }))).toBe(expected);
   });
+});
+
+test.each([
+  ["Id-", true],
+  ["Dd-", false],
+])("in the cluster %s, the status advises deleting a volume that is out of reach: %s", (members, isAdvised) => {
+  const claims = (state) => [claim(0), claim(1), claim(2, { node: { name: "n", state } })];
+  const unmounted = { ...unreachable(2), mountFailure: { isOfData: true, report: "no such path" } };
+  const messages = [
+    nodeProblem(cluster(members, { claims: claims("Gone") }), 2)?.message,
+    mountFailureMessage(cluster(members, { claims: claims("Ready") }), unmounted),
+  ];
+  const advice = isAdvised ? "kubectl delete pvc/data-x-2" : "bring its disk back";
+  expect(messages).toEqual([expect.stringContaining(advice), expect.stringContaining(advice)]);
+});
+
+test.each([
+  ["wal/0000000000000000-0000000000000000.wal", "AddLearner 1"],
+  ["1.val", "MembershipBlocked"],
+])("a single member with damage in %s grows with the step %s", (file, expected) => {
+  const growing = { cluster: { desired: 2 }, statefulSet: { replicas: 2, templateObserved: true } };
+  const single = cluster("D", growing, { process: { damage: [{ file, reason: "corrupt" }] } });
+  expect(next(withPod(single, waiting(1, "Empty")))).toBe(expected);
+});
+
+test.each([
+  ["Idd", "Running", "TakingOver"],
+  ["Ddd", "Running", "TakeOverBlocked"],
+  ["Idd", "Silent", "TakingOver"],
+  ["Ddd", "Silent", "TakeOverBlocked"],
+])("a takeover by the cluster %s, beside an etcd that is %s, finishes with %s", (members, kind, expected) => {
+  const source = { kind, healthy: true, errors: [], message: "does not respond" };
+  const etcd = { ...voter(9), ordinal: undefined, name: "etcd-0", source };
+  const takeOver = { goal: "Finish", hasBegun: true };
+  expect(next(cluster(members, { takeOver, members: [voter(0), voter(1), voter(2), etcd] }))).toBe(expected);
 });

@@ -124,3 +124,13 @@ test("the status advises a recovery from the intact survivor, and says that the 
   const observation = observed(5, { members: undefined, pods });
   expect(recoveryPossible(observation, plan(observation)).message).toMatch(/x-0 has .*is damaged.*member: x-1,/);
 });
+
+test.each([
+  [false, "RecoveryBlocked"],
+  [true, "Recovering"],
+])("beside a newer, damaged member whose PVC is deleted (%s), a recovery reports %s", (terminating, expected) => {
+  const newer = { healthy: false, isLearner: true, lastEntry: { index: 11, term: 2 }, damage };
+  const observation = recovering({}, pod(1, { process: running(1, newer) }));
+  const claims = observation.claims.map((claim) => (claim.ordinal === 1 ? { ...claim, terminating } : claim));
+  expect(plan({ ...observation, claims }).reason).toBe(expected);
+});
