@@ -179,15 +179,16 @@ describe("a defragmentation", () => {
   });
 });
 
+const claimsOnNode = (state) => [claim(0), claim(1), claim(2, { node: { name: "n", state } })];
+
 test.each([
   ["Id-", true],
   ["Dd-", false],
 ])("in the cluster %s, the status advises deleting a volume that is out of reach: %s", (members, isAdvised) => {
-  const claims = (state) => [claim(0), claim(1), claim(2, { node: { name: "n", state } })];
   const unmounted = { ...unreachable(2), mountFailure: { isOfData: true, report: "no such path" } };
   const messages = [
-    nodeProblem(cluster(members, { claims: claims("Gone") }), 2)?.message,
-    mountFailureMessage(cluster(members, { claims: claims("Ready") }), unmounted),
+    nodeProblem(cluster(members, { claims: claimsOnNode("Gone") }), 2)?.message,
+    mountFailureMessage(cluster(members, { claims: claimsOnNode("Ready") }), unmounted),
   ];
   const advice = isAdvised ? "kubectl delete pvc/data-x-2" : "bring its disk back";
   expect(messages).toEqual([expect.stringContaining(advice), expect.stringContaining(advice)]);
