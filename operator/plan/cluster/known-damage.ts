@@ -28,14 +28,6 @@ export function discardObstacle(observation: Observation, voter: Member): string
   return isCopyKept ? undefined : "no other healthy voter has intact data on a PVC that stays";
 }
 
-/** Warns against deleting a volume that is out of reach, if it may hold the only intact copy. */
-export function keepDiskAdvice(observation: Observation, ordinal: number): string | undefined {
-  const voter = voters(observation).find((candidate) => candidate.ordinal === ordinal);
-  return voter && discardObstacle(observation, voter) !== undefined
-    ? "keep its PVC and bring its disk back, because every other healthy voter has damaged data"
-    : undefined;
-}
-
 /** Checks whether a healthy voter can send a snapshot. Damage in the WAL does not prevent that. */
 export function canSendSnapshot(observation: Observation, { ordinal }: Member): boolean {
   return (faultsOf(podAt(observation, ordinal)).damage ?? []).every(({ file }) => file.endsWith(".wal"));

@@ -1,9 +1,8 @@
 import { timestamp } from "../../types/condition.ts";
 import { podName } from "../../types/names.ts";
-import { keepDiskAdvice } from "./known-damage.ts";
 import type { Observation, Pod } from "./observation.ts";
 import type { ObservedNode } from "./observed-node.ts";
-import { deleteDiskCommand } from "./volume-problem.ts";
+import { deleteDiskCommand, keepDiskAdvice } from "./volume-problem.ts";
 
 /** How long a pod's deletion may take before its node is suspected. It is three times the members' grace period. */
 const DELETION_LIMIT_MS = 90_000;
@@ -71,7 +70,7 @@ function volumeProblem(observation: Observation, ordinal: number, node: Observed
 function replacementAdvice(observation: Observation, ordinal: number): string {
   const { cluster, members } = observation;
   if (!members) return "";
-  const warning = keepDiskAdvice(observation, ordinal);
+  const warning = keepDiskAdvice(observation);
   if (warning !== undefined) return `: ${warning}`;
   const command = `run ${deleteDiskCommand(observation, ordinal)}`;
   const goneSinceMs = nodeGoneSinceMs(observation, ordinal);

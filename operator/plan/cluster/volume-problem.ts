@@ -1,5 +1,4 @@
 import { claimName, podName } from "../../types/names.ts";
-import { keepDiskAdvice } from "./known-damage.ts";
 import type { Observation, Pod, Waiting } from "./observation.ts";
 
 /**
@@ -16,7 +15,7 @@ export function mountFailureMessage(
   const problem = `${name} cannot mount its volume on the node ${node.name} (${mountFailure.report})`;
   // Without a quorum, no member can be replaced.
   if (!observation.members) return problem;
-  const warning = keepDiskAdvice(observation, ordinal);
+  const warning = keepDiskAdvice(observation);
   if (warning !== undefined) return `${problem}: ${warning}`;
   return `${problem}: if that disk is lost, for example because the node was re-created, run ${deleteDiskCommand(observation, ordinal)}`;
 }
@@ -37,6 +36,16 @@ export function foreignVolumeMessage(observation: Observation, { name, ordinal }
     return `${name} has a volume that is not its own${detail}`;
   const ownerName = podName(cluster.name, owner.ordinal);
   return `${name} has the volume of ${ownerName}, which is still a member: bind it to the PVC ${claimName(cluster.name, owner.ordinal)}`;
+}
+
+/** Warns against deleting a volume that is out of reach, if it may hold the only intact copy. */
+export function keepDiskAdvice({ pods }: Observation): string | undefined {
+  const serving = pods.flatMap(({ process }) =>
+    process.kind === "Running" && process.healthy && !process.isLearner ? [process] : [],
+  );
+  return serving.length > 0 && serving.every(({ damage = [] }) => damage.length > 0)
+    ? "keep its PVC and bring its disk back, because every healthy voter has damaged data"
+    : undefined;
 }
 
 /** Returns the command that gives a member a new volume, in quotes. */
