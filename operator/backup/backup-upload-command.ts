@@ -38,16 +38,7 @@ export interface BackupUploadFlags extends StoreFlags {
 /** Takes one backup. */
 export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
-    const {
-      key,
-      backup,
-      backupUid,
-      clusterUid,
-      clusterId,
-      workFolder,
-      peerPort,
-      alone: allowWithoutQuorum = false,
-    } = flags;
+    const { key, backup, backupUid, clusterUid, clusterId, workFolder, alone: allowWithoutQuorum = false } = flags;
     const { external = false } = flags;
     const location = parseSnapshotKey(key);
     if (!location || location.backup !== backup || location.clusterUid !== clusterUid) {
@@ -58,7 +49,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       throw new JobError("InvalidArguments", "--endpoint: specify at least one endpoint");
     const endpoints = flags.endpoints.map((endpoint) => ({
       endpoint,
-      ...(!external && { peerUrl: toPeerUrl(endpoint, peerPort) }),
+      ...(!external && { peerUrl: toPeerUrl(endpoint, flags) }),
     }));
     const credentials = { ...(flags.tls && { tls: flags.tls }), ...(flags.user && { user: flags.user }) };
     const manifest = await takeBackup({
@@ -107,7 +98,9 @@ function toExternalEtcdError(error: unknown): unknown {
   return new JobError("LoginRefused", `${message}: ${remedy}`);
 }
 
-/** Returns the peer URL with the same host and scheme as the client URL. */
-function toPeerUrl(endpoint: string, peerPort: number): string {
-  return `${endpoint.replace(/:\d+\/?$/, "")}:${String(peerPort)}`;
+/** Returns the peer URL with the same host and scheme as the client endpoint, which may omit its scheme. */
+function toPeerUrl(endpoint: string, { peerPort, tls }: BackupUploadFlags): string {
+  const scheme = tls ? "https" : "http";
+  const url = endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`;
+  return `${url.replace(/:\d+\/?$/, "")}:${String(peerPort)}`;
 }
