@@ -9,20 +9,21 @@ import {
 import type { Clock } from "../../ports/clock.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
+import { parseTimeoutMs } from "../../rpc/timeout-header.ts";
 import type { ServingState } from "./serving-state.ts";
 
 /**
  * The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services.
  *
  * A member learns only after a delay that its fault has ended, whereas etcd passes a check at once. An impaired member
- * therefore lets a check wait for its recovery, for at most `maxWaitMs`.
+ * therefore lets a check wait for its recovery, for at most `maxWaitMs` and half of the call's timeout.
  */
 export function healthService(
   serving: ServingState,
   clock: Pick<Clock, "after">,
   maxWaitMs: number,
 ): Implementation<typeof Health> {
-  const checkAfterChange = (): Promise<HealthCheckResponse> =>
+  const checkAfterChange = (timeoutMs = Infinity): Promise<HealthCheckResponse> =>
     new Promise((resolve) => {
       const respond = (): void => {
         unsubscribe();
@@ -30,12 +31,14 @@ export function healthService(
         resolve(currentStatus(serving));
       };
       const unsubscribe = serving.onChange(respond);
-      const timer = clock.after(maxWaitMs, respond);
+      const timer = clock.after(Math.min(maxWaitMs, timeoutMs / 2), respond);
     });
   return {
-    check({ service }) {
+    check({ service }, call) {
       if (service !== "") throw new RpcError(Code.NOT_FOUND, "unknown service");
-      return serving.isImpaired ? checkAfterChange() : currentStatus(serving);
+      return serving.isImpaired
+        ? checkAfterChange(parseTimeoutMs(call.metadata("grpc-timeout")))
+        : currentStatus(serving);
     },
     async watch(call) {
       for await (const { service } of call.requests) {

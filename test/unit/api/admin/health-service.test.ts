@@ -67,13 +67,18 @@ test("an unknown service is reported as SERVICE_UNKNOWN by Watch and rejected by
 });
 
 test.each([
-  [MAX_WAIT_MS - 1, ServingStatus.SERVING],
-  [MAX_WAIT_MS + 1, ServingStatus.NOT_SERVING],
-])("a check of a member that recovers after %i ms gets the status %i", async (recoveryMs, status) => {
-  const [serving, clock] = [new ServingState(), new ManualClock()];
-  serving.setImpaired(true);
-  const response = serviceOf(serving, clock).check(request(""), watchClient("").call);
-  clock.advance(recoveryMs);
-  serving.setImpaired(false);
-  expect(await response).toMatchObject({ status });
-});
+  [undefined, MAX_WAIT_MS - 1, ServingStatus.SERVING],
+  [undefined, MAX_WAIT_MS + 1, ServingStatus.NOT_SERVING],
+  ["1S", 499, ServingStatus.SERVING],
+  ["1S", 501, ServingStatus.NOT_SERVING],
+])(
+  "with the timeout %s and a recovery after %i ms, a check gets the status %i",
+  async (timeout, recoveryMs, status) => {
+    const [serving, clock] = [new ServingState(), new ManualClock()];
+    serving.setImpaired(true);
+    const response = serviceOf(serving, clock).check(request(""), { metadata: () => timeout });
+    clock.advance(recoveryMs);
+    serving.setImpaired(false);
+    expect(await response).toMatchObject({ status });
+  },
+);
