@@ -288,21 +288,10 @@ export class Watchers {
     const batch = this.#dropCompacted(this.#nextBatch(distance));
     if (batch.length === 0) return;
     for (const watcher of batch) this.#readingHistory.add(watcher);
-    const generation = this.#generation;
     const unpin = this.#pins.pin();
     for (const { sink } of batch) sink.onCatchUpPass?.("begun");
     try {
-      // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest
-      // are in the buffer or in a later flush.
-      const scannedRevision = this.#flusher.flushedRevision;
-      const completed = await retryAbortedScan(() => this.#readHistory(batch, generation)).catch((error: unknown) => {
-        if (!isUnreadable(error)) throw error;
-        return this.#readAroundDamage(batch, generation, damageOf(error)?.revision ?? 0, scannedRevision);
-      });
-      if (generation !== this.#generation) return;
-      for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
-      if (this.#flusher.flushedRevision === scannedRevision && !this.#trySyncFromBuffer(completed))
-        await this.#flusher.flush();
+      await this.#deliverHistory(batch, this.currentRevision);
     } catch (error) {
       // The next pass continues from the position that each watcher has reached.
       if (!(error instanceof ScanAbortedError)) throw error;
@@ -313,6 +302,26 @@ export class Watchers {
       }
       unpin();
     }
+  }
+
+  /**
+   * Delivers the stored and the buffered history. If a flush moves rows up to `lastRevision` out of the buffer during the
+   * scan, the same pass reads them from the store. Like etcd, the member can then send them in one response.
+   */
+  async #deliverHistory(batch: readonly Watcher[], lastRevision: Revision): Promise<void> {
+    const generation = this.#generation;
+    // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest are
+    // in the buffer or in a later flush.
+    const scannedRevision = this.#flusher.flushedRevision;
+    const completed = await retryAbortedScan(() => this.#readHistory(batch, generation)).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+      return this.#readAroundDamage(batch, generation, damageOf(error)?.revision ?? 0, scannedRevision);
+    });
+    if (generation !== this.#generation || completed.length === 0) return;
+    for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
+    if (this.#flusher.flushedRevision === scannedRevision) {
+      if (!this.#trySyncFromBuffer(completed)) await this.#flusher.flush();
+    } else if (scannedRevision < lastRevision) await this.#deliverHistory(completed, lastRevision);
   }
 
   /**

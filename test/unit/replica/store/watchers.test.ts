@@ -132,6 +132,27 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
+  test("one pass delivers the history that existed when it began, although flushes end during its scans", async () => {
+    testMachine.put("a", "1");
+    await flusher.flush();
+    testMachine.put("a", "2");
+    const scan = replica.store.scan.bind(replica.store);
+    let value = 2;
+    replica.store.scan = (range) => {
+      const originalScan = scan(range);
+      const close = async () => {
+        await originalScan.close();
+        await flusher.flush();
+        if (value < 5) testMachine.put("a", String(++value));
+      };
+      return { ...originalScan, close };
+    };
+    const sink = new TestSink();
+    watch(2, Object.assign(sink, { onCatchUpPass: (state) => sink.received.push(state) }));
+    await runIterations();
+    expect(sink.received.slice(0, 4)).toEqual(["begun", "2 a=1", "3 a=2", "ended"]);
+  });
+
   test("history is read again if the store is reopened during the scan", async () => {
     for (const value of ["1", "2", "3"]) testMachine.put("a", value);
     const scan = replica.store.scan.bind(replica.store);
