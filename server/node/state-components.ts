@@ -65,6 +65,8 @@ export function makeStateComponents(
   const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
+  const minRecords = config.savedIndexRecords;
+  const indexSaver = new IndexSaver({ ...reads, clock, logger, onFailure, knownDamage, minRecords });
   return {
     applied,
     workQueue,
@@ -78,6 +80,7 @@ export function makeStateComponents(
     compactor: new Compactor({
       ...reads,
       hashing,
+      indexSaver,
       clock,
       logger,
       onFailure,
@@ -92,14 +95,7 @@ export function makeStateComponents(
       snapshotIndex: recovered.log.snapshot?.index ?? 0,
       ...config,
     }),
-    indexSaver: new IndexSaver({
-      ...reads,
-      clock,
-      logger,
-      onFailure,
-      knownDamage,
-      minRecords: config.savedIndexRecords,
-    }),
+    indexSaver,
     snapshots: new SnapshotSource({ replica, flusher, scanPins, workQueue, logger, stats, knownDamage }),
     installer: new SnapshotInstaller({
       ...reads,

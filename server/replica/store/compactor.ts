@@ -9,6 +9,7 @@ import { nextIteration, pause } from "../../ports/pause.ts";
 import { ScanBudget } from "../../backend/scan-budget.ts";
 import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
+import type { IndexSaver } from "./index-saver.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
@@ -27,6 +28,7 @@ export interface CompactorOptions {
    */
   readonly scanPins: Pins;
   readonly hashing: Hashing;
+  readonly indexSaver: Pick<IndexSaver, "saveBeforeCompaction">;
   readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -118,7 +120,7 @@ export class Compactor {
     // Reads that began before the compaction may still refer to rows that it deletes. The responses to the entries just
     // before the compaction start their reads in this iteration, so yield first to let them take their pins.
     await nextIteration(clock);
-    await pins.waitForExistingPins();
+    await Promise.all([pins.waitForExistingPins(), this.#options.indexSaver.saveBeforeCompaction(this.#isUrgent)]);
     if (replica.machine !== machine) return;
     // Once this hash is stored, HashKV at exactly this revision returns it. The hash is computed with the previous
     // compaction's revision.

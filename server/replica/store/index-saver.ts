@@ -82,6 +82,8 @@ export class IndexSaver {
   #isStopped = false;
   #lastOutcome: Outcome | undefined;
   #lastSaveMs = -Infinity;
+  /** Checks whether the compaction that waits for the save is urgent. */
+  #isUrgent: (() => boolean) | undefined;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
@@ -90,6 +92,22 @@ export class IndexSaver {
   /** Starts a save if one is due. Call it after applying entries, and regularly while a record is unreadable. */
   saveIfDue(): void {
     if (!this.#running && !this.#isStopped && this.#isDue()) this.#start();
+  }
+
+  /**
+   * Brings the saved index up to date before a compaction drops versions. The compaction would otherwise make it
+   * unusable, and a start would read every record. Kubernetes compacts to the revision of its previous compaction, so
+   * the index then stays usable at all times.
+   */
+  async saveBeforeCompaction(isUrgent: () => boolean): Promise<void> {
+    const { replica, minRecords, knownDamage } = this.#options;
+    this.#isUrgent = isUrgent;
+    await this.#running;
+    const { records, savedRevision, currentRevision } = replica.machine.mvcc;
+    const isWorthSaving = records >= minRecords || knownDamage.lastDamagedRevision > 0;
+    if (isWorthSaving && savedRevision < currentRevision && !this.#running && !this.#isStopped) this.#start();
+    await this.#running;
+    this.#isUrgent = undefined;
   }
 
   /** Stops saving, but first saves the index if the next start depends on it. Call it before the flusher stops. */
@@ -110,8 +128,8 @@ export class IndexSaver {
   #isDue(): boolean {
     const { replica, clock, minRecords } = this.#options;
     const { unsavedRecords, records, isSavedIndexObsolete, compactionJobs } = replica.machine.mvcc;
-    if (this.#isNeededToStart)
-      return compactionJobs.length === 0 && clock.monotonicMs() >= this.#lastSaveMs + URGENT_COOLDOWN_MS;
+    if (compactionJobs.length > 0) return false;
+    if (this.#isNeededToStart) return clock.monotonicMs() >= this.#lastSaveMs + URGENT_COOLDOWN_MS;
     if (records < minRecords) return false;
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
     if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return false;
@@ -132,15 +150,15 @@ export class IndexSaver {
   }
 
   /**
-   * Saves the index. Aborts if a compaction is running or changes the index, if the disk is nearly full, if a snapshot
+   * Saves the index. Aborts if a compaction has begun to drop versions, if the disk is nearly full, if a snapshot
    * replaces the state, if the previous header is unreadable, or if the member stops.
    */
   async #save(): Promise<Outcome> {
     const { machine, store } = this.#options.replica;
-    const { compactRevision } = machine.mvcc;
+    const { cleanedRevision, compactionJobs } = machine.mvcc;
     const isInvalid = (): boolean =>
-      this.#isStopped || this.#options.replica.machine !== machine || machine.mvcc.compactRevision !== compactRevision;
-    if (machine.mvcc.compactionJobs.length > 0) return "aborted";
+      this.#isStopped || this.#options.replica.machine !== machine || machine.mvcc.cleanedRevision !== cleanedRevision;
+    if (compactionJobs.some((job) => job.isResumed || job.revision === cleanedRevision)) return "aborted";
     try {
       return await this.#write(machine, store, isInvalid);
     } catch (error) {
@@ -153,12 +171,12 @@ export class IndexSaver {
   async #write({ mvcc, lessor }: StateMachine, store: Store, isInvalid: () => boolean): Promise<Outcome> {
     const { flusher, workQueue, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
-    const { currentRevision: revision, compactRevision, unsavedRecords, records } = mvcc;
+    const { currentRevision: revision, cleanedRevision, unsavedRecords, records } = mvcc;
     const previous = await readSavedIndexHeader(store);
-    const isAppend = previous !== undefined && canAppendTo(previous, { compactRevision, unsavedRecords, records });
-    const base = isAppend ? previous : emptyHead(previous, compactRevision);
+    const isAppend = previous !== undefined && canAppendTo(previous, { cleanedRevision, unsavedRecords, records });
+    const base = isAppend ? previous : emptyHead(previous, cleanedRevision);
     let { pages } = base;
-    const pace = paceBesideRequests(this.#options);
+    const pace = paceBesideRequests(this.#options, () => this.#isUrgent?.() === true);
     for (const page of buildPages(mvcc.index, lessor, base.revision, revision)) {
       if (page) {
         if (!(await store.hasFreeSpace(page.length))) return "aborted";
@@ -188,10 +206,10 @@ export class IndexSaver {
  */
 function canAppendTo(
   head: SavedIndexHeader,
-  current: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
+  current: Pick<Mvcc, "cleanedRevision" | "unsavedRecords" | "records">,
 ): boolean {
   return (
-    current.compactRevision <= head.revision &&
+    current.cleanedRevision <= head.revision &&
     head.records + current.unsavedRecords <= current.records * MAX_SAVED_RECORDS_RATIO
   );
 }

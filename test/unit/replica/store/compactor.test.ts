@@ -1,4 +1,7 @@
 import { expect, test, vi } from "vitest";
+import { usableSavedIndex } from "../../../../server/data-dir/store/saved-index.ts";
+import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
+import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
@@ -21,7 +24,7 @@ function machineAt(revision: number): TestMachine {
  * Sets up a compactor. A read in progress holds a pin in `pins`, and a snapshot that is being read holds one in
  * `views`. A pin can delay a compaction until it is released.
  */
-function setUp() {
+function setUp(minRecords = Infinity) {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
@@ -31,12 +34,15 @@ function setUp() {
   const hashing = new Hashing({ replica, flusher, pins, scanPins, workQueue });
   const logger = { info: () => undefined } as never;
   const limits = { batchLimit: 1000, pauseMs: 1 };
+  const knownDamage = NO_KNOWN_DAMAGE;
+  const indexSaver = new IndexSaver({ replica, flusher, workQueue, clock, logger, minRecords, knownDamage, onFailure });
   const compactor = new Compactor({
     replica,
     flusher,
     pins,
     scanPins,
     hashing,
+    indexSaver,
     workQueue,
     clock,
     logger,
@@ -49,7 +55,7 @@ function setUp() {
       await new Promise(setImmediate);
     }
   };
-  return { replica, pins, views: scanPins, hashing, compactor, failures, runIterations };
+  return { replica, flusher, pins, views: scanPins, hashing, compactor, failures, runIterations };
 }
 
 test("a compaction waits for a read from the preceding entry, even if that read pins the store one microtask later", async () => {
@@ -147,4 +153,17 @@ test.each([
   await setup.runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
   expect(Math.max(...deleteRows.mock.calls.map(([rows]) => rows.length))).toBe(largestSlice);
+});
+
+test("a start after a compaction finds a usable saved index, unless the store is too small for one", async () => {
+  const { records } = setUp().replica.machine.mvcc;
+  for (const minRecords of [records, records + 1]) {
+    const { replica, flusher, compactor, runIterations } = setUp(minRecords);
+    replica.machine.mvcc.scheduleCompaction(50);
+    compactor.start();
+    await runIterations();
+    await flusher.flush();
+    expect(replica.machine.mvcc.compactionJobs).toEqual([]);
+    expect((await usableSavedIndex(replica.store)) !== undefined).toBe(minRecords === records);
+  }
 });

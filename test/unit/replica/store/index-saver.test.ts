@@ -101,6 +101,7 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
     for (let step = 0; step < 400; step++) {
       applyRandomChange(member, random);
       saver.saveIfDue();
+      if (seed % 2 === 1 && member.machine.mvcc.compactionJobs.length > 0) void saver.saveBeforeCompaction(() => true);
       if (random.below(5) === 0) await new Promise(setImmediate);
       if (random.below(10) === 0) clock.advance(20_000);
       if (random.below(40) > 0) continue;
@@ -197,6 +198,29 @@ test("the saver waits before it rewrites the index after a compaction, but not b
   expect(await savedRevisionWithoutDelay()).toBe(151);
   fixture.clock.advance(10_000);
   expect(await savedRevisionWithoutDelay()).toBe(201);
+});
+
+test("the saved index stays usable through Kubernetes' compactions, although too few records are new for a save", async () => {
+  const fixture = setUp(1000);
+  const { member, store, flusher, saver } = fixture;
+  const { mvcc } = member.machine;
+  const expectQuickStart = async (): Promise<void> => {
+    await flusher.flush();
+    expect(await usableSavedIndex(store)).toMatchObject({ place: 0 });
+    expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
+  };
+  putKeys(fixture, 1000);
+  await runSaver(fixture);
+  for (let round = 0; round < 5; round++) {
+    const revision = mvcc.currentRevision;
+    putKeys(fixture, 10);
+    member.delete(`k${String(100 + round)}`);
+    compact(member, revision, false);
+    await expectQuickStart();
+    await saver.saveBeforeCompaction(() => true);
+    compact(member, revision, true);
+    await expectQuickStart();
+  }
 });
 
 test("saved versions that have since been compacted do not count against the quota after a restart", async () => {
