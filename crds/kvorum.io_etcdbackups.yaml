@@ -250,7 +250,11 @@ spec:
                 sizeBytes:
                   type: integer
                   format: int64
-                  description: The size of the snapshot in bytes.
+                  description: The size of the stored snapshot in bytes.
+                uncompressedBytes:
+                  type: integer
+                  format: int64
+                  description: For a compressed snapshot, its size in bytes before the compression.
                 sha256:
                   type: string
                   maxLength: 4096
@@ -343,7 +347,7 @@ spec:
         - name: Bytes
           type: integer
           jsonPath: .status.sizeBytes
-          description: The size of the snapshot in bytes.
+          description: The size of the stored snapshot in bytes.
         - name: Completed
           type: date
           jsonPath: .status.completedAt

@@ -2176,6 +2176,14 @@ spec:
                       type: integer
                       format: int64
                       description: The revision of the snapshot.
+                    sizeBytes:
+                      type: integer
+                      format: int64
+                      description: The size of the stored snapshot in bytes.
+                    uncompressedBytes:
+                      type: integer
+                      format: int64
+                      description: For a compressed snapshot, its size in bytes before the compression.
                     clusterID:
                       type: string
                       maxLength: 4096

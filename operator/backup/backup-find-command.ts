@@ -4,6 +4,7 @@ import { findLatestBackup } from "./operations/find-latest-backup.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
+import { snapshotSizes } from "../types/backup/snapshot-sizes.ts";
 
 /**
  * The maximum length of the reported reason for skipping a backup. The result has to fit into a termination message.
@@ -37,6 +38,7 @@ export function backupFind(flags: BackupFindFlags, environment: JobEnvironment):
       clusterID,
       clusterUID,
       completedAt,
+      ...snapshotSizes(manifest),
       others,
       ...(archivedRevision !== undefined && { archivedRevision }),
       ...(cause !== undefined && { skipped: { count: skipped.length, cause } }),

@@ -32,6 +32,7 @@ export interface BackupUploadFlags extends StoreFlags {
   /** Whether the endpoints belong to an etcd that the operator does not run. */
   readonly external?: boolean;
   readonly user?: UserLogin | undefined;
+  readonly compression?: "zstd";
   readonly workFolder: string;
 }
 
@@ -62,6 +63,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       allowWithoutQuorum,
       ...credentials,
       store: await open(),
+      compression: flags.compression,
       keyFile: flags.encryptionKeyFile,
       workFolder,
       dependencies,

@@ -4,6 +4,7 @@ import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 import { verifyBackup } from "./operations/verify-backup.ts";
+import { snapshotSizes } from "../types/backup/snapshot-sizes.ts";
 
 /** The flags of `kvorum-operator backup-verify`. */
 export interface BackupVerifyFlags extends StoreFlags {
@@ -26,6 +27,7 @@ export function backupVerify(flags: BackupVerifyFlags, environment: JobEnvironme
       ok: true,
       command: "backup-verify",
       key,
+      ...snapshotSizes(verified),
       sizeBytes: verified.sizeBytes,
       sha256: verified.sha256,
       revision: summary.revision,

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { BackupUploadFlags } from "../backup/backup-upload-command.ts";
 import { addSnapshotFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
@@ -40,6 +40,9 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option("--external", "the endpoints belong to an etcd that the operator does not run")
     .option("--password-file <file>", "file with the password for a login")
     .option("--user-file <file>", "file with the user's name (default: root)")
+    .addOption(
+      new Option("--compression <format>", "compress the snapshot (default: no compression)").choices(["zstd"]),
+    )
     .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
     .action(async (flags: ParsedFlags) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");

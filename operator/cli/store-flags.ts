@@ -3,6 +3,7 @@ import type { StoreFlags } from "../backup/store/open-store.ts";
 import type { JobEnvironment } from "../backup/job/job-result.ts";
 import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
+import { SPACE_LIMIT_VARIABLE } from "../types/names.ts";
 
 /**
  * Adds the flags that select a store, a snapshot in it, and the file for the Job's result.
@@ -47,7 +48,7 @@ export function addStoreLocationFlags(command: Command): Command {
     );
 }
 
-/** The default working directory of a backup's Job, which is an emptyDir in its pod. */
+/** The default working directory of a backup's Job, which is an emptyDir or a scratch volume in its pod. */
 export const WORK_FOLDER = "/tmp";
 
 /**
@@ -65,7 +66,11 @@ export async function runJobCommand<F extends StoreFlags>(
   const log = (line: string): void => out(`${line}\n`);
   process.once("SIGTERM", exitOnSigterm);
   try {
-    const exitCode = await implementation(flags, { log, resultFile: flags.resultFile });
+    const exitCode = await implementation(flags, {
+      log,
+      resultFile: flags.resultFile,
+      spaceLimitBytes: Number(process.env[SPACE_LIMIT_VARIABLE]) || undefined,
+    });
     if (exitCode !== 0) throw new JobFailedError(exitCode);
   } finally {
     process.off("SIGTERM", exitOnSigterm);

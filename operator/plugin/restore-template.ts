@@ -3,6 +3,7 @@ import type { EtcdBackup } from "../types/backup/etcd-backup.ts";
 import type { EtcdClusterSpec } from "../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../types/schema/quantity.ts";
+import { databaseBytes } from "../types/backup/snapshot-sizes.ts";
 
 const GIBIBYTE = 2 ** 30;
 /**
@@ -59,7 +60,7 @@ export function restoreTemplate(
 }
 
 function volumeSizeFor(backup: EtcdBackup | undefined): string | undefined {
-  const { sizeBytes = 0 } = backup?.status ?? {};
+  const sizeBytes = databaseBytes(backup?.status);
   if (sizeBytes <= MAX_SNAPSHOT_BYTES_FOR_DEFAULTS) return undefined;
   return `${String(Math.ceil((VOLUME_TO_SNAPSHOT_RATIO * sizeBytes) / GIBIBYTE))}Gi`;
 }

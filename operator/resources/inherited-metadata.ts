@@ -5,7 +5,7 @@ import {
 } from "../types/cluster-spec/inherited-metadata-schema.ts";
 import { ANNOTATIONS } from "../types/names.ts";
 import type { EtcdBackupStore } from "../types/store/etcd-backup-store.ts";
-import type { Labels } from "./kubernetes-objects.ts";
+import type { Labels, Volume } from "./kubernetes-objects.ts";
 import { templateHash } from "./workload/template-hash.ts";
 
 /** The labels and annotations of an object or a template. */
@@ -28,9 +28,14 @@ interface InheritanceRecord extends Readonly<Record<MetadataMap, readonly string
 
 /** The parts of a spec from which a Kubernetes controller or cert-manager creates further objects. */
 interface Templates {
-  readonly template?: { readonly metadata?: Entries };
+  readonly template?: PodEntries;
   readonly volumeClaimTemplates?: readonly { readonly metadata?: Entries }[];
   readonly secretTemplate?: Entries;
+}
+
+interface PodEntries {
+  readonly metadata?: Entries;
+  readonly spec?: { readonly volumes?: readonly Volume[] };
 }
 
 interface WithTemplates {
@@ -60,7 +65,7 @@ export function withInheritedMetadata<T extends object>(object: T, inherited: In
   const claimEntries = liveClaim ? recordedEntries(liveClaim.metadata) : inherited;
   if (!inherited && !claimEntries) return object;
   const templates: Templates = {
-    ...(template?.metadata && { template: { ...template, metadata: add(template.metadata, inherited) } }),
+    ...(template?.metadata && { template: addToPod(template, inherited) }),
     ...(secretTemplate && { secretTemplate: add(secretTemplate, inherited) }),
     ...(volumeClaimTemplates && {
       volumeClaimTemplates: volumeClaimTemplates.map((claim) => ({
@@ -120,6 +125,16 @@ function add<T extends Entries>(own: T, inherited: Inherited): T {
   if (!inherited) return own;
   const labels = { ...inherited.labels, ...own.labels };
   return { ...own, labels, annotations: { ...inherited.annotations, ...own.annotations } };
+}
+
+/** Adds the entries to a pod template, and to the claims that Kubernetes creates for its pods. */
+function addToPod({ metadata = {}, spec }: PodEntries, inherited: Inherited): PodEntries {
+  const volumes = spec?.volumes?.map((volume): Volume => {
+    if (!("ephemeral" in volume)) return volume;
+    const claim = volume.ephemeral.volumeClaimTemplate;
+    return { ...volume, ephemeral: { volumeClaimTemplate: { ...claim, metadata: add(claim.metadata, inherited) } } };
+  });
+  return { metadata: add(metadata, inherited), ...(spec && { spec: { ...spec, ...(volumes && { volumes }) } }) };
 }
 
 function withRecord(metadata: InheritedMetadata | undefined, isFromStore = false): Inherited {

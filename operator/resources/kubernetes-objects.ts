@@ -149,8 +149,13 @@ export interface VolumeMount {
   readonly readOnly?: true;
 }
 
+interface EphemeralClaim extends Pick<ClaimTemplate, "spec"> {
+  readonly metadata: { readonly labels: Labels };
+}
+
 export type Volume =
   | { readonly name: string; readonly emptyDir: Readonly<Record<string, never>> }
+  | { readonly name: string; readonly ephemeral: { readonly volumeClaimTemplate: EphemeralClaim } }
   | { readonly name: string; readonly secret: FileProjection & { readonly secretName: string } }
   | { readonly name: string; readonly projected: { readonly sources: readonly TokenSource[] } }
   | {

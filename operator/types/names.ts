@@ -415,3 +415,6 @@ export function survivorBackupName(cluster: string, recoveryId: string, ordinal:
 
 /** The name of the Lease that the operators in one Kubernetes cluster use for leader election. */
 export const LEASE_NAME = "kvorum-operator";
+
+/** The variable that gives a Job the limit of its ephemeral storage in bytes, which its file system does not show. */
+export const SPACE_LIMIT_VARIABLE = "KVORUM_SPACE_LIMIT";

@@ -3,7 +3,7 @@ import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/backup/manifest.ts";
-import { fetchDecrypted } from "../snapshot/fetch-stored-snapshot.ts";
+import { fetchDecoded } from "../snapshot/fetch-stored-snapshot.ts";
 import { JobError } from "../job/job-error.ts";
 import { requireFreeSpace } from "../job/require-free-space.ts";
 import { readSnapshotSummary } from "../snapshot/snapshot-summary.ts";
@@ -17,6 +17,7 @@ import { resolveTarget, type RestorePoint } from "./resolve-target.ts";
 import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
 import { retryWithoutUnreadable, withUnreadableFileErrors } from "./unreadable-files.ts";
+import { databaseBytes } from "../../types/backup/snapshot-sizes.ts";
 
 /**
  * Builds the snapshot for a target time or revision. It starts from the newest suitable backup, and applies the changes
@@ -45,7 +46,7 @@ async function rebuild(
   await requireFreeSpace(
     segmentStore.dependencies,
     workFolder,
-    2 * base.sizeBytes,
+    2 * databaseBytes(base),
     "for the backup and the rebuilt snapshot",
   );
   const [basePath, rowsPath] = [join(workFolder, "base.db"), join(workFolder, "rows")];
@@ -112,7 +113,7 @@ async function mergeBackupAndArchive(
   log(`the archive changes ${String(changedKeys.size)} keys; fetching the backup`);
   const spooled = await withUnreadableFileErrors(key, async () => {
     const expected = { name: "the snapshot", sha256, encryptedFor };
-    await fetchDecrypted({ ...segmentStore, object: { key, size: sizeBytes }, path: basePath, expected });
+    await fetchDecoded({ ...segmentStore, object: { key, size: sizeBytes }, path: basePath, expected });
     const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
     log("merging the backup and the archive");
     const chunks = mergedDatabase({ base, baseRevision, newerRows, changedKeys, target: point.revision });

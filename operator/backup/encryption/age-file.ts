@@ -2,9 +2,7 @@ import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { spool, writeChunks, type SpooledFile } from "../snapshot/spool.ts";
-
-/** The number of bytes held in memory on each side of the cipher, which works in chunks of 64 KiB. */
-const CHUNK_BYTES = 256 * 1024;
+import { readChunks, replaceFile } from "../snapshot/replace-file.ts";
 
 /**
  * Replaces a file with its encrypted version. The result is in the age format, so the `age` tool can decrypt it without
@@ -35,24 +33,4 @@ export async function decryptInPlace(
     throw error;
   });
   return plaintext && (await replaceFile(disk, file, (tempPath) => writeChunks(disk, tempPath, plaintext))).file;
-}
-
-async function* readChunks(file: DiskFile): AsyncGenerator<Uint8Array> {
-  const size = await file.size();
-  for (let position = 0; position < size; position += CHUNK_BYTES) yield await file.read(position, CHUNK_BYTES);
-}
-
-/**
- * Writes the new content to a temporary file beside the original, and renames it over the original once it is complete.
- */
-async function replaceFile<T>(disk: Disk, { path }: DiskFile, write: (path: string) => Promise<T>): Promise<T> {
-  const tempPath = `${path}.new`;
-  try {
-    const written = await write(tempPath);
-    await disk.rename(tempPath, path);
-    return written;
-  } catch (error) {
-    await disk.remove(tempPath);
-    throw error;
-  }
 }

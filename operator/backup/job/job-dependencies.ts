@@ -11,6 +11,8 @@ export interface JobDependencies {
   readonly openMemberStore: (folder: string, options?: DiskStoreOptions) => Promise<Store>;
   /** Returns the number of bytes that can still be written in a folder. */
   readonly freeBytes: (folder: string) => Promise<number>;
+  /** The limit of the pod's ephemeral storage, which `freeBytes` cannot see. */
+  readonly spaceLimitBytes?: number | undefined;
   readonly now: () => Date;
   readonly pause: (ms: number) => Promise<void>;
   readonly log: (line: string) => void;

@@ -19,6 +19,8 @@ export interface JobEnvironment {
   readonly log: (line: string) => void;
   /** The file that receives the result, in addition to the log. Defaults to the pod's termination log. */
   readonly resultFile?: string | undefined;
+  /** The limit of the pod's ephemeral storage, if the work folder counts against it. */
+  readonly spaceLimitBytes?: number | undefined;
 }
 
 /** Reports a command's result in the log and to the kubelet, and returns the exit code. */

@@ -6,13 +6,14 @@ import type { JobDependencies } from "./job-dependencies.ts";
  * message.
  */
 export async function requireFreeSpace(
-  { freeBytes }: Pick<JobDependencies, "freeBytes">,
+  { freeBytes, spaceLimitBytes = Infinity }: Pick<JobDependencies, "freeBytes" | "spaceLimitBytes">,
   folder: string,
   neededBytes: number,
   purpose: string,
 ): Promise<void> {
-  const free = await freeBytes(folder);
+  const free = Math.min(await freeBytes(folder), spaceLimitBytes);
   if (free >= neededBytes) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(neededBytes)} are needed`;
-  throw new JobError("NoSpace", `not enough disk space ${purpose}: ${sizes}; give the node more ephemeral storage`);
+  const advice = "set spec.jobs.scratch in the EtcdBackupStore, with a larger size if it is already set";
+  throw new JobError("NoSpace", `not enough disk space ${purpose}: ${sizes}; ${advice}`);
 }

@@ -20,7 +20,7 @@ export type Job = (open: () => Promise<ObjectStore>, dependencies: JobDependenci
  */
 export async function runJob(flags: StoreFlags, environment: JobEnvironment, job: Job): Promise<number> {
   useNativeCrc32c();
-  const dependencies = createJobDependencies(environment.log);
+  const dependencies = { ...createJobDependencies(environment.log), spaceLimitBytes: environment.spaceLimitBytes };
   const finish = (result: JobResult): Promise<number> => finishJob(dependencies.disk, environment, result);
   const watchdog = new StallWatchdog(dependencies, nodeClock, (error) => {
     // Exit explicitly, because the stalled work cannot be canceled and would keep the process alive.

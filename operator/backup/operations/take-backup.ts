@@ -10,7 +10,7 @@ import {
 import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupLocation } from "../../types/backup/backup-layout.ts";
 import type { HexId } from "../../types/hex-id.ts";
-import { DAMAGED_SOURCE_NOTE, formatManifest, MANIFEST_FORMAT, type Manifest } from "../../types/backup/manifest.ts";
+import { DAMAGED_SOURCE_NOTE, formatManifest, MANIFEST_FORMATS, type Manifest } from "../../types/backup/manifest.ts";
 import { isVersionAtLeast } from "../../types/version-order.ts";
 import { checkContent, type CheckedSnapshot } from "../snapshot/check-snapshot.ts";
 import { shortRecipient } from "../encryption/detect-encryption.ts";
@@ -23,6 +23,7 @@ import { requireFreeSpace } from "../job/require-free-space.ts";
 import { readStoredManifest } from "./stored-manifest.ts";
 import { readBack } from "./verify-backup.ts";
 import type { FetchedSnapshot } from "../snapshot/volume-snapshot.ts";
+import { compressInPlace } from "../snapshot/zstd-file.ts";
 
 /** The free space that a pod's disk must have in addition to the snapshot itself. */
 const RESERVED_BYTES = 64 * 1024 * 1024;
@@ -47,6 +48,7 @@ export interface TakeBackupOptions {
   readonly tls?: ClientTls;
   readonly user?: UserLogin;
   readonly store: ObjectStore;
+  readonly compression?: Manifest["compression"];
   /** The file with the store's encryption keys. If it is set, the snapshot is never uploaded unencrypted. */
   readonly keyFile?: string | undefined;
   /**
@@ -84,7 +86,8 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
   const { source, startedAt, spooled, summary } = await fetchSnapshot(options);
   const path = spooled.file.path;
   try {
-    const upload = keys ? await encrypt(spooled, keys, dependencies) : spooled;
+    const plaintext = options.compression ? await compress(spooled, dependencies) : spooled;
+    const upload = keys ? await encrypt(plaintext, keys, dependencies) : plaintext;
     dependencies.log(`storing revision ${String(summary.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
     const { parts } = await putFile(store, key, upload);
     const completedAt = dependencies.now();
@@ -113,6 +116,16 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
 async function loadEncryptionKeys(keyFile: string, dependencies: JobDependencies): Promise<EncryptionKeys> {
   const { readEncryptionKeys } = await import("../encryption/encryption-keys.ts");
   return readEncryptionKeys(dependencies, keyFile);
+}
+
+/** Replaces the snapshot with its compressed version. */
+async function compress({ file, sizeBytes }: SpooledFile, { disk, log }: JobDependencies): Promise<SpooledFile> {
+  log(`compressing ${String(sizeBytes)} bytes with zstd`);
+  try {
+    return await compressInPlace(disk, file);
+  } finally {
+    await file.close();
+  }
 }
 
 /** Replaces the snapshot with its encrypted version. */
@@ -181,8 +194,8 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
   const path = join(workFolder, "snapshot.db");
   const failures: string[] = [];
   for (const source of sources) {
-    // During encryption, the plaintext and the encrypted copy are both on disk.
-    const bytes = keyFile === undefined ? source.dbSize : 2 * source.dbSize;
+    // During encryption, the plaintext and the encrypted copy are both on disk. A compressed size is not known yet.
+    const bytes = keyFile === undefined || options.compression ? source.dbSize : 2 * source.dbSize;
     await requireFreeSpace(dependencies, workFolder, bytes + RESERVED_BYTES, "for the snapshot in the pod");
     const startedAt = dependencies.now();
     dependencies.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
@@ -232,9 +245,9 @@ function buildManifest({
   parts,
   times,
 }: ManifestInputs): Manifest {
-  const { sha256, sizeBytes, summary } = checked;
+  const { sha256, sizeBytes, uncompressedBytes, summary } = checked;
   return {
-    formatVersion: MANIFEST_FORMAT,
+    formatVersion: MANIFEST_FORMATS[uncompressedBytes === undefined ? "uncompressed" : "compressed"],
     namespace: location.namespace,
     clusterName: location.cluster,
     clusterUID: source.clusterUid ?? location.clusterUid,
@@ -257,6 +270,7 @@ function buildManifest({
     serverVersion: source.serverVersion,
     key,
     sizeBytes,
+    ...(uncompressedBytes !== undefined && { compression: "zstd", uncompressedBytes }),
     sha256,
     ...(encryptedFor !== undefined && { encryptedFor }),
     parts,

@@ -77,7 +77,7 @@ export function wrongBackupError(
 export function expectationsFromManifest(manifest: Manifest): Omit<ExpectedSnapshot, "name"> {
   const { sha256, encryptedFor, revision, compactRevision, hashKV, statusHash, raftTerm, raftIndex } = manifest;
   const summary = { revision, compactRevision, hashKv: hashKV, statusHash, raftTerm, raftIndex };
-  return { sha256, encryptedFor, summary };
+  return { sha256, encryptedFor, uncompressedBytes: manifest.uncompressedBytes, summary };
 }
 
 interface ReadBackOptions {
@@ -96,9 +96,14 @@ export async function readBack(options: ReadBackOptions): Promise<CheckedSnapsho
   const { store, key, keyFile, path, shouldKeepFile = false, dependencies, expected } = options;
   const object = await store.head(key);
   if (!object) throw backupNotFoundError(store, key);
-  // During decryption, the encrypted file and its plaintext are both on disk.
-  const copies = expected.encryptedFor === undefined ? 1 : 2;
-  await requireFreeSpace(dependencies, join(path, ".."), copies * object.size + RESERVED_BYTES, `to read ${key} back`);
+  // While a file is decrypted or decompressed, the result is on disk beside it.
+  const decodedBytes = expected.uncompressedBytes ?? (expected.encryptedFor === undefined ? 0 : object.size);
+  await requireFreeSpace(
+    dependencies,
+    join(path, ".."),
+    object.size + decodedBytes + RESERVED_BYTES,
+    `to read ${key} back`,
+  );
   dependencies.log(`reading ${key} back, ${String(object.size)} bytes`);
   try {
     const name = `${key} in ${store.description}`;

@@ -60,7 +60,7 @@ export async function restoreFetch(options: RestoreFetchOptions): Promise<Restor
   const object = await store.head(key);
   if (!object) throw backupNotFoundError(store, key);
   const expected = await readExpectedSnapshot(store, options);
-  await checkSpace(options, object);
+  await checkSpace(options, expected.uncompressedBytes ?? object.size);
   await volume.begin();
   try {
     const checked = await fetchAndRestore(store, options, object, expected);
@@ -87,11 +87,11 @@ async function readExpectedSnapshot(
 
 async function checkSpace(
   { dataFolder: folder, key, dependencies }: RestoreFetchOptions,
-  { size }: StoredObject,
+  snapshotBytes: number,
 ): Promise<void> {
   let existingAncestor = folder;
   while (!(await dependencies.disk.exists(existingAncestor))) existingAncestor = join(existingAncestor, "..");
-  const [free, needed] = [await dependencies.freeBytes(existingAncestor), restoreSpaceBytes(size)];
+  const [free, needed] = [await dependencies.freeBytes(existingAncestor), restoreSpaceBytes(snapshotBytes)];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
   throw new JobError(

@@ -13,6 +13,8 @@ export interface ExpectedSnapshot {
   readonly sha256?: string | undefined;
   /** The age recipient that a stored snapshot is encrypted for, according to its manifest. */
   readonly encryptedFor?: string | undefined;
+  /** The size of a compressed snapshot's content, according to its manifest. */
+  readonly uncompressedBytes?: number | undefined;
   /** The expected revisions, hashes and versions. Each value that is set must match the snapshot's. */
   readonly summary?: Partial<SnapshotSummary> | undefined;
   /** An unencrypted copy whose content has been checked. A snapshot with the same SHA-256 need not be checked again. */
@@ -24,6 +26,8 @@ export interface CheckedSnapshot {
   /** The SHA-256 of the file as it is stored. For an encrypted file, this and `sizeBytes` describe the ciphertext. */
   readonly sha256: string;
   readonly sizeBytes: number;
+  /** Set only if the stored file is compressed. */
+  readonly uncompressedBytes?: number;
   readonly summary: SnapshotSummary;
 }
 

@@ -13,6 +13,7 @@ import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { ObjectStore, StoredObject } from "../store/object-store.ts";
+import { decompressInPlace, isCompressed } from "./zstd-file.ts";
 
 export interface FetchStoredOptions {
   readonly store: ObjectStore;
@@ -32,16 +33,17 @@ const UNSUPPORTED_ENCRYPTION_ADVICE = {
 } as const;
 
 /**
- * Fetches a stored snapshot, decrypts it if necessary, and checks it. It first checks the stored bytes, which needs no
+ * Fetches a stored snapshot, decodes it if necessary, and checks it. It first checks the stored bytes, which needs no
  * key, and then their content. The caller must remove the file, even after a failure.
  */
 export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<CheckedSnapshot> {
   const { path, expected, dependencies } = options;
-  const { isEncrypted, ...stored } = await fetchDecrypted(options);
+  const { isEncrypted, ...stored } = await fetchDecoded(options);
   const file = await dependencies.disk.open(path, "read");
   try {
     const { verifiedCopy } = expected;
-    const isChecked = verifiedCopy && verifiedCopy.sha256 === (isEncrypted ? await fileDigest(file) : stored.sha256);
+    const isEncoded = isEncrypted || stored.uncompressedBytes !== undefined;
+    const isChecked = verifiedCopy && verifiedCopy.sha256 === (isEncoded ? await fileDigest(file) : stored.sha256);
     return { ...stored, summary: isChecked ? verifiedCopy.summary : await checkContent(file, expected) };
   } finally {
     await file.close();
@@ -49,13 +51,28 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
 }
 
 /**
- * Downloads a snapshot, checks its SHA-256, and decrypts it if necessary. Unlike `fetchStoredSnapshot`, it does not
- * check the content. That is enough if the checksum comes from a manifest, because the content was checked before the
- * manifest was written.
+ * Downloads a snapshot, checks its SHA-256, and decrypts and decompresses it if necessary. Unlike
+ * `fetchStoredSnapshot`, it does not check the content. That is enough if the checksum comes from a manifest, because
+ * the content was checked before the manifest was written.
  */
-export async function fetchDecrypted(
-  options: FetchStoredOptions,
-): Promise<Omit<CheckedSnapshot, "summary"> & { readonly isEncrypted: boolean }> {
+export async function fetchDecoded(options: FetchStoredOptions): Promise<StoredFile> {
+  const { path, expected, dependencies } = options;
+  const stored = await fetchDecrypted(options);
+  const file = await dependencies.disk.open(path, "read");
+  try {
+    if (!(await isCompressed(file))) return stored;
+    return { ...stored, uncompressedBytes: await decompressInPlace(dependencies.disk, file) };
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof DiskError) throw error;
+    throw corruptSnapshotError(expected.name, `it cannot be decompressed (${error.message})`, error);
+  } finally {
+    await file.close();
+  }
+}
+
+type StoredFile = Omit<CheckedSnapshot, "summary"> & { readonly isEncrypted: boolean };
+
+async function fetchDecrypted(options: FetchStoredOptions): Promise<StoredFile> {
   const { store, object, path, expected, dependencies } = options;
   const file = await download(store, object, dependencies.disk, path);
   try {

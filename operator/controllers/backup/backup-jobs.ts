@@ -5,11 +5,12 @@ import type { BackupTask } from "../../resources/jobs/backup-commands.ts";
 import { backupJob } from "../../resources/backup/backup-job.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { BackupJobPurpose } from "../../types/names.ts";
-import { isJobOf, findBackupJob, findBackupStore } from "./backup-observation.ts";
+import { isJobOf, findBackupJob, findBackupStore, uploadJobSpace } from "./backup-observation.ts";
 import { certificateSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
 /** Creates a Job that works on an EtcdBackup's snapshot. If it was created before a crash, the existing Job is used. */
 export async function createBackupJob(
@@ -26,7 +27,9 @@ export async function createBackupJob(
     cluster: cluster.spec,
     lacksBackupCertificate: !certificateSecret(dependencies, cluster, "Backup"),
   };
-  const desired = backupJob({ backup, store, task, ...clusterInputs }, platform);
+  const base = backupJob({ backup, store, task, ...clusterInputs }, platform);
+  const desired =
+    task.purpose === "delete" ? base : snapshotJob(base, store, uploadJobSpace(dependencies, backup, store));
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster?.spec, store), (job) => isJobOf(job, backup))))
     throw new Error(`a Job ${desired.metadata.name} already exists and does not belong to this backup: delete it`);
 }

@@ -9,13 +9,15 @@ import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
-import { BY_BACKUP } from "./backup-indexes.ts";
+import { BY_BACKUP, BY_CLUSTER_REF } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { externalSource } from "./external-source.ts";
 import { clusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
+import { spaceProblem, uploadSpace } from "../../plan/backup/job-space.ts";
+import type { JobSpace } from "../../types/jobs/job-space.ts";
 
 /**
  * The start timeout of a Job that backs up a member's volume. It is short because the cluster is down in the meantime,
@@ -37,9 +39,23 @@ export async function observeBackup(
     backup,
     source: await observeSource(dependencies, backup),
     hasStore: store !== undefined,
+    hasScratch:
+      findBackupJob(dependencies, backup, "upload")?.spec?.template.spec?.volumes?.some(
+        ({ ephemeral }) => ephemeral,
+      ) === true,
+    spaceProblem:
+      store && backup.status?.phase === "Pending"
+        ? spaceProblem(store, uploadJobSpace(dependencies, backup, store))
+        : undefined,
     isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
     upload: await observeBackupJob(dependencies, backup, "upload"),
   };
+}
+
+/** Returns the space of the Job that takes a backup. */
+export function uploadJobSpace({ informers }: Caches, backup: EtcdBackup, store: EtcdBackupStore): JobSpace {
+  const key = keyText({ namespace: backup.metadata.namespace, name: backup.spec.clusterRef.name });
+  return uploadSpace(store, backup, informers.clusters.get(key), informers.backups.byIndex(BY_CLUSTER_REF, key));
 }
 
 async function observeSource(dependencies: ObserverDependencies, backup: EtcdBackup): Promise<BackupSource> {

@@ -12,7 +12,7 @@ import {
   pendingReport,
   type RehearsalReport,
 } from "../../plan/backup/rehearsal.ts";
-import { rehearsalJob, type RehearsalInputs } from "../../resources/backup/rehearsal-job.ts";
+import { rehearsalBytes, rehearsalJob, type RehearsalInputs } from "../../resources/backup/rehearsal-job.ts";
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import { ETCD_CLUSTER_SPEC } from "../../types/cluster/etcd-cluster-spec.ts";
@@ -28,6 +28,8 @@ import { findBackupStore } from "./backup-observation.ts";
 import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { rehearsalSpace, spaceProblem } from "../../plan/backup/job-space.ts";
+import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
 /** How often a rehearsal's Job is polled. Changes to the Job do not queue its schedule. */
 const JOB_POLL_MS = 3000;
@@ -131,7 +133,11 @@ async function startRehearsal(
   const { clusterID: clusterId, revision } =
     (store.metadata.name === schedule.spec.storeRef.name && archiveStatus) || {};
   const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
-  const desired = rehearsalJob({ schedule, cluster, store, backup, archive }, dependencies.platform);
+  const inputs = { schedule, cluster, store, backup, archive };
+  const space = rehearsalSpace(store, backup, cluster, rehearsalBytes(inputs));
+  const problem = spaceProblem(store, space);
+  if (problem) return problem;
+  const desired = snapshotJob(rehearsalJob(inputs, dependencies.platform), store, space);
   try {
     const inherited = inheritedFrom(cluster.spec, store);
     if (await createJob(dependencies, desired, inherited, (job) => ownObject(schedule, job) !== undefined))

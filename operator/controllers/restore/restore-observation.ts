@@ -33,6 +33,7 @@ export async function observeRestore(
       hasStore: (name) => informers.stores.get(toKey(name)) !== undefined,
       search: await sourceJobOutcome(dependencies, restore, "find"),
     }),
+    store: restore.status?.snapshot && informers.stores.get(toKey(restore.status.snapshot.storeRef.name)),
     cluster,
     retainedClaims: informers.claims
       .byIndex(BY_CLUSTER, toKey(clusterName))

@@ -13,6 +13,8 @@ import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { fetchSpace } from "../../plan/backup/job-space.ts";
+import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
 /**
  * Creates the Job that finds the latest backup in a store. It is one of two Jobs that inspect an EtcdRestore's source.
@@ -71,7 +73,9 @@ async function createSourceJob(
   if (!store) throw new Error(`EtcdBackupStore ${storeName} no longer exists`);
   const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
   const cluster = live?.spec ?? template;
-  const desired = sourceJob(restore, { task, store, cluster }, platform);
+  const job = sourceJob(restore, { task, store, cluster }, platform);
+  const space = fetchSpace(store, "check", restore.status?.snapshot ?? {}, live ?? { spec: template });
+  const desired = task.purpose === "check" ? snapshotJob(job, store, space) : job;
   await createJob(dependencies, desired, inheritedFrom(cluster, store), () => true);
 }
 

@@ -4,6 +4,7 @@ import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../ty
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
 import { START_DELAY_REASONS } from "./job-outcome.ts";
 import { truncateMessage, waitingSince } from "./status-message.ts";
+import { snapshotSizes } from "../../types/backup/snapshot-sizes.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
 
@@ -120,7 +121,7 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     ...(logTrouble !== undefined && { logTrouble }),
     uri,
     key: result.key,
-    sizeBytes,
+    ...snapshotSizes(result),
     sha256: result.sha256,
     hashKV: result.hashKV,
     serverVersion: result.serverVersion,

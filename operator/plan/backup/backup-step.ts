@@ -22,6 +22,10 @@ export interface BackupObservation {
    * starting.
    */
   readonly isStoreOnVolume?: boolean;
+  /** Whether the Job has a scratch volume, whose claim can also prevent the pod from starting. */
+  readonly hasScratch?: boolean;
+  /** Why a Job could not hold the snapshot. */
+  readonly spaceProblem?: JobProblem | undefined;
   readonly upload: JobOutcome;
 }
 
@@ -96,14 +100,16 @@ export function backupStep(observation: BackupObservation): BackupStep {
  * Returns the reason to fail a backup that reads a member's volume, if there is one. Such a backup never waits for the
  * volume, because its Job could later block a member from using the claim.
  */
-function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobProblem | undefined {
+function volumeFailure({ source, upload, isStoreOnVolume, hasScratch }: BackupObservation): JobProblem | undefined {
   if (upload.kind === "Succeeded") return undefined;
   if (source.kind === "Unavailable") return { reason: source.reason, message: source.message };
   const isStuck = upload.kind === "Failed" && (upload.reason === "Unschedulable" || upload.reason === "JobNotStarted");
-  return isStuck && isStoreOnVolume !== true ? { reason: "VolumeUnreachable", message: upload.message } : undefined;
+  return isStuck && isStoreOnVolume !== true && hasScratch !== true
+    ? { reason: "VolumeUnreachable", message: upload.message }
+    : undefined;
 }
 
-function startBackup({ backup, source, hasStore }: BackupObservation): BackupStep {
+function startBackup({ backup, source, hasStore, spaceProblem }: BackupObservation): BackupStep {
   const { name, namespace } = backup.metadata;
   const { clusterRef, storeRef } = backup.spec;
   if (!hasStore) {
@@ -120,6 +126,7 @@ function startBackup({ backup, source, hasStore }: BackupObservation): BackupSte
   if (status?.key !== key || status.clusterUID !== clusterUid) {
     return { kind: "RecordTarget", target: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
   }
+  if (spaceProblem) return { kind: "Fail", ...spaceProblem };
   return {
     kind: "CreateJob",
     key,
@@ -147,14 +154,14 @@ function handleLostJob({ backup }: BackupObservation): BackupStep {
 }
 
 /**
- * Chooses the step for a finished backup. Its Job is deleted at once if it is still active or reads a member's volume,
- * and otherwise when its TTL has passed.
+ * Chooses the step for a finished backup. Its Job is deleted at once if it is still active, reads a member's volume
+ * or has a scratch volume, and otherwise when its TTL has passed.
  */
-function cleanUpJob({ backup, upload, nowMs }: BackupObservation): BackupStep {
+function cleanUpJob({ backup, upload, nowMs, hasScratch }: BackupObservation): BackupStep {
   const { phase, completedAt, conditions } = backup.status ?? {};
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };
   // A claim cannot be deleted while a pod that used it still exists.
-  if (backup.spec.fromVolume === true) return { kind: "DeleteJob" };
+  if (backup.spec.fromVolume === true || hasScratch === true) return { kind: "DeleteJob" };
   if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isTerminal)) return { kind: "DeleteJob" };
   if ("isHeldBySidecar" in upload) return { kind: "DeleteJob" };
   const failedAt = findCondition(conditions, "Failed")?.lastTransitionTime;

@@ -103,6 +103,8 @@ export interface SeedRestore {
   /** The EtcdBackupStore that holds the backup. */
   readonly store: string;
   readonly hasStore: boolean;
+  /** Why the Job could not hold the snapshot, with the remedy. */
+  readonly spaceProblem?: string;
   /** The Job that restores the backup. */
   readonly job: JobOutcome;
 }

@@ -10,6 +10,8 @@ import { followRestore } from "./follow-restore.ts";
 import { previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
+import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-sizes.ts";
+import { checkJobFits } from "./restore-fit.ts";
 
 /**
  * Chooses the next step for an EtcdRestore into an existing EtcdCluster. A Job first reads the whole snapshot, so that
@@ -66,15 +68,15 @@ function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }
 
-function verifySnapshot(
-  { verifyJob, restore, cluster }: RestoreObservation,
-  snapshot: RestoreSnapshot,
-): RestoreStep | undefined {
+function verifySnapshot(observation: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {
+  const { verifyJob, restore, cluster } = observation;
   const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
   if (strandedOn(verifyJob) !== undefined) return { kind: "CheckAgain" };
   switch (verifyJob.kind) {
     case "Missing":
-      return { kind: "Check", snapshot };
+      return (
+        checkFits(observation, snapshot) ?? checkJobFits(observation, "check", snapshot) ?? { kind: "Check", snapshot }
+      );
     case "Terminating":
       return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
     case "Running": {
@@ -88,11 +90,16 @@ function verifySnapshot(
     }
     case "Succeeded":
       return verifyJob.result?.ok && verifyJob.result.command === "backup-verify"
-        ? checkFreeSpace(cluster, verifyJob.result.sizeBytes)
+        ? checkFits(observation, verifyJob.result)
         : undefined;
     case "Failed":
       return { kind: "Fail", reason: verifyJob.reason, message: `${verifyJob.message}. Nothing was changed` };
   }
+}
+
+function checkFits(observation: RestoreObservation, sizes: SnapshotSizes): RestoreStep | undefined {
+  if (sizes.sizeBytes === undefined) return undefined;
+  return checkFreeSpace(observation.cluster, databaseBytes(sizes)) ?? checkJobFits(observation, "restore", sizes);
 }
 
 /**

@@ -4,12 +4,15 @@ import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-re
 import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";
+import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 
 /** The observed state of an EtcdRestore, and the only input of `restoreStep`. */
 export interface RestoreObservation {
   readonly nowMs: number;
   readonly restore: EtcdRestore;
   readonly source: ResolvedSource;
+  /** The store of `status.snapshot`. */
+  readonly store?: EtcdBackupStore | undefined;
   /** The existing EtcdCluster with the name that the restore creates or restores into. */
   readonly cluster: EtcdCluster | undefined;
   /** The claims that an earlier cluster with that name left behind. */

@@ -4,6 +4,7 @@ import type { FoundBackup } from "../../types/jobs/job-result.ts";
 import { findCondition } from "../../types/condition.ts";
 import { finalBackupName } from "../../types/names.ts";
 import { START_DELAY_REASONS, strandedOn, type JobOutcome } from "../backup/job-outcome.ts";
+import { snapshotSizes } from "../../types/backup/snapshot-sizes.ts";
 
 /** How long a restore waits for an object that it refers to, which may have been created at the same time. */
 const MISSING_LIMIT_MS = 30_000;
@@ -85,7 +86,7 @@ function resolveLatest(
       const { key, sha256, revision, clusterID } = result;
       return {
         kind: "Resolved",
-        snapshot: { storeRef, key, sha256, revision, clusterID },
+        snapshot: { storeRef, key, sha256, revision, clusterID, ...snapshotSizes(result) },
         found: describeFoundBackup(result),
       };
     }
@@ -129,6 +130,7 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
         {
           storeRef: backup.spec.storeRef,
           key: key ?? "",
+          ...snapshotSizes(backup.status),
           ...(sha256 !== undefined && { sha256 }),
           ...(revision !== undefined && { revision }),
           ...(clusterID !== undefined && { clusterID }),

@@ -2,6 +2,7 @@ import { ANNOTATIONS } from "../../types/names.ts";
 import { followRestore } from "./follow-restore.ts";
 import { restoreInPlace } from "./restore-in-place.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
+import { checkJobFits, checkTemplateFits } from "./restore-fit.ts";
 
 /**
  * Chooses the next step for an EtcdRestore. Unless `spec.inPlace` is set, the restore modifies only a cluster that it
@@ -36,7 +37,10 @@ function planClusterCreation(observation: RestoreObservation): RestoreStep {
     const message = `${retainedClaims.join(", ")}: retained from an earlier EtcdCluster ${spec.clusterName}, and left unchanged. Delete these PVCs if you do not need their data, or use another clusterName`;
     return { kind: "Fail", reason: "ClaimsExist", message };
   }
-  return status?.snapshot ? { kind: "CreateCluster", snapshot: status.snapshot } : sourceStep(observation);
+  const snapshot = status?.snapshot;
+  if (!snapshot) return sourceStep(observation);
+  const refusal = checkTemplateFits(observation, snapshot) ?? checkJobFits(observation, "restore", snapshot);
+  return refusal ?? { kind: "CreateCluster", snapshot };
 }
 
 function followCreatedCluster(observation: RestoreObservation, clusterUid: string): RestoreStep {

@@ -75,10 +75,7 @@ function podInputs({
   cluster,
   lacksBackupCertificate,
 }: BackupJobInputs): Omit<StorePodInputs, "store"> {
-  const access =
-    task.purpose === "delete"
-      ? storeAccess(store, "Write")
-      : snapshotAccess(store, task.purpose === "verify" ? "Read" : "Write");
+  const access = taskAccess(store, task);
   if (task.purpose === "upload" && task.claim !== undefined) {
     const command = backupCommand(task, access);
     return {
@@ -102,6 +99,13 @@ function podInputs({
       : access,
     ...(cluster && { cluster }),
   };
+}
+
+function taskAccess(store: EtcdBackupStore, { purpose }: BackupTask): StoreAccess {
+  if (purpose === "delete") return storeAccess(store, "Write");
+  if (purpose === "verify") return snapshotAccess(store, "Read");
+  const access = snapshotAccess(store, "Write");
+  return store.spec.compression === "Zstd" ? { ...access, args: [...access.args, "--compression=zstd"] } : access;
 }
 
 function withClaim(access: StoreAccess, claimName: string): StoreAccess {

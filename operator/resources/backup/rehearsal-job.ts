@@ -22,6 +22,7 @@ import { serverArguments } from "../pod/server-arguments.ts";
 import { usesValueFiles } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { ownerReference } from "../owned-metadata.ts";
+import { databaseBytes } from "../../types/backup/snapshot-sizes.ts";
 
 const EPHEMERAL_STORAGE = "ephemeral-storage";
 /**
@@ -80,10 +81,15 @@ export function rehearsalJob(inputs: RehearsalInputs, platform: Platform): Job {
   };
 }
 
+/** Returns the size of all copies of the data that a rehearsal holds at once. */
+export function rehearsalBytes({ backup, archive }: RehearsalInputs): number {
+  return (archive ? SNAPSHOT_COPIES_WITH_ARCHIVE : SNAPSHOT_COPIES) * databaseBytes(backup.status);
+}
+
 /** Builds the pod of a rehearsal, which is a restore pod with an emptyDir in place of the claim. */
 function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
-  const { cluster, store, backup, archive } = inputs;
-  const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
+  const { cluster, store, backup } = inputs;
+  const { key = "", sha256 = "", hashKV = 0, revision = 0 } = backup.status ?? {};
   const status = { valueFiles: usesValueFiles(cluster) };
   // A rehearsal mounts no member's volume, so the store's IDs apply.
   const podSecurityContext = store.spec.jobs?.podSecurityContext;
@@ -100,12 +106,11 @@ function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
     "--",
     ...serverArguments(cluster.spec),
   ];
-  const copies = archive ? SNAPSHOT_COPIES_WITH_ARCHIVE : SNAPSHOT_COPIES;
-  const diskMib = Math.ceil((copies * sizeBytes) / 2 ** 20) + RESERVED_MIB;
+  const diskMib = Math.ceil(rehearsalBytes(inputs) / 2 ** 20) + RESERVED_MIB;
   const containers = pod.containers.map((container): Container => ({
     ...container,
     command,
-    resources: withEphemeralStorage(container.resources, diskMib),
+    ...(!store.spec.jobs?.scratch && { resources: withEphemeralStorage(container.resources, diskMib) }),
   }));
   const volumes = pod.volumes.map((volume) =>
     volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,

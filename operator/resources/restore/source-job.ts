@@ -55,6 +55,7 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
   const command = task.purpose === "find" ? findLatestCommand(restore, access) : verifyCommand(task, access);
   const pod = storeJobPod({ name: purpose, command, store, access, cluster, resources: jobResources(store) }, platform);
   const claimName = task.purpose === "check" ? task.claimName : undefined;
+  const hasScratch = purpose === "check" && store.spec.jobs?.scratch !== undefined;
   // The scheduler honors the topology of every volume in a pod. The kubelet skips a volume that no container mounts.
   const targetVolumes = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];
   return {
@@ -68,8 +69,9 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
     },
     spec: {
       ...jobLimits(purpose),
-      backoffLimit: RETRIES,
-      ttlSecondsAfterFinished: claimName === undefined ? TTL_SECONDS : TTL_WITH_CLAIM_SECONDS,
+      // Each failed pod keeps its scratch volume until the Job is deleted.
+      ...(!hasScratch && { backoffLimit: RETRIES }),
+      ttlSecondsAfterFinished: claimName === undefined && !hasScratch ? TTL_SECONDS : TTL_WITH_CLAIM_SECONDS,
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster),
         spec: { ...pod, volumes: [...pod.volumes, ...targetVolumes] },

@@ -102,7 +102,8 @@ export const ETCD_BACKUP_STATUS = {
     logTrouble: text("For a fromVolume backup, the reason why the member's latest writes may be missing."),
     uri: text("The URL of the snapshot, such as s3://bucket/key."),
     key: text("The snapshot's key in the store. An EtcdRestore accepts it as source.snapshot.key."),
-    sizeBytes: int64("The size of the snapshot in bytes."),
+    sizeBytes: int64("The size of the stored snapshot in bytes."),
+    uncompressedBytes: int64("For a compressed snapshot, its size in bytes before the compression."),
     sha256: text("The SHA-256 checksum of the stored snapshot."),
     hashKV: int64("The HashKV at the snapshot's revision, for comparison with a restored cluster."),
     serverVersion: text("The Kvorum version that produced the snapshot."),
@@ -155,7 +156,7 @@ export const ETCD_BACKUP: KindDefinition = {
       name: "Bytes",
       type: "integer",
       jsonPath: ".status.sizeBytes",
-      description: "The size of the snapshot in bytes.",
+      description: "The size of the stored snapshot in bytes.",
     },
     {
       name: "Completed",

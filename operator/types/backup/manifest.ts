@@ -1,7 +1,10 @@
 import type { HexId } from "../hex-id.ts";
 
-/** The manifest format that this release writes. A manifest with a higher number was written by a newer release. */
-export const MANIFEST_FORMAT = 1;
+/**
+ * The manifest formats. A backup gets the lowest one that describes it, so that earlier releases can read every backup
+ * that is not compressed. A manifest with a higher number was written by a newer release.
+ */
+export const MANIFEST_FORMATS = { uncompressed: 1, compressed: 2 } as const;
 
 /** The prefix of `endpoint` if the snapshot was read from the volume of a stopped member. */
 export const VOLUME_SCHEME = "file://";
@@ -18,7 +21,7 @@ export const ARCHIVE_ENDPOINT = `${VOLUME_SCHEME}archive`;
  * are read from the snapshot itself.
  */
 export interface Manifest {
-  readonly formatVersion: typeof MANIFEST_FORMAT;
+  readonly formatVersion: (typeof MANIFEST_FORMATS)[keyof typeof MANIFEST_FORMATS];
   readonly namespace: string;
   readonly clusterName: string;
   readonly clusterUID: string;
@@ -53,7 +56,11 @@ export interface Manifest {
   readonly serverVersion: string;
   /** The snapshot's key within the store, in the form that a restore accepts. */
   readonly key: string;
+  /** The size of the stored file. */
   readonly sizeBytes: number;
+  /** The compression, which is applied before any encryption. Only format 2 has it and `uncompressedBytes`. */
+  readonly compression?: "zstd";
+  readonly uncompressedBytes?: number;
   /** The public key (an `age` recipient) that the stored file is encrypted for. Absent if the file is not encrypted. */
   readonly encryptedFor?: string;
   /** The checksum of the whole stored file, as sha256sum prints it. Verifying it requires no decryption key. */
@@ -92,8 +99,8 @@ const STRING_FIELDS = [
   "completedAt",
   "verifiedAt",
 ] as const;
-const OPTIONAL_STRING_FIELDS = ["backupUID", "encryptedFor", "logTrouble", "note"] as const;
-const OPTIONAL_INTEGER_FIELDS = ["authRevision"] as const;
+const OPTIONAL_STRING_FIELDS = ["backupUID", "compression", "encryptedFor", "logTrouble", "note"] as const;
+const OPTIONAL_INTEGER_FIELDS = ["authRevision", "uncompressedBytes"] as const;
 const INTEGER_FIELDS = [
   "revision",
   "compactRevision",
@@ -123,7 +130,7 @@ export function parseManifest(text: string): ParsedManifest {
   if (!value) return invalidManifest("it is not a JSON object");
   const { formatVersion } = value;
   if (typeof formatVersion !== "number") return invalidManifest("it has no formatVersion");
-  if (formatVersion > MANIFEST_FORMAT) {
+  if (formatVersion > MANIFEST_FORMATS.compressed) {
     return invalidManifest(
       `it has formatVersion ${String(formatVersion)}, written by a newer release; restore it with that release`,
     );
@@ -133,6 +140,9 @@ export function parseManifest(text: string): ParsedManifest {
     INTEGER_FIELDS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
   if (invalidField !== undefined) return invalidManifest(`its field ${invalidField} is missing or invalid`);
   if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return invalidManifest("its field sha256 is missing or invalid");
+  const describesCompression = value["compression"] === "zstd" && Number.isSafeInteger(value["uncompressedBytes"]);
+  if (formatVersion === MANIFEST_FORMATS.compressed && !describesCompression)
+    return invalidManifest("its field compression or uncompressedBytes is missing or invalid");
   const optionalFields = [
     ...OPTIONAL_STRING_FIELDS.filter((name) => typeof value[name] === "string"),
     ...OPTIONAL_INTEGER_FIELDS.filter((name) => Number.isSafeInteger(value[name])),

@@ -1,6 +1,7 @@
 import type { JobErrorCode } from "./job-error-code.ts";
 import type { Manifest } from "../backup/manifest.ts";
 import type { RestoredMarker } from "../restore/restored-marker.ts";
+import type { SnapshotSizes } from "../backup/snapshot-sizes.ts";
 
 /**
  * The result that a Job writes to its termination message. The controller reads it from the pod's status, and so needs
@@ -32,7 +33,7 @@ export interface RehearsalPassed {
 }
 
 /** The result of verifying that a stored snapshot is intact. */
-export interface VerifyResult {
+export interface VerifyResult extends SnapshotSizes {
   readonly key: string;
   readonly sizeBytes: number;
   readonly sha256: string;
@@ -46,10 +47,8 @@ export interface VerifyResult {
 }
 
 /** The newest backup of a cluster. */
-export interface FoundBackup extends Pick<
-  Manifest,
-  "key" | "sha256" | "revision" | "clusterID" | "clusterUID" | "completedAt"
-> {
+export interface FoundBackup
+  extends SnapshotSizes, Pick<Manifest, "key" | "sha256" | "revision" | "clusterID" | "clusterUID" | "completedAt"> {
   /** The UIDs of other clusters of the same name that also have backups in the store. */
   readonly others: readonly string[];
   /** The last revision in the cluster's archive of changes. Set only if the archive continues after the backup. */

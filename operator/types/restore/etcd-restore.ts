@@ -128,6 +128,8 @@ export const ETCD_RESTORE_STATUS = {
         key: text("The snapshot's key in the bucket, or its path in the volume."),
         sha256: text("The SHA-256 checksum of the stored snapshot."),
         revision: int64("The revision of the snapshot."),
+        sizeBytes: int64("The size of the stored snapshot in bytes."),
+        uncompressedBytes: int64("For a compressed snapshot, its size in bytes before the compression."),
         clusterID: text("The ID of the cluster that the snapshot was taken from, in hex."),
         member: text(
           "The pod that the snapshot was taken from, if the backup named a member and did not require a quorum.",

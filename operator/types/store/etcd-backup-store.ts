@@ -15,6 +15,7 @@ import {
 } from "./store-schema.ts";
 import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
 import { POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
+import { QUANTITY } from "../schema/quantity.ts";
 
 const S3 = {
   type: "object",
@@ -148,6 +149,37 @@ const ENCRYPTION = {
   },
 } as const satisfies Schema;
 
+const COMPRESSION = {
+  type: "string",
+  description:
+    "Zstd compresses new snapshots before they are encrypted and stored. Unset means None. A restore detects the format of each backup.",
+  enum: ["None", "Zstd"],
+} as const satisfies Schema;
+
+const SCRATCH = {
+  type: "object",
+  description:
+    "Gives each Job that holds a snapshot a temporary volume, in place of the node's ephemeral storage. The volume is deleted with the Job.",
+  properties: {
+    storageClassName: {
+      type: "string",
+      description: "The StorageClass of the volumes. Defaults to the default StorageClass.",
+      minLength: 1,
+      maxLength: 253,
+    },
+    size: {
+      ...QUANTITY,
+      description: "A fixed size for every volume. If unset, the operator sizes each volume for its Job.",
+      "x-kubernetes-validations": [
+        {
+          rule: "isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))",
+          message: "scratch.size must be a quantity of at least 256Mi, such as 50Gi",
+        },
+      ],
+    },
+  },
+} as const satisfies Schema;
+
 const JOBS = {
   type: "object",
   description: "Settings for the Jobs that use this store: backups, deletions, restores and recoveries.",
@@ -157,6 +189,7 @@ const JOBS = {
       description:
         "Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.",
     },
+    scratch: SCRATCH,
     inheritedMetadata: {
       ...INHERITED_METADATA,
       description:
@@ -179,7 +212,14 @@ const JOBS = {
 export const ETCD_BACKUP_STORE_SPEC = {
   type: "object",
   description: "The location of the backups: a bucket, a blob container or a volume.",
-  properties: { s3: S3, azure: AZURE, persistentVolumeClaim: VOLUME, encryption: ENCRYPTION, jobs: JOBS },
+  properties: {
+    s3: S3,
+    azure: AZURE,
+    persistentVolumeClaim: VOLUME,
+    compression: COMPRESSION,
+    encryption: ENCRYPTION,
+    jobs: JOBS,
+  },
   "x-kubernetes-validations": [
     {
       rule: "[has(self.s3), has(self.azure), has(self.persistentVolumeClaim)].exists_one(isSet, isSet)",

@@ -330,6 +330,12 @@ spec:
                           message: path must be a directory within the volume, without a leading or trailing '/' and without '..', such as etcd
                         - rule: self == oldSelf
                           message: "path is immutable, because existing backups would become unreachable: create another EtcdBackupStore"
+                compression:
+                  type: string
+                  description: Zstd compresses new snapshots before they are encrypted and stored. Unset means None. A restore detects the format of each backup.
+                  enum:
+                    - None
+                    - Zstd
                 encryption:
                   type: object
                   description: Encrypts snapshots in the age format before they leave the Job. A snapshot contains all of the cluster's data.
@@ -386,6 +392,22 @@ spec:
                             - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                               message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
                           description: Resource limits. A member that exceeds its memory limit is killed.
+                    scratch:
+                      type: object
+                      description: Gives each Job that holds a snapshot a temporary volume, in place of the node's ephemeral storage. The volume is deleted with the Job.
+                      properties:
+                        storageClassName:
+                          type: string
+                          description: The StorageClass of the volumes. Defaults to the default StorageClass.
+                          minLength: 1
+                          maxLength: 253
+                        size:
+                          x-kubernetes-int-or-string: true
+                          maxLength: 32
+                          x-kubernetes-validations:
+                            - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
+                              message: scratch.size must be a quantity of at least 256Mi, such as 50Gi
+                          description: A fixed size for every volume. If unset, the operator sizes each volume for its Job.
                     inheritedMetadata:
                       type: object
                       description: Labels and annotations for new Jobs, archivers and scheduled backups that inherit none from an EtcdCluster, such as those of an external etcd or a deleted cluster.

@@ -10,6 +10,10 @@ import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { observeJob } from "../../observe-job.ts";
+import { fetchSpace, spaceProblem } from "../../../plan/backup/job-space.ts";
+import type { JobSpace } from "../../../types/jobs/job-space.ts";
+import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
+import { BY_CLUSTER_REF, BY_STORE } from "../../backup/backup-indexes.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
@@ -25,11 +29,30 @@ export async function observeSeedRestore(
   const snapshot = seedSnapshot(cluster);
   if (!snapshot) return undefined;
   const { name } = snapshot.storeRef;
+  const store = dependencies.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name }));
+  const problem = store && spaceProblem(store, restoreJobSpace(dependencies, cluster, store, snapshot.key));
   return {
     store: name,
-    hasStore: dependencies.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name })) !== undefined,
+    hasStore: store !== undefined,
+    ...(problem && { spaceProblem: problem.message }),
     job: await restoreJobOutcome(dependencies, cluster),
   };
+}
+
+/** Returns the space of the restore Job, from the sizes that an EtcdRestore or an EtcdBackup records for the key. */
+export function restoreJobSpace(
+  { informers }: Caches,
+  cluster: EtcdCluster,
+  store: EtcdBackupStore,
+  key: string,
+): JobSpace {
+  const restored = informers.restores
+    .byIndex(BY_CLUSTER_REF, keyOf(cluster))
+    .map(({ status }) => status?.snapshot)
+    .filter((snapshot) => snapshot?.storeRef.name === store.metadata.name);
+  const backedUp = informers.backups.byIndex(BY_STORE, keyOf(store)).map(({ status }) => status);
+  const sizes = [...backedUp, ...restored].find((record) => record?.key === key && record.sizeBytes !== undefined);
+  return fetchSpace(store, "restore", sizes ?? {}, cluster);
 }
 
 /**

@@ -25,11 +25,12 @@ import { strandedPods } from "../../stranded-pods.ts";
 import { recordStatus } from "./record-status.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
-import { findRestoreJob } from "../observe/observe-seed-restore.ts";
+import { findRestoreJob, restoreJobSpace } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
 import { createClaim } from "../create-claim.ts";
+import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
 
 /** A step of restoring a backup into the volume of the seed, which is a cluster's first member. */
 export type SeedRestoreStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
@@ -97,7 +98,8 @@ async function createRestoreJob(dependencies: ControllerDependencies, cluster: E
   const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));
   if (!store) throw new StepError("the EtcdBackupStore to restore from no longer exists");
   const { key, sha256 } = snapshot;
-  const desired = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
+  const job = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
+  const desired = snapshotJob(job, store, restoreJobSpace(dependencies, cluster, store, key));
   const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster.spec, store), isOwned)))

@@ -98,10 +98,17 @@ function handleStrandedJob(observation: Observation, { uid }: Claim, { job }: Se
   return act({ kind: "DeleteClaim", ordinal: 0, uid }, "RestoringVolume", message, bootstrapping);
 }
 
-function runRestoreJob(observation: Observation, { uid }: Claim, { job }: SeedRestore): Decision {
+function runRestoreJob(observation: Observation, { uid }: Claim, { job, spaceProblem }: SeedRestore): Decision {
   const jobName = restoreJobName(observation.cluster.name);
   switch (job.kind) {
     case "Missing": {
+      if (spaceProblem !== undefined)
+        return wait(
+          "RestoreFailed",
+          `cannot restore the volume: ${spaceProblem}`,
+          RETRY_MS.manualFix,
+          bootstrapOperation(observation),
+        );
       const message = `creating a Job to restore the backup to the volume of ${podName(observation.cluster.name, 0)}`;
       return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
     }

@@ -1,65 +1,21 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
 import { readEncryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
 import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
-import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
-import { takeBackup } from "../../../../../operator/backup/operations/take-backup.ts";
 import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
 import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { snapshotMember } from "../../../../support/backup/snapshot-member.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-
-const location = { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "nightly" };
-const key = snapshotKey(location);
-
-/**
- * Writes a key file with these identities (age's term for private keys), as mounted from a Secret, and returns its
- * path.
- */
-function writeKeyFile(...identities: readonly string[]): string {
-  const path = join(tempFolder(), "key.txt");
-  writeFileSync(path, `# created by age-keygen\n${identities.join("\n")}\n`);
-  return path;
-}
-
-/** Creates a volume store, with functions that take, verify and restore a backup in it. */
-function fixture() {
-  const [root, workFolder, data] = [tempFolder(), tempFolder(), tempFolder()];
-  const [store, dependencies] = [new VolumeStore(nodeDisk, root), testJobDependencies()];
-  const file = join(root, key);
-  mkdirSync(dirname(file), { recursive: true });
-  return {
-    file,
-    workFolder,
-    data,
-    take: async (keyFile?: string) => {
-      const { source } = await snapshotMember();
-      return takeBackup({ location, endpoints: [source], store, keyFile, workFolder, dependencies });
-    },
-    verify: (keyFile?: string) => verifyBackup({ store, key, keyFile, workFolder, dependencies }),
-    restore: (keyFile?: string) =>
-      restoreFetch({
-        open: () => Promise.resolve(store),
-        key,
-        keyFile,
-        dataFolder: data,
-        clusterUid: "new",
-        member: { name: "y-0", peerUrl: "http://y-0:2380" },
-        dependencies,
-      }),
-  };
-}
+import { volumeBackup, writeKeyFile } from "../../../../support/backup/volume-backup.ts";
 
 test("with a key, the snapshot is stored encrypted, and the manifest records the recipient and the stored size and checksum", async () => {
-  const { file, workFolder, take } = fixture();
+  const { file, workFolder, take } = volumeBackup();
   const identity = await generateX25519Identity();
   const manifest = await take(writeKeyFile(identity));
   const stored = readFileSync(file);
@@ -75,13 +31,13 @@ test("with a key, the snapshot is stored encrypted, and the manifest records the
 });
 
 test("after a key rotation, the old key still decrypts its backups and new backups use the new key", async () => {
-  const { take, verify, restore } = fixture();
+  const { take, verify, restore } = volumeBackup();
   const [oldIdentity, newIdentity] = [await generateX25519Identity(), await generateHybridIdentity()];
   await take(writeKeyFile(oldIdentity));
   const keyFileWithBoth = writeKeyFile(newIdentity, oldIdentity);
   expect(await verify(keyFileWithBoth)).toMatchObject({ summary: { revision: 14 } });
   expect(await restore(keyFileWithBoth)).toMatchObject({ kind: "Restored", marker: { revision: 14 } });
-  const { encryptedFor } = await fixture().take(keyFileWithBoth);
+  const { encryptedFor } = await volumeBackup().take(keyFileWithBoth);
   expect(encryptedFor).toBe(await identityToRecipient(newIdentity));
 });
 
@@ -93,7 +49,7 @@ test("ignores whitespace and comments around a key", async () => {
 });
 
 test("a restore without the right key fails with a remedy and leaves the volume unchanged", async () => {
-  const { data, take, restore } = fixture();
+  const { data, take, restore } = volumeBackup();
   const { encryptedFor = "" } = await take(writeKeyFile(await generateX25519Identity()));
   await expect(restore()).rejects.toMatchObject({
     code: "KeyNotFound",
@@ -111,7 +67,7 @@ test("a restore without the right key fails with a remedy and leaves the volume 
 });
 
 test("a damaged file key is reported as damage, or as possible damage if no manifest has the checksum", async () => {
-  const { file, take, restore } = fixture();
+  const { file, take, restore } = volumeBackup();
   const keyFile = writeKeyFile(await generateX25519Identity());
   await take(keyFile);
   const stored = readFileSync(file);
@@ -126,7 +82,7 @@ test("a damaged file key is reported as damage, or as possible damage if no mani
 });
 
 test("shortens a long recipient in the error message so that the remedy is not truncated", async () => {
-  const { take, verify } = fixture();
+  const { take, verify } = volumeBackup();
   const { encryptedFor = "" } = await take(writeKeyFile(await generateHybridIdentity()));
   expect(encryptedFor.length).toBeGreaterThan(1500);
   const error: unknown = await verify().catch((reason: unknown) => reason);
@@ -140,7 +96,7 @@ test.each([
   ["-----BEGIN AGE ENCRYPTED FILE-----\nYWdl", /: encrypt it with age without -a/],
   ["age-encryption.org/v1\n-> scrypt c2FsdA 18\n", /encrypt it for the store's key with age -r$/],
 ])("a manually encrypted file that starts with %o is reported as foreign, not as damaged", async (content, advice) => {
-  const { file, verify } = fixture();
+  const { file, verify } = volumeBackup();
   writeFileSync(file, content);
   const message = expect.stringMatching(advice) as string;
   await expect(verify(writeKeyFile(await generateX25519Identity()))).rejects.toMatchObject({
@@ -150,7 +106,7 @@ test.each([
 });
 
 test("reports a damaged backup before it reports a missing key", async () => {
-  const { file, take, verify } = fixture();
+  const { file, take, verify } = volumeBackup();
   await take(writeKeyFile(await generateX25519Identity()));
   const stored = readFileSync(file);
   stored[30_000]! ^= 1;
@@ -159,12 +115,12 @@ test("reports a damaged backup before it reports a missing key", async () => {
 });
 
 test("unencrypted backups stay readable while the store's key file is missing, but a new backup fails", async () => {
-  const { take, verify, restore } = fixture();
+  const { take, verify, restore } = volumeBackup();
   expect((await take()).encryptedFor).toBeUndefined();
   const missing = join(tempFolder(), "key.txt");
   expect(await verify(missing)).toMatchObject({ summary: { revision: 14 } });
   expect(await restore(missing)).toMatchObject({ kind: "Restored" });
-  await expect(fixture().take(missing)).rejects.toMatchObject({ code: "ReferenceNotFound" });
+  await expect(volumeBackup().take(missing)).rejects.toMatchObject({ code: "ReferenceNotFound" });
 });
 
 test("the copy that verification keeps for a restore is decrypted", async () => {
@@ -178,7 +134,7 @@ test("the copy that verification keeps for a restore is decrypted", async () => 
 });
 
 test("restores a snapshot that the age tool encrypted, and detects damage to it", async () => {
-  const { file, verify, restore } = fixture();
+  const { file, verify, restore } = volumeBackup();
   const encrypted = Buffer.from(goldenFile("snapshots/keys100.db.age"));
   writeFileSync(file, encrypted);
   const keyFile = goldenPath("snapshots/keys100.key.txt");

@@ -172,9 +172,9 @@ const refusals: readonly RefusalCase[] = [
   },
   {
     what: "from a newer release",
-    manifest: '{"formatVersion":2}',
+    manifest: '{"formatVersion":3}',
     code: "Foreign",
-    messagePattern: /it has formatVersion 2, written by a newer release; restore it with that release$/,
+    messagePattern: /it has formatVersion 3, written by a newer release; restore it with that release$/,
   },
   {
     what: "for which the volume is too small",

@@ -24,6 +24,7 @@ test.each([
   ["its pod is unschedulable", step(failed("Unschedulable")), "VolumeUnreachable"],
   ["it cannot be mounted", step(failed("JobNotStarted")), "VolumeUnreachable"],
   ["the store's claim may be at fault", step(failed("Unschedulable"), {}, { isStoreOnVolume: true }), "Unschedulable"],
+  ["the scratch volume may be at fault", step(failed("Unschedulable"), {}, { hasScratch: true }), "Unschedulable"],
   ["the image is missing", step(failed("ImagePullBackOff")), "ImagePullBackOff"],
 ])("a volume backup fails, and reports a volume problem only if the volume is the cause: %s", (_, actual, reason) => {
   expect(actual).toMatchObject({ kind: "Fail", reason });

@@ -41,9 +41,14 @@ test.each([
   ["null", "null", "it is not a JSON object"],
   ["an unrelated JSON file", '{"schemaVersion":2}', "it has no formatVersion"],
   [
-    "a later format version",
+    "format 2 without a compression",
     JSON.stringify({ ...manifest, formatVersion: 2 }),
-    "it has formatVersion 2, written by a newer release; restore it with that release",
+    "its field compression or uncompressedBytes is missing or invalid",
+  ],
+  [
+    "a later format version",
+    JSON.stringify({ ...manifest, formatVersion: 3 }),
+    "it has formatVersion 3, written by a newer release; restore it with that release",
   ],
   [
     "a string in a numeric field",

@@ -1,0 +1,57 @@
+import type { JobSpace } from "../../types/jobs/job-space.ts";
+import { LABELS, RESTORE_COMPONENT, SPACE_LIMIT_VARIABLE } from "../../types/names.ts";
+import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
+import type { Container, Job, PodSpec, Volume, VolumeMount } from "../kubernetes-objects.ts";
+
+const SCRATCH_VOLUME = "scratch";
+
+/** Completes a Job that holds a snapshot. It gets the store's scratch volume, or learns the limit of its pod's disk. */
+export function snapshotJob(job: Job, store: EtcdBackupStore, space: JobSpace): Job {
+  const { template } = job.spec;
+  const pod = mapContainers(template.spec, (container) => withVariables(container, space));
+  return { ...job, spec: { ...job.spec, template: { ...template, spec: withScratch(pod, store, space) } } };
+}
+
+function withVariables(container: Container, { minBytes, limitBytes }: JobSpace): Container {
+  // The restore container writes to a member's volume. An upload of a known size would overestimate what it needs.
+  const isExempt = container.name === RESTORE_COMPONENT || (container.name === "upload" && minBytes > 0);
+  const limit = isExempt || limitBytes === undefined ? [] : [{ name: SPACE_LIMIT_VARIABLE, value: String(limitBytes) }];
+  return { ...container, env: [...(container.env ?? []), ...limit] };
+}
+
+/** Replaces each emptyDir with a folder of one generic ephemeral volume, whose claim Kubernetes deletes with the pod. */
+function withScratch(pod: PodSpec, { spec }: EtcdBackupStore, { volumeBytes }: JobSpace): PodSpec {
+  if (!spec.jobs?.scratch) return pod;
+  const { storageClassName, size = `${String(volumeBytes / 2 ** 30)}Gi` } = spec.jobs.scratch;
+  const folders = new Set(pod.volumes.filter((volume) => "emptyDir" in volume).map(({ name }) => name));
+  const move = (mount: VolumeMount): VolumeMount =>
+    folders.has(mount.name) ? { ...mount, name: SCRATCH_VOLUME, subPath: mount.name } : mount;
+  const scratch: Volume = {
+    name: SCRATCH_VOLUME,
+    ephemeral: {
+      volumeClaimTemplate: {
+        // The claim lacks the cluster's labels, so that nothing mistakes it for a member's.
+        metadata: { labels: { [LABELS.name]: "kvorum", [LABELS.component]: SCRATCH_VOLUME } },
+        spec: {
+          accessModes: ["ReadWriteOnce"],
+          volumeMode: "Filesystem",
+          ...(storageClassName !== undefined && { storageClassName }),
+          resources: { requests: { storage: String(size) } },
+        },
+      },
+    },
+  };
+  return {
+    ...mapContainers(pod, (container) => ({ ...container, volumeMounts: container.volumeMounts.map(move) })),
+    volumes: [...pod.volumes.filter(({ name }) => !folders.has(name)), scratch],
+  };
+}
+
+function mapContainers(pod: PodSpec, change: (container: Container) => Container): PodSpec {
+  const { initContainers, containers } = pod;
+  return {
+    ...pod,
+    ...(initContainers && { initContainers: initContainers.map(change) }),
+    containers: containers.map(change),
+  };
+}

@@ -1,0 +1,138 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
+import { observeSeedRestore } from "../../../../../operator/controllers/cluster/observe/observe-seed-restore.ts";
+import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
+import { fetchSpace, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
+import { snapshotJob } from "../../../../../operator/resources/jobs/snapshot-job.ts";
+import type { Job } from "../../../../../operator/resources/kubernetes-objects.ts";
+import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
+import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
+import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
+import type { EtcdBackupStoreSpecInput } from "../../../../../operator/types/store/etcd-backup-store.ts";
+import {
+  BUCKET,
+  etcdBackup,
+  etcdBackupStore,
+  etcdCluster,
+  etcdRestore,
+} from "../../../../support/operator/operator-objects.ts";
+import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
+
+const GIB = 2 ** 30;
+const SIZES = { sizeBytes: GIB, uncompressedBytes: 5 * GIB };
+const limit = (size: string) => ({ resources: { limits: { "ephemeral-storage": size } } });
+
+let fixture: ControllerFixture;
+beforeEach(async () => {
+  fixture = await ControllerFixture.start();
+  const status = healthyStatus() as EtcdClusterStatus;
+  const members = status.members?.map((member) => ({ ...member, dbSizeBytes: 6 * GIB, dbSizeInUseBytes: 5 * GIB }));
+  await fixture.put("clusters", { ...etcdCluster(), status: { ...status, members } } as never);
+});
+afterEach(() => fixture.stop());
+
+const driveBackup = () => fixture.drive(new EtcdBackupController(fixture.dependencies), "ns/b");
+const onlyPod = () => (fixture.get("jobs", fixture.names("jobs").join()) as unknown as Job).spec.template.spec;
+const scratchOf = (storage: string) => ({
+  ephemeral: { volumeClaimTemplate: { spec: { resources: { requests: { storage } } } } },
+});
+
+async function backUp(store: EtcdBackupStoreSpecInput): Promise<void> {
+  await fixture.put("stores", etcdBackupStore({ ...BUCKET, ...store }));
+  await fixture.put("backups", etcdBackup());
+  await driveBackup();
+}
+
+async function restore(store: EtcdBackupStoreSpecInput, spec: Partial<EtcdRestoreSpecInput>): Promise<void> {
+  await fixture.put("stores", etcdBackupStore({ ...BUCKET, ...store }));
+  await fixture.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: "k", ...SIZES } } as never);
+  await fixture.put("restores", etcdRestore({ template: { storage: { size: "20Gi" } }, ...spec }));
+  await fixture.drive(new EtcdRestoreController(fixture.dependencies), "ns/r");
+}
+
+test("a backup gets a scratch volume with the inherited labels, and releases it as soon as it has finished", async () => {
+  const metadata = { labels: { team: "a" } };
+  await backUp({
+    compression: "Zstd",
+    jobs: { ...limit("1Gi"), scratch: { storageClassName: "fast" }, inheritedMetadata: metadata },
+  });
+  const { volumes, containers } = onlyPod();
+  expect(volumes.at(-1)).toMatchObject(scratchOf("16Gi"));
+  expect(volumes.at(-1)).toMatchObject({
+    ephemeral: { volumeClaimTemplate: { metadata, spec: { storageClassName: "fast" } } },
+  });
+  expect(containers[0]?.command).toContain("--compression=zstd");
+  await fixture.addFinishedJobPod("b-upload", { ...successfulUpload("b", "uid"), ...SIZES });
+  await fixture.finishJob("b-upload", "Complete");
+  await driveBackup();
+  expect(fixture.status("backups", "b")).toMatchObject({ phase: "Verified", ...SIZES });
+  expect(fixture.harness.kube.writes).toContainEqual(expect.objectContaining({ verb: "delete", name: "b-upload" }));
+});
+
+test.each([
+  [{ jobs: limit("5119Mi") }, /at least 5Gi.*limit is 5119Mi: set spec.jobs.scratch.* to 8Gi$/],
+  [{ jobs: limit("9Gi"), encryption: { keySecretRef: { name: "k" } } }, /at least 10Gi/],
+  [{ jobs: { scratch: { size: "4Gi" } } }, /scratch.size .* is 4Gi: remove that field/],
+])("a backup that cannot fit %j fails without a Job", async (store, message) => {
+  await backUp(store);
+  expect(fixture.condition("backups", "b", "Failed")).toBe("True NoSpace");
+  expect(fixture.status("backups", "b")["message"]).toMatch(message);
+  expect(fixture.names("jobs")).toEqual([]);
+});
+
+test("a backup that may just fit runs on ephemeral storage", async () => {
+  await backUp({ jobs: limit("5Gi") });
+  expect(onlyPod().volumes).toContainEqual({ name: "tmp", emptyDir: {} });
+});
+
+test.each([
+  [{ jobs: limit("5Gi") }, {}, /at least 6Gi.*spec.jobs.scratch/],
+  [{}, { template: { storage: { size: "20Gi" }, ...limit("1Gi") } }, /limit is 1Gi/],
+  [{}, { template: { storage: { size: "9Gi" } } }, /spec.template.storage.size is 9Gi/],
+  [{ jobs: limit("5Gi") }, { clusterName: "x", inPlace: true }, /at least 6Gi/],
+])("a restore that cannot fit %j with %j fails before it creates anything", async (store, spec, message) => {
+  await restore(store, spec);
+  expect(fixture.condition("restores", "r", "Failed")).toBe("True NoSpace");
+  expect(fixture.status("restores", "r")["message"]).toMatch(message);
+  expect([...fixture.names("jobs"), ...fixture.names("clusters")]).toEqual(["x"]);
+});
+
+test("the check before an in-place restore gets a volume for the stored file and its content", async () => {
+  await restore({ jobs: { ...limit("1Gi"), scratch: {} } }, { clusterName: "x", inPlace: true });
+  expect(onlyPod().volumes.at(-1)).toMatchObject(scratchOf("8Gi"));
+});
+
+test("a cluster that restores by itself learns the snapshot's size from the EtcdBackup", async () => {
+  await restore({ jobs: limit("1Gi") }, {});
+  const cluster = etcdCluster({ bootstrap: { restore: { storeRef: etcdBackup().spec.storeRef, key: "k" } } });
+  expect((await observeSeedRestore(fixture.dependencies, cluster))?.spaceProblem).toMatch(/at least 6Gi/);
+});
+
+test("a restore of an unknown size gets a volume for the largest snapshot that fits its cluster", () => {
+  const [store, cluster] = [etcdBackupStore({ ...BUCKET, jobs: { scratch: {} } }), etcdCluster()];
+  const job = snapshotJob(
+    restoreJob(cluster, { store, key: "k" }, PLATFORM),
+    store,
+    fetchSpace(store, "restore", {}, cluster),
+  );
+  const { volumes, containers } = job.spec.template.spec;
+  expect(volumes.filter((volume) => "emptyDir" in volume || "ephemeral" in volume)).toMatchObject([scratchOf("13Gi")]);
+  expect(containers[0]?.volumeMounts).toContainEqual({
+    name: "scratch",
+    subPath: "fetched",
+    mountPath: "/var/lib/kvorum-fetched",
+    readOnly: true,
+  });
+});
+
+test.each([
+  ["a stopped member's volume", { member: "x-0", fromVolume: true }, 13],
+  ["the archive", { fromArchive: {} }, 76],
+])("a backup from %s is sized without a running member", (_, spec, gibibytes) => {
+  const earlier = { ...etcdBackup(), status: { sizeBytes: GIB, uncompressedBytes: 20 * GIB } };
+  expect(uploadSpace(etcdBackupStore(BUCKET), etcdBackup(spec), etcdCluster(), [earlier])).toMatchObject({
+    minBytes: 0,
+    volumeBytes: gibibytes * GIB,
+  });
+});
