@@ -3,7 +3,7 @@ import type { StoreFlags } from "../backup/store/open-store.ts";
 import type { JobEnvironment } from "../backup/job/job-result.ts";
 import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
-import { SPACE_LIMIT_VARIABLE } from "../types/names.ts";
+import { PROGRESS_PORT_VARIABLE, SPACE_LIMIT_VARIABLE } from "../types/names.ts";
 
 /**
  * Adds the flags that select a store, a snapshot in it, and the file for the Job's result.
@@ -69,6 +69,7 @@ export async function runJobCommand<F extends StoreFlags>(
     const exitCode = await implementation(flags, {
       log,
       resultFile: flags.resultFile,
+      progressPort: Number(process.env[PROGRESS_PORT_VARIABLE]) || undefined,
       spaceLimitBytes: Number(process.env[SPACE_LIMIT_VARIABLE]) || undefined,
     });
     if (exitCode !== 0) throw new JobFailedError(exitCode);

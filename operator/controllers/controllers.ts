@@ -12,6 +12,7 @@ import { EtcdRestoreController } from "./restore/etcd-restore-controller.ts";
 import { EtcdUserController } from "./user/etcd-user-controller.ts";
 import { feedUserQueue } from "./user/user-queue.ts";
 import { BY_CLUSTER } from "./informers.ts";
+import { JobProgressController } from "./job-progress-controller.ts";
 
 /**
  * The number of consecutive failures of one object that are logged below the warn level. Of these, `Conflict` and
@@ -68,7 +69,10 @@ export class Controllers {
     const user = new EtcdUserController(dependencies);
     const users = createQueue("etcduser", dependencies, settings, (key) => user.reconcile(key));
     feedUserQueue(informers, users);
-    this.#queues = [...Object.values(queues), users];
+    const progress = new JobProgressController(dependencies);
+    const jobs = createQueue("jobprogress", dependencies, settings, (key) => progress.reconcile(key));
+    informers.jobs.onChange((key) => jobs.add(key));
+    this.#queues = [...Object.values(queues), users, jobs];
   }
 
   /** Starts the informers, waits until their caches have synced, and then starts reconciling. */

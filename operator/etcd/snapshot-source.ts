@@ -19,9 +19,10 @@ const TRAILER_BYTES = 32;
 const MIN_PAGE_BYTES = 512;
 /**
  * The timeout for the first chunk. The member first writes its database to a file, which takes minutes for many
- * gigabytes.
+ * gigabytes, and reports no progress meanwhile. The timeout therefore grows with the database.
  */
 const FIRST_CHUNK_TIMEOUT_MS = 600_000;
+const FIRST_CHUNK_MS_PER_GIBIBYTE = 120_000;
 const NEXT_CHUNK_TIMEOUT_MS = 60_000;
 
 /**
@@ -139,7 +140,7 @@ export async function* readSnapshot(
   endpoint: string,
   tls?: ClientTls,
   user?: UserLogin,
-  hasAlternative = false,
+  { hasAlternative = false, dbSize = 0, onSize }: SnapshotRead = {},
 ): AsyncGenerator<Uint8Array> {
   const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
@@ -148,10 +149,11 @@ export async function* readSnapshot(
   try {
     if (user) await client.connect();
     stream = client.maintenance.snapshot({}, { metadata: hasAlternative ? FOLLOWS_REDIRECTS : {} });
-    idleTimer.start(FIRST_CHUNK_TIMEOUT_MS);
-    for await (const { blob } of stream) {
+    idleTimer.start(firstChunkTimeoutMs(dbSize));
+    for await (const { blob, remainingBytes } of stream) {
       // The timeout covers only the wait for the member, and not the time that the consumer spends on a chunk.
       idleTimer.stop();
+      if (check.bytes === 0) onSize?.(blob.length + Number(remainingBytes) + TRAILER_BYTES);
       check.update(blob);
       yield blob;
       idleTimer.start(NEXT_CHUNK_TIMEOUT_MS);
@@ -171,6 +173,18 @@ export async function* readSnapshot(
   const problem = check.validate();
   if (problem === undefined) return;
   throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${problem}; take the backup again`);
+}
+
+interface SnapshotRead {
+  readonly hasAlternative?: boolean;
+  readonly dbSize?: number;
+  /** Receives the snapshot's size when the first chunk arrives. */
+  readonly onSize?: (sizeBytes: number) => void;
+}
+
+/** Returns how long a member may take to prepare the snapshot of a database. */
+export function firstChunkTimeoutMs(dbSize: number): number {
+  return Math.max(FIRST_CHUNK_TIMEOUT_MS, Math.ceil(dbSize / 2 ** 30) * FIRST_CHUNK_MS_PER_GIBIBYTE);
 }
 
 /** Limits how long the reader waits for data from a member. */

@@ -32,13 +32,6 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
   return rows.map((row) => `${row.map(pad).join("   ").trimEnd()}\n`).join("");
 }
 
-/** Formats a size, such as `1.5 MiB`. */
-export function formatBytes(bytes: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${String(Number((bytes / 1024 ** power).toFixed(1)))} ${units[power] ?? ""}`;
-}
-
 /** Formats a time relative to now, such as `5m ago` or `in 12d`. */
 export function relativeTime(time: string, nowMs: number): string {
   const seconds = Math.round((Date.parse(time) - nowMs) / 1000);

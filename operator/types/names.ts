@@ -89,6 +89,8 @@ export const POLICY_FILE_KEY = "policy.json";
 
 /** The annotation keys that the operator writes or reads. */
 export const ANNOTATIONS = {
+  /** On a Job: the progress that its running pod has reported, as JSON. */
+  progress: "kvorum.io/progress",
   /**
    * On a pod: the hash of the template that it was created from. A pod whose value differs from the template's is out
    * of date.
@@ -418,3 +420,6 @@ export const LEASE_NAME = "kvorum-operator";
 
 /** The variable that gives a Job the limit of its ephemeral storage in bytes, which its file system does not show. */
 export const SPACE_LIMIT_VARIABLE = "KVORUM_SPACE_LIMIT";
+
+/** The variable that makes a Job serve its progress on a port. An older image ignores it, but would refuse a flag. */
+export const PROGRESS_PORT_VARIABLE = "KVORUM_PROGRESS_PORT";

@@ -40,7 +40,7 @@ async function rebuild(
   target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
-  const { disk, log, now } = segmentStore.dependencies;
+  const { disk, log, now, beginStep } = segmentStore.dependencies;
   const startedAt = now();
   log(`rebuilding revision ${String(point.revision)} from ${base.key}, which has revision ${String(base.revision)}`);
   await requireFreeSpace(
@@ -56,6 +56,7 @@ async function rebuild(
       rowsPath,
       workFolder,
     });
+    beginStep?.("Checking");
     const summary = await readSnapshotSummary(spooled.file);
     const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
     const authNote = describeAuthChanges(
@@ -101,7 +102,7 @@ async function mergeBackupAndArchive(
   { key, sizeBytes, sha256, encryptedFor, revision: baseRevision }: Manifest,
   { basePath, rowsPath, workFolder }: Readonly<Record<"basePath" | "rowsPath" | "workFolder", string>>,
 ): Promise<{ readonly spooled: SpooledFile; readonly authRevision: number }> {
-  const { disk, log } = segmentStore.dependencies;
+  const { disk, log, beginStep } = segmentStore.dependencies;
   await using files = new AsyncDisposableStack();
   await disk.remove(rowsPath);
   const changedKeys = new ChangedKeys();
@@ -109,12 +110,14 @@ async function mergeBackupAndArchive(
     files.adopt(await disk.open(rowsPath, "create"), (file) => file.close()),
     changedKeys,
   );
+  beginStep?.("Downloading");
   await newerRows.read(segmentStore, point, baseRevision);
   log(`the archive changes ${String(changedKeys.size)} keys; fetching the backup`);
   const spooled = await withUnreadableFileErrors(key, async () => {
     const expected = { name: "the snapshot", sha256, encryptedFor };
     await fetchDecoded({ ...segmentStore, object: { key, size: sizeBytes }, path: basePath, expected });
     const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
+    beginStep?.("Building");
     log("merging the backup and the archive");
     const chunks = mergedDatabase({ base, baseRevision, newerRows, changedKeys, target: point.revision });
     return spoolDatabase(disk, join(workFolder, "snapshot.db"), chunks);

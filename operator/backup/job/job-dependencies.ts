@@ -4,6 +4,7 @@ import { freeBytes } from "../../../server/host/disk/free-space.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { DiskStoreOptions } from "../../../server/host/store/open-store.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
+import type { JobProgress } from "../../types/jobs/job-progress.ts";
 
 /** The host services that a Job uses. Tests can replace them. */
 export interface JobDependencies {
@@ -21,6 +22,8 @@ export interface JobDependencies {
    * considered stalled.
    */
   readonly countBytes?: (bytes: number) => void;
+  /** Starts a step of the reported progress, which then follows from the I/O on `disk`. */
+  readonly beginStep?: (step: JobProgress["step"], totalBytes?: number) => void;
 }
 
 /** Creates the dependencies that use the real host. */

@@ -19,6 +19,8 @@ export interface JobEnvironment {
   readonly log: (line: string) => void;
   /** The file that receives the result, in addition to the log. Defaults to the pod's termination log. */
   readonly resultFile?: string | undefined;
+  /** The port on which the operator asks for the progress. */
+  readonly progressPort?: number | undefined;
   /** The limit of the pod's ephemeral storage, if the work folder counts against it. */
   readonly spaceLimitBytes?: number | undefined;
 }

@@ -7,6 +7,7 @@ import { createJobDependencies, type JobDependencies } from "./job-dependencies.
 import type { ObjectStore } from "../store/object-store.ts";
 import { openStore, type StoreFlags } from "../store/open-store.ts";
 import { StallWatchdog } from "./stall-watchdog.ts";
+import { serveProgress } from "./serve-progress.ts";
 
 /**
  * The work of a command. It calls `open` only when it needs the store, so that the store cannot delay a result that
@@ -26,7 +27,9 @@ export async function runJob(flags: StoreFlags, environment: JobEnvironment, job
     // Exit explicitly, because the stalled work cannot be canceled and would keep the process alive.
     void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));
   });
-  return finish(await executeJob(flags, watchdog.dependencies, job).finally(() => watchdog.stop()));
+  const { progressPort, log } = environment;
+  using _ = progressPort === undefined ? undefined : serveProgress(progressPort, () => watchdog.progress, log);
+  return await finish(await executeJob(flags, watchdog.dependencies, job).finally(() => watchdog.stop()));
 }
 
 async function executeJob(flags: StoreFlags, dependencies: JobDependencies, job: Job): Promise<JobResult> {

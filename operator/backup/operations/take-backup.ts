@@ -89,6 +89,7 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
     const plaintext = options.compression ? await compress(spooled, dependencies) : spooled;
     const upload = keys ? await encrypt(plaintext, keys, dependencies) : plaintext;
     dependencies.log(`storing revision ${String(summary.revision)}, ${String(upload.sizeBytes)} bytes, as ${key}`);
+    dependencies.beginStep?.("Uploading", upload.sizeBytes);
     const { parts } = await putFile(store, key, upload);
     const completedAt = dependencies.now();
     // Free the disk space for the copy that is read back.
@@ -119,7 +120,11 @@ async function loadEncryptionKeys(keyFile: string, dependencies: JobDependencies
 }
 
 /** Replaces the snapshot with its compressed version. */
-async function compress({ file, sizeBytes }: SpooledFile, { disk, log }: JobDependencies): Promise<SpooledFile> {
+async function compress(
+  { file, sizeBytes }: SpooledFile,
+  { disk, log, beginStep }: JobDependencies,
+): Promise<SpooledFile> {
+  beginStep?.("Compressing", sizeBytes);
   log(`compressing ${String(sizeBytes)} bytes with zstd`);
   try {
     return await compressInPlace(disk, file);
@@ -130,10 +135,11 @@ async function compress({ file, sizeBytes }: SpooledFile, { disk, log }: JobDepe
 
 /** Replaces the snapshot with its encrypted version. */
 async function encrypt(
-  { file }: SpooledFile,
+  { file, sizeBytes }: SpooledFile,
   keys: EncryptionKeys,
-  { disk, log }: JobDependencies,
+  { disk, log, beginStep }: JobDependencies,
 ): Promise<SpooledFile> {
+  beginStep?.("Encrypting", sizeBytes);
   log(`encrypting the snapshot for ${shortRecipient(keys.recipient)}`);
   const { encryptInPlace } = await import("../encryption/age-file.ts");
   try {
@@ -159,8 +165,7 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
  * its snapshot is corrupt, it tries the next member.
  */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
-  const { endpoints, dataFolder, clusterId, allowWithoutQuorum, tls, user, keyFile, workFolder, dependencies } =
-    options;
+  const { dataFolder, keyFile, workFolder, dependencies } = options;
   if (dataFolder !== undefined) {
     const { createVolumeSnapshot } = await import("../snapshot/volume-snapshot.ts");
     return createVolumeSnapshot(dataFolder, workFolder, dependencies);
@@ -174,6 +179,11 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
       workFolder,
     );
   }
+  return fetchFromMember(options);
+}
+
+async function fetchFromMember(options: TakeBackupOptions): Promise<FetchedSnapshot> {
+  const { endpoints, clusterId, allowWithoutQuorum, tls, user, keyFile, workFolder, dependencies } = options;
   const sources = await findSnapshotSources(
     endpoints,
     allowWithoutQuorum ? "AllowWithoutQuorum" : "PreferFollower",
@@ -201,8 +211,14 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     dependencies.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
     let spooled: SpooledFile | undefined;
     try {
-      const chunks = readSnapshot(source.endpoint, tls, user, source !== sources.at(-1));
+      dependencies.beginStep?.("Preparing");
+      const chunks = readSnapshot(source.endpoint, tls, user, {
+        hasAlternative: source !== sources.at(-1),
+        dbSize: source.dbSize,
+        onSize: (sizeBytes) => dependencies.beginStep?.("Receiving", sizeBytes),
+      });
       spooled = await spool(dependencies.disk, path, chunks);
+      dependencies.beginStep?.("Checking");
       const name = `the snapshot of ${source.endpoint}`;
       const summary = await checkContent(spooled.file, { name });
       return {

@@ -110,6 +110,7 @@ async function fetchAndRestore(
   const path = RestoreVolume.snapshotPath(options.dataFolder);
   dependencies.log(`fetching ${key}, ${String(object.size)} bytes`);
   const checked = await fetchStoredSnapshot({ store, object, path, expected, keyFile, dependencies });
+  dependencies.beginStep?.("Restoring");
   dependencies.log(`creating the data directory of ${member.name} from revision ${String(checked.summary.revision)}`);
   try {
     await restoreSnapshot({

@@ -41,6 +41,7 @@ export async function fetchStoredSnapshot(options: FetchStoredOptions): Promise<
   const { isEncrypted, ...stored } = await fetchDecoded(options);
   const file = await dependencies.disk.open(path, "read");
   try {
+    dependencies.beginStep?.("Checking");
     const { verifiedCopy } = expected;
     const isEncoded = isEncrypted || stored.uncompressedBytes !== undefined;
     const isChecked = verifiedCopy && verifiedCopy.sha256 === (isEncoded ? await fileDigest(file) : stored.sha256);
@@ -61,6 +62,7 @@ export async function fetchDecoded(options: FetchStoredOptions): Promise<StoredF
   const file = await dependencies.disk.open(path, "read");
   try {
     if (!(await isCompressed(file))) return stored;
+    dependencies.beginStep?.("Decompressing", await file.size());
     return { ...stored, uncompressedBytes: await decompressInPlace(dependencies.disk, file) };
   } catch (error) {
     if (!(error instanceof Error) || error instanceof DiskError) throw error;
@@ -74,8 +76,10 @@ type StoredFile = Omit<CheckedSnapshot, "summary"> & { readonly isEncrypted: boo
 
 async function fetchDecrypted(options: FetchStoredOptions): Promise<StoredFile> {
   const { store, object, path, expected, dependencies } = options;
+  dependencies.beginStep?.("Downloading", object.size);
   const file = await download(store, object, dependencies.disk, path);
   try {
+    dependencies.beginStep?.("Checking", object.size);
     const stored = await checkDigest(file, expected);
     const encryption = await detectEncryption(file);
     if (encryption === "Armored" || encryption === "Passphrase") {
@@ -105,6 +109,7 @@ async function decryptSnapshot(
   ];
   const keys = await readEncryptionKeys(dependencies, keyFile);
   try {
+    dependencies.beginStep?.("Decrypting", await file.size());
     const decrypted = await decryptInPlace(dependencies.disk, file, keys);
     if (decrypted) return decrypted;
   } catch (error) {

@@ -58,9 +58,10 @@ export async function createVolumeSnapshot(
 async function readVolumeSnapshot(
   root: string,
   { scratch, path }: { readonly scratch: string; readonly path: string },
-  { disk, now, openMemberStore }: JobDependencies,
+  { disk, now, openMemberStore, beginStep }: JobDependencies,
 ): Promise<FetchedSnapshot> {
   const startedAt = now();
+  beginStep?.("Building");
   const folder = dataFolder(root, undefined);
   const data = await readStoppedMember({ disk, folder, scratch, openStore: openMemberStore });
   if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
@@ -72,6 +73,7 @@ async function readVolumeSnapshot(
     await data.close();
   }
   try {
+    beginStep?.("Checking");
     const summary = await checkContent(spooled.file, { name: "its snapshot" });
     const { selfId = 0n, clusterId = 0n } = data.owner ?? {};
     const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId) };

@@ -37,7 +37,7 @@ export interface StoreFlags extends AzureFlags {
  */
 export async function openStore(flags: StoreFlags, dependencies: JobDependencies): Promise<ObjectStore> {
   const [, folder] = /^file:\/\/(\/.*)$/.exec(flags.store) ?? [];
-  if (folder !== undefined) return new VolumeStore(dependencies.disk, folder);
+  if (folder !== undefined) return new VolumeStore(dependencies.disk, folder, dependencies.freeBytes);
   const [, scheme, name, path = ""] = /^(s3|az):\/\/([^/]+)(\/.*)?$/.exec(flags.store) ?? [];
   if (name === undefined) {
     const validFormats = "s3://bucket/prefix, az://container/prefix or file:///directory";

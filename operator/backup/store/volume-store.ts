@@ -26,8 +26,10 @@ export class VolumeStore implements ObjectStore {
   readonly description: string;
   readonly #disk: Disk;
   readonly #root: string;
+  readonly #freeBytes: ((folder: string) => Promise<number>) | undefined;
 
-  constructor(disk: Disk, root: string) {
+  constructor(disk: Disk, root: string, freeBytes?: (folder: string) => Promise<number>) {
+    this.#freeBytes = freeBytes;
     this.#disk = disk;
     this.#root = root;
     this.description = `volume at ${root}`;
@@ -45,6 +47,7 @@ export class VolumeStore implements ObjectStore {
       const folder = join(path, "..");
       await makeDurableFolder(this.#disk, folder);
       await this.#disk.remove(path + PARTIAL_SUFFIX);
+      await this.#requireSpace(key, source);
       try {
         await this.#write(path + PARTIAL_SUFFIX, source);
         await this.#disk.rename(path + PARTIAL_SUFFIX, path);
@@ -168,6 +171,14 @@ export class VolumeStore implements ObjectStore {
   #diagnose({ code = "", path }: DiskError): readonly [StoreFault, string] {
     if (code === "ENOENT" && path === this.#root) return ["Invalid", "mount the store's PVC"];
     return DIAGNOSIS_BY_CODE[code] ?? ["Unavailable", "the operation will be retried"];
+  }
+
+  /** Refuses an object that would fill the volume. Some network file systems report no free space, or fail to. */
+  async #requireSpace(key: string, { size }: ObjectSource): Promise<void> {
+    const free = await this.#freeBytes?.(this.#root).catch(() => undefined);
+    if (!free || free >= size) return;
+    const sizes = `${key} needs ${String(size)} bytes, and ${String(free)} are free`;
+    throw new StoreError("NoSpace", `${this.description}: ${sizes}; free up space on the volume`);
   }
 }
 

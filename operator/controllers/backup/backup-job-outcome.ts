@@ -2,6 +2,7 @@ import type { jobKind } from "../../kube/kinds.ts";
 import type { JobOutcome, JobProblem } from "../../plan/backup/job-outcome.ts";
 import { needsManualIntervention } from "../../types/jobs/job-error-code.ts";
 import {
+  ANNOTATIONS,
   ARCHIVE_CONTAINER,
   FETCH_CONTAINER,
   type RESTORE_COMPONENT,
@@ -10,6 +11,7 @@ import {
 } from "../../types/names.ts";
 import { parseJobResult, type JobResult } from "../../types/jobs/job-result.ts";
 import type { StoredPod } from "../cluster/cluster-objects.ts";
+import { parseJobProgress } from "../../types/jobs/job-progress.ts";
 
 type ContainerState = NonNullable<NonNullable<StoredPod["status"]>["containerStatuses"]>[number]["state"];
 export type StoredJob = NonNullable<(typeof jobKind)["objects"]>;
@@ -160,7 +162,12 @@ function runningOutcome(
     return { kind: "Failed", endedMs: nowMs, isTerminal: false, reason, message };
   }
   const isRetrying = attempts.length > 0 && attempts.at(-1)?.problem === undefined;
-  return { kind: "Running", ...(problem && { problem, ...(isRetrying && { isRetrying: true }) }) };
+  const progress = isRunning ? parseJobProgress(metadata.annotations?.[ANNOTATIONS.progress]) : undefined;
+  return {
+    kind: "Running",
+    ...(progress && { progress }),
+    ...(problem && { problem, ...(isRetrying && { isRetrying: true }) }),
+  };
 }
 
 function podCreationProblem(job: string, refusal: string): JobProblem {

@@ -69,7 +69,7 @@ export class EtcdBackupController {
       case "Follow": {
         const written = await this.#writeStatus(
           backup,
-          runningStatus(backup, backupJobName(name, "upload"), step.problem, nowMs),
+          runningStatus(backup, backupJobName(name, "upload"), step, nowMs),
         );
         if (backup.status?.phase !== "Running") this.#emit(written, "BackupStarted", written.status?.message ?? "");
         return { requeueAfterMs: POLL_MS };

@@ -2,9 +2,10 @@ import type { JobResult } from "../../types/jobs/job-result.ts";
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
-import { START_DELAY_REASONS } from "./job-outcome.ts";
+import { START_DELAY_REASONS, type JobProblem } from "./job-outcome.ts";
 import { truncateMessage, waitingSince } from "./status-message.ts";
 import { snapshotSizes } from "../../types/backup/snapshot-sizes.ts";
+import { withProgress, type JobProgress } from "../../types/jobs/job-progress.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
 
@@ -54,7 +55,7 @@ export function startingStatus(
 export function runningStatus(
   backup: EtcdBackup,
   job: string,
-  problem: { readonly reason: string; readonly message: string } | undefined,
+  { problem, progress }: { readonly problem?: JobProblem; readonly progress?: JobProgress | undefined },
   nowMs: number,
 ): EtcdBackupStatus {
   const startedAt = backup.status?.startedAt ?? timestamp(nowMs);
@@ -68,7 +69,8 @@ export function runningStatus(
       ? { ...update, reason: problem.reason, message: truncateMessage(problem.message) }
       : update,
   );
-  return withConditions(backup, { phase: "Running", startedAt, message }, updates, nowMs);
+  const fields = { startedAt, message: withProgress(message, progress), ...(progress && { progress }) };
+  return withConditions(backup, { phase: "Running", ...fields }, updates, nowMs);
 }
 
 /**
@@ -171,5 +173,6 @@ function withConditions(
     (current, update) => setCondition(current, update, generation, nowMs),
     status?.conditions ?? [],
   );
-  return { ...status, ...fields, observedGeneration: generation, conditions };
+  const { progress: _outdated, ...kept } = status ?? {};
+  return { ...kept, ...fields, observedGeneration: generation, conditions };
 }

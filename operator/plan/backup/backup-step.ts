@@ -6,6 +6,7 @@ import { recordedStatus } from "./backup-record.ts";
 import { strandedOn, type JobOutcome, type JobProblem } from "./job-outcome.ts";
 import type { BackupSource } from "./backup-source.ts";
 import { JOB_LOST, type StoredBackup } from "./backup-status.ts";
+import type { JobProgress } from "../../types/jobs/job-progress.ts";
 
 /** How long a finished Job is kept so that users can read its log. A failed Job is kept longer. */
 const VERIFIED_JOB_TTL_MS = 3_600_000;
@@ -44,7 +45,7 @@ export type BackupStep =
       readonly allowWithoutQuorum: boolean;
       readonly claim?: string;
     }
-  | { readonly kind: "Follow"; readonly problem?: JobProblem }
+  | { readonly kind: "Follow"; readonly progress?: JobProgress | undefined; readonly problem?: JobProblem }
   /** Delete the Job. If it succeeded but its result can no longer be read, the next Job reports the result again. */
   | { readonly kind: "DeleteJob" }
   /** Delete the Job without waiting for its pod. The Job then counts as lost, and is created again. */
@@ -85,7 +86,7 @@ export function backupStep(observation: BackupObservation): BackupStep {
     case "Terminating":
       return { kind: "None" };
     case "Running":
-      return { kind: "Follow", ...(upload.problem && { problem: upload.problem }) };
+      return { kind: "Follow", progress: upload.progress, ...(upload.problem && { problem: upload.problem }) };
     case "Succeeded": {
       const { result } = upload;
       const isUploadResult = result?.ok === true && result.command === "backup-upload";

@@ -1,4 +1,5 @@
 import type { JobResult } from "../../types/jobs/job-result.ts";
+import type { JobProgress } from "../../types/jobs/job-progress.ts";
 
 /** A problem with a Job, as the reason and message of a condition. */
 export interface JobProblem {
@@ -20,6 +21,7 @@ export type JobOutcome =
   | {
       readonly kind: "Running";
       readonly problem?: JobProblem;
+      readonly progress?: JobProgress | undefined;
       readonly isRetrying?: true;
       readonly strandedOn?: string;
     }

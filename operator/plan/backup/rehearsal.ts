@@ -97,7 +97,8 @@ export function pendingReport(
   problem?: JobProblem,
 ): RehearsalReport {
   const previous = findCondition(status?.conditions, CONDITION_TYPE);
-  const { rehearsal = {}, lastRehearsal, observedGeneration } = status ?? {};
+  const { lastRehearsal, observedGeneration } = status ?? {};
+  const { progress: _outdated, ...rehearsal } = status?.rehearsal ?? {};
   const isRescheduled = observedGeneration !== metadata.generation && previous?.status === "True";
   const fields = {
     rehearsal: isRescheduled ? { ...rehearsal, nextTime: timestamp(nextMs) } : rehearsal,
@@ -131,12 +132,13 @@ export function jobReport(
 ): RehearsalReport {
   const { outcome, backup, uid: jobUID } = job;
   if (outcome.kind !== "Succeeded" && outcome.kind !== "Failed") {
-    const problem = outcome.kind === "Running" ? outcome.problem : undefined;
-    return pendingReport(
+    const { problem, progress } = outcome.kind === "Running" ? outcome : {};
+    const report = pendingReport(
       schedule,
       nextMs,
       problem && !NOT_RESTORABLE_REASONS.has(problem.reason) ? problem : undefined,
     );
+    return { ...report, rehearsal: { ...report.rehearsal, ...(progress && { progress }) } };
   }
   const result = outcome.kind === "Succeeded" && outcome.result?.ok ? outcome.result : undefined;
   if (result?.command === "rehearse") {

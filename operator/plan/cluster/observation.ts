@@ -197,6 +197,8 @@ export interface Deletion {
 /** An EtcdBackup of one volume of a cluster that is being deleted. */
 export interface DeletionBackup {
   readonly name: string;
+  /** Set while its Job reports progress. That Job's own deadline then limits the wait. */
+  readonly hasProgress?: true;
   /** Undefined if the backup names no pod of this cluster. */
   readonly ordinal: number | undefined;
   /**

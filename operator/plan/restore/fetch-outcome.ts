@@ -1,5 +1,6 @@
 import { needsManualIntervention } from "../../types/jobs/job-error-code.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
+import type { JobProgress } from "../../types/jobs/job-progress.ts";
 
 /**
  * The progress of restoring a snapshot into the first member's volume. `revision` is undefined if it is no longer
@@ -7,7 +8,12 @@ import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
  */
 export type FetchOutcome =
   | { readonly kind: "NotBegun" }
-  | { readonly kind: "Running"; readonly problem?: JobProblem; readonly isRetrying?: true }
+  | {
+      readonly kind: "Running";
+      readonly problem?: JobProblem;
+      readonly progress?: JobProgress | undefined;
+      readonly isRetrying?: true;
+    }
   | { readonly kind: "Restored"; readonly revision: number | undefined }
   | ({ readonly kind: "Failed" } & JobProblem);
 

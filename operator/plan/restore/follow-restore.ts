@@ -78,13 +78,18 @@ function followBootstrap(
     }
     case "Running": {
       const { problem } = fetch;
-      if (!problem) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, progress);
+      if (!problem)
+        return {
+          ...fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, progress),
+          progress: fetch.progress,
+        };
       const retrying = findCondition(restore.status?.conditions, "Retrying");
       if (!fetch.isRetrying && retrying && nowMs - Date.parse(retrying.lastTransitionTime) >= RETRY_LIMIT_MS)
         return fail(cluster, { ...problem, message: `still failing after an hour: ${problem.message}` });
       return {
         ...fetching(`the Job ${job} is retrying the snapshot download: ${problem.message}`, progress),
         reason: problem.reason,
+        progress: fetch.progress,
       };
     }
     case "Restored":

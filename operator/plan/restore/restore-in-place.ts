@@ -86,7 +86,7 @@ function verifySnapshot(observation: RestoreObservation, snapshot: RestoreSnapsh
           ? `but ${message}. ${placementAdvice(restore)}${seedProblem(cluster)}`
           : `and is retrying: ${message}`;
       const fullMessage = verifyJob.problem ? `${checking}, ${detail}` : checking;
-      return { kind: "Wait", phase: "Validating", reason, message: fullMessage };
+      return { kind: "Wait", phase: "Validating", reason, message: fullMessage, progress: verifyJob.progress };
     }
     case "Succeeded":
       return verifyJob.result?.ok && verifyJob.result.command === "backup-verify"

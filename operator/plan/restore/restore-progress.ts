@@ -5,6 +5,7 @@ import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
+import type { JobProgress } from "../../types/jobs/job-progress.ts";
 
 /** The observed state of an EtcdRestore, and the only input of `restoreStep`. */
 export interface RestoreObservation {
@@ -32,6 +33,7 @@ type Phase = NonNullable<EtcdRestoreStatus["phase"]>;
 /** The phase that an unfinished EtcdRestore has reached, with the reason and message for its status. */
 export interface RestoreProgress extends JobProblem {
   readonly phase: Exclude<Phase, "Completed" | "Failed">;
+  readonly progress?: JobProgress | undefined;
   readonly clusterUid?: string;
   readonly restoredRevision?: number;
   /** Set if the message quotes another object's status, which already says when the wait began. */

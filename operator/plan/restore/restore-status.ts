@@ -4,6 +4,7 @@ import { START_DELAY_REASONS, type JobProblem } from "../backup/job-outcome.ts";
 import { truncateMessage, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
+import { withProgress } from "../../types/jobs/job-progress.ts";
 
 /** Builds the first status of a new EtcdRestore. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
@@ -21,15 +22,17 @@ export function resolvedStatus(restore: EtcdRestore, snapshot: RestoreSnapshot, 
 /** Builds the status of a restore that is in progress. */
 export function progressStatus(
   restore: EtcdRestore,
-  { phase, reason, message, clusterUid, restoredRevision, hasStartTime }: RestoreProgress,
+  { phase, reason, message, clusterUid, restoredRevision, hasStartTime, progress }: RestoreProgress,
   nowMs: number,
 ): EtcdRestoreStatus {
-  const waitMessage = hasStartTime ? truncateMessage(message) : waitingSince(restore.status?.message, message, nowMs);
+  const waitMessage =
+    hasStartTime || progress ? truncateMessage(message) : waitingSince(restore.status?.message, message, nowMs);
   return withConditions(
     restore,
     {
       phase,
-      message: waitMessage,
+      message: withProgress(waitMessage, progress),
+      ...(progress && { progress }),
       ...(clusterUid !== undefined && { clusterUID: clusterUid }),
       ...(restoredRevision !== undefined && { restoredRevision }),
     },
@@ -126,5 +129,6 @@ function withConditions(
       ({ type }) => type !== "Retrying" || updates.some((update) => update.type === type),
     ),
   );
-  return { ...status, ...fields, observedGeneration: generation, conditions };
+  const { progress: _outdated, ...kept } = status ?? {};
+  return { ...kept, ...fields, observedGeneration: generation, conditions };
 }

@@ -8,9 +8,9 @@ import { API_VERSION } from "../../types/kind.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
-import { formatBytes } from "../output.ts";
 import type { OpenSession } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
+import { formatBytes } from "../../types/format-bytes.ts";
 
 interface Flags extends ChangeFlags {
   readonly store?: string;

@@ -6,13 +6,14 @@ import { parseDuration, parsePositive } from "../flag-values.ts";
 import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
 import { scrapeMembers, type Scrapes } from "../members/member-metrics.ts";
-import { formatBytes, outputOption, serialize, formatTable, type OutputFormat } from "../output.ts";
+import { outputOption, serialize, formatTable, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { limitTable } from "../top/limit-table.ts";
 import { limitsOfPrefix, limitUsage, type LimitUsage, type TimedScrapes } from "../top/limit-usage.ts";
 import { measureUsage } from "../top/measure-usage.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
+import { formatBytes } from "../../types/format-bytes.ts";
 
 const PROGRESS_INTERVAL_MS = 2000;
 

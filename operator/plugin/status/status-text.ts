@@ -1,6 +1,7 @@
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
-import { formatBytes, relativeTime, formatTable } from "../output.ts";
+import { relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
+import { formatBytes } from "../../types/format-bytes.ts";
 
 /** Adds a color or a style to text, if the terminal supports it. */
 export type Colorize = (style: "bold" | "green" | "red" | "yellow", text: string) => string;

@@ -1,11 +1,14 @@
 import type { JobSpace } from "../../types/jobs/job-space.ts";
-import { LABELS, RESTORE_COMPONENT, SPACE_LIMIT_VARIABLE } from "../../types/names.ts";
+import { LABELS, PORTS, PROGRESS_PORT_VARIABLE, RESTORE_COMPONENT, SPACE_LIMIT_VARIABLE } from "../../types/names.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { Container, Job, PodSpec, Volume, VolumeMount } from "../kubernetes-objects.ts";
 
 const SCRATCH_VOLUME = "scratch";
 
-/** Completes a Job that holds a snapshot. It gets the store's scratch volume, or learns the limit of its pod's disk. */
+/**
+ * Completes a Job that holds a snapshot. It serves its progress, and gets either the store's scratch volume or the
+ * limit of its pod's disk.
+ */
 export function snapshotJob(job: Job, store: EtcdBackupStore, space: JobSpace): Job {
   const { template } = job.spec;
   const pod = mapContainers(template.spec, (container) => withVariables(container, space));
@@ -16,7 +19,10 @@ function withVariables(container: Container, { minBytes, limitBytes }: JobSpace)
   // The restore container writes to a member's volume. An upload of a known size would overestimate what it needs.
   const isExempt = container.name === RESTORE_COMPONENT || (container.name === "upload" && minBytes > 0);
   const limit = isExempt || limitBytes === undefined ? [] : [{ name: SPACE_LIMIT_VARIABLE, value: String(limitBytes) }];
-  return { ...container, env: [...(container.env ?? []), ...limit] };
+  return {
+    ...container,
+    env: [...(container.env ?? []), { name: PROGRESS_PORT_VARIABLE, value: String(PORTS.health) }, ...limit],
+  };
 }
 
 /** Replaces each emptyDir with a folder of one generic ephemeral volume, whose claim Kubernetes deletes with the pod. */

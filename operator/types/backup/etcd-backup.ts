@@ -8,6 +8,7 @@ import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
+import { JOB_PROGRESS } from "../jobs/job-progress.ts";
 
 /**
  * The maximum length of a backup's name. The names of its Jobs append `-` and up to six letters, and a Job's name must
@@ -110,6 +111,7 @@ export const ETCD_BACKUP_STATUS = {
     startedAt: time("When the backup started."),
     completedAt: time("When the snapshot was stored."),
     verifiedAt: time("When the snapshot was last read back and found intact."),
+    progress: JOB_PROGRESS,
     message: text("What the backup is waiting for, or why it failed."),
     conditions: CONDITIONS,
   },

@@ -1,6 +1,7 @@
 import { cronSchedule } from "../schema/cron.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
+import { JOB_PROGRESS } from "../jobs/job-progress.ts";
 
 /** The schema of `EtcdBackupSchedule.spec.rehearsal`. A rehearsal is a test restore of a backup in a throwaway Job. */
 export const REHEARSAL = {
@@ -20,6 +21,7 @@ export const REHEARSAL_STATUS = {
   type: "object",
   description: "The state of the rehearsals.",
   properties: {
+    progress: JOB_PROGRESS,
     nextTime: time("When the next rehearsal is due."),
     backup: text("The EtcdBackup of the last rehearsal that ended, whatever its result."),
     jobUID: text("The UID of that rehearsal's Job."),

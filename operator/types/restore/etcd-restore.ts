@@ -7,6 +7,7 @@ import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
+import { JOB_PROGRESS } from "../jobs/job-progress.ts";
 
 const SOURCE = {
   type: "object",
@@ -139,6 +140,7 @@ export const ETCD_RESTORE_STATUS = {
     restoredRevision: int64("The revision at which the restored cluster started."),
     startedAt: time("When the restore started."),
     completedAt: time("When the restore completed."),
+    progress: JOB_PROGRESS,
     message: text("What the restore is waiting for, or why it failed."),
     conditions: CONDITIONS,
   },

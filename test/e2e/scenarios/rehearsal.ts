@@ -25,7 +25,7 @@ export const scenario: Scenario = {
       "etcdbackupstore",
       "s3",
       "--type=merge",
-      "--patch=spec: {encryption: {keySecretRef: {name: age}}}",
+      "--patch=spec: {encryption: {keySecretRef: {name: age}}, compression: Zstd, jobs: {scratch: {}}}",
     );
     const scheduleStatus = async () =>
       JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;

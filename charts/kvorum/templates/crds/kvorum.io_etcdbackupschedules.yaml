@@ -373,6 +373,36 @@ spec:
                   type: object
                   description: The state of the rehearsals.
                   properties:
+                    progress:
+                      type: object
+                      description: The progress of the running Job. A short Job reports none.
+                      required:
+                        - step
+                        - doneBytes
+                      properties:
+                        step:
+                          type: string
+                          description: What the Job is doing with the snapshot.
+                          enum:
+                            - Preparing
+                            - Receiving
+                            - Building
+                            - Checking
+                            - Compressing
+                            - Encrypting
+                            - Uploading
+                            - Downloading
+                            - Decrypting
+                            - Decompressing
+                            - Restoring
+                        doneBytes:
+                          type: integer
+                          format: int64
+                          description: The bytes that this step has processed. A step without totalBytes may read them more than once.
+                        totalBytes:
+                          type: integer
+                          format: int64
+                          description: The bytes that this step will process, if that is known.
                     nextTime:
                       type: string
                       format: date-time

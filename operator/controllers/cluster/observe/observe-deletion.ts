@@ -67,6 +67,7 @@ function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBacku
     raftTerm: status?.raftTerm ?? 0,
     raftIndex: status?.raftIndex ?? 0,
     message: status?.message ?? "it has not started",
+    ...(status?.progress && { hasProgress: true }),
     ...backupState(cluster, backup),
   };
 }

@@ -109,7 +109,7 @@ function finishFinalBackup(observation: Observation, deletion: Deletion, final: 
 }
 
 function awaitBackup(observation: Observation, backup: DeletionBackup): FinalBackupProgress {
-  const limitMs = backup.state === "Blocked" ? START_LIMIT_MS : BACKUP_LIMIT_MS;
+  const limitMs = backup.state === "Blocked" ? START_LIMIT_MS : backup.hasProgress ? Infinity : BACKUP_LIMIT_MS;
   const shouldGiveUp =
     observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_TERMINATING_TEXT);
   return shouldGiveUp ? failed(describeBackup(backup)) : waiting(observation, `waiting for ${describeBackup(backup)}`);

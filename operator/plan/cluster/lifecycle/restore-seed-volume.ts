@@ -7,6 +7,7 @@ import type { Decision } from "../decision.ts";
 import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
 import { fenceAdvice } from "../node-problem.ts";
 import type { Claim, SeedRestore, Observation } from "../observation.ts";
+import { withProgress } from "../../../types/jobs/job-progress.ts";
 
 /** The retry delays after a transient failure, and after a failure that a user has to fix. */
 const JOB_RETRY_MS = { transient: 60_000, needsUser: 300_000 } as const;
@@ -115,7 +116,11 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, spacePro
     case "Terminating":
       return waitForRestore(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
     case "Running": {
-      const details = [`the Job ${jobName} is running`, job.problem?.message, unboundClaimMessage(observation, 0)];
+      const details = [
+        withProgress(`the Job ${jobName} is running`, job.progress),
+        job.problem?.message,
+        unboundClaimMessage(observation, 0),
+      ];
       return waitForRestore(observation, details.filter((detail) => detail !== undefined).join("; "));
     }
     case "Succeeded": {

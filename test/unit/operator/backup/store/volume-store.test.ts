@@ -155,3 +155,9 @@ test.each([
     ) as string,
   });
 });
+
+test("refuses an object that is larger than the free space, before it writes", async () => {
+  const store = new VolumeStore(nodeDisk, tempFolder(), () => Promise.resolve(10));
+  await expect(store.put("a", bytesSource(new Uint8Array(11)))).rejects.toMatchObject({ fault: "NoSpace" });
+  expect(await store.put("a", bytesSource(new Uint8Array(10)))).toEqual({ parts: 1 });
+});

@@ -105,6 +105,23 @@ async function setClusterStatus(
 }
 
 describe("a restore", () => {
+  test("the status shows the progress of the restore Job, until the volume is restored", async () => {
+    await createStoredBackup();
+    await createRestore();
+    await reconcileUntilSettled();
+    await addRestorePod({ running: {} });
+    const progress = { step: "Restoring", doneBytes: 2048 };
+    await fixture.patch("jobs", "y-restore", {
+      metadata: { annotations: { "kvorum.io/progress": JSON.stringify(progress) } },
+    });
+    await reconcileUntilSettled();
+    expect(status()["progress"]).toEqual(progress);
+    expect(message()).toMatch(/; restoring: 2 KiB processed$/);
+    await createRestoredClaim(900);
+    await reconcileUntilSettled();
+    expect(status()["progress"]).toBeUndefined();
+  });
+
   test("a restore creates the cluster from the backup and tracks it until all members are ready", async () => {
     await createStoredBackup();
     await createRestore({ template: { replicas: 3, storage: { size: "2Gi" } } });
