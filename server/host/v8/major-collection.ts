@@ -1,8 +1,17 @@
 import { constants, PerformanceObserver } from "node:perf_hooks";
+import { setFlagsFromString } from "node:v8";
 import { gcKind } from "./major-marking.ts";
 
 /** V8 starts a major collection once buffers have grown by this much since the last one. */
 const TRIGGER_BYTES = 64 * 1024 * 1024;
+
+let hasBufferTrigger = true;
+
+/** Without that trigger, buffers count only against the heap's allowed growth, and may grow by 30% of their own size. */
+export function setBufferTrigger(isOn: boolean): void {
+  if (isOn !== hasBufferTrigger) setFlagsFromString(`--${isOn ? "no-" : ""}external-memory-accounted-in-global-limit`);
+  hasBufferTrigger = isOn;
+}
 
 /**
  * Has V8 collect old buffers if the caller has dropped many bytes of them. An idle process would otherwise keep them.
@@ -23,5 +32,6 @@ export function collectDropped(bytes: number): void {
  * allocates a buffer that passes V8's trigger instead. The buffer's pages are never touched, so they take no memory.
  */
 function startCollection(): void {
+  setBufferTrigger(true);
   Buffer.allocUnsafeSlow(TRIGGER_BYTES + 1024 * 1024);
 }

@@ -4,6 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { after } from "../../timers/after.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
+import { setBufferTrigger } from "./major-collection.ts";
 import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
 
@@ -29,6 +30,11 @@ const BUSY_GAP_MS = 5000;
 const BUSY_DURATION_MS = 60_000;
 const BUSY_MEMORY_SHARE = 1 / 16;
 const MAX_BUSY_BYTES = 96 * 1024 * 1024;
+/**
+ * Two full collections within this time mean that large values are passing through. V8 starts one for every 64 MiB of
+ * buffers, which then takes a third of the CPU time. A member with memory for `MAX_BUSY_BYTES` turns that trigger off.
+ */
+const STREAMING_GAP_MS = 1500;
 
 /**
  * Tunes V8's garbage collector for a server, including the threads that start afterwards. Call it once the program is
@@ -68,20 +74,27 @@ export function growingPercent(heapBytes: number, bufferBytes: number, busyBytes
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 
+/** Returns until when the trigger for buffers stays off, after a full collection that came `gapMs` after the last. */
+export function streamingEndMs(nowMs: number, gapMs: number, previousEndMs: number): number {
+  return gapMs < STREAMING_GAP_MS || nowMs < previousEndMs ? nowMs + BUSY_GAP_MS : previousEndMs;
+}
+
 /** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
 function startAdjustingHeapGrowth(): void {
   const busyBytes = Math.min(machineMemoryBytes() * BUSY_MEMORY_SHARE, MAX_BUSY_BYTES);
-  let [currentPercent, lastMajorMs, busyUntilMs] = [0, -Infinity, 0];
+  let [currentPercent, lastMajorMs, busyUntilMs, streamingUntilMs] = [0, -Infinity, 0, 0];
   const adjust = (): void => {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     const percent = growingPercent(heapBytes, bufferBytes, performance.now() < busyUntilMs ? busyBytes : 0);
     if (percent !== currentPercent) setFlagsFromString(`--heap-growing-percent=${String(percent)}`);
     currentPercent = percent;
+    setBufferTrigger(busyBytes < MAX_BUSY_BYTES || performance.now() >= streamingUntilMs);
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       if (gcKind(entry) !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
       if (entry.startTime - lastMajorMs < BUSY_GAP_MS) busyUntilMs = entry.startTime + BUSY_DURATION_MS;
+      streamingUntilMs = streamingEndMs(entry.startTime, entry.startTime - lastMajorMs, streamingUntilMs);
       lastMajorMs = entry.startTime;
       adjust();
     }

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { growingPercent } from "../../../../server/host/v8/tune-collector.ts";
+import { growingPercent, streamingEndMs } from "../../../../server/host/v8/tune-collector.ts";
 import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 
 function evaluate(flags: readonly string[], program: string): string {
@@ -35,4 +35,26 @@ test.each([
 
 test("a busy member may allocate more between two collections", () => {
   expect(growingPercent(20 * 2 ** 20, 10 * 2 ** 20, 32 * 2 ** 20)).toBe(240);
+});
+
+test.each([
+  { gapMs: 1499, previousEndMs: 0, endMs: 15_000 },
+  { gapMs: 1501, previousEndMs: 0, endMs: 0 },
+  { gapMs: 4999, previousEndMs: 10_001, endMs: 15_000 },
+  { gapMs: 5001, previousEndMs: 9999, endMs: 9999 },
+])("after a gap of $gapMs ms, the trigger for buffers stays off until $endMs ms", ({ gapMs, previousEndMs, endMs }) => {
+  expect(streamingEndMs(10_000, gapMs, previousEndMs)).toBe(endMs);
+});
+
+test("buffers start a major collection only while their trigger is on", () => {
+  const trace = (isOn: boolean): string =>
+    evaluate(
+      [...NODE_FLAGS, "--trace-incremental-marking"],
+      `const { setBufferTrigger } = require("./server/host/v8/major-collection.ts");
+      setBufferTrigger(false);
+      setBufferTrigger(${String(isOn)});
+      Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(2 ** 20));`,
+    );
+  expect(trace(true)).toContain("external memory pressure");
+  expect(trace(false)).not.toContain("external memory pressure");
 });
