@@ -13,6 +13,12 @@ import { valueFilePath } from "./value-file-options.ts";
  * writes that arrive before the collection deletes its files.
  */
 const BACKGROUND_SPACE_SHARE = 1 / 2;
+/**
+ * A defragmentation moves this share of the value files per sync, but at most this many chunks. It would otherwise spend
+ * most of its time on syncs. A small store keeps single chunks, because its member may have little memory.
+ */
+const DEFRAGMENT_BATCH_SHARE = 1 / 4096;
+const MAX_DEFRAGMENT_CHUNKS = 16;
 
 /**
  * Frees the space of deleted records in value files. A file without live records is deleted. When a collection is
@@ -85,7 +91,9 @@ export class GarbageCollector {
     return this.#enqueue(async () => {
       const listFiles = this.#snapshotFilesWithGarbage();
       await this.#deleteFiles();
-      while (await this.#collect(listFiles(), Infinity, 1));
+      const { chunkBytes } = options.limits;
+      const shareBytes = Math.min(this.#table.sizeBytes * DEFRAGMENT_BATCH_SHARE, MAX_DEFRAGMENT_CHUNKS * chunkBytes);
+      while (await this.#collect(listFiles(), Infinity, 1, Math.max(chunkBytes, shareBytes)));
       // A moved record keeps its space in the row store until the compaction, so the two alternate.
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
@@ -149,7 +157,12 @@ export class GarbageCollector {
    * Frees about `bytes` of garbage from some of the files. Their live records may take `spaceShare` of the free space.
    * Returns false if no file fits or the disk fills up.
    */
-  async #collect(files: readonly ValueFile[], bytes: number, spaceShare: number): Promise<boolean> {
+  async #collect(
+    files: readonly ValueFile[],
+    bytes: number,
+    spaceShare: number,
+    chunkBytes?: number,
+  ): Promise<boolean> {
     const { writer, options } = this.#components;
     if (files.length === 0 || bytes <= 0) return false;
     const choose = async (): Promise<ReadonlySet<number>> =>
@@ -163,6 +176,7 @@ export class GarbageCollector {
     const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
     const moving = this.#mover.moveAll({
       matches: ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
+      chunkBytes,
       from: listChosen()
         .flatMap(({ firstKey }) => firstKey ?? [])
         .toSorted(compareBytes)[0],

@@ -37,6 +37,8 @@ export interface MovePass {
   /** Returns an upper bound on the size of the records that still have to move. The pass ends when it reaches 0. */
   readonly remainingBytes?: () => number;
   readonly maxBytes?: number;
+  /** The bytes that share one sync. The default is the limit `chunkBytes`. */
+  readonly chunkBytes?: number | undefined;
 }
 
 export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
@@ -68,7 +70,7 @@ export class RecordMover {
   /** Moves the records of all matching rows. It ends early if the disk is full, or once it has moved `maxBytes`. */
   async moveAll(pass: MovePass): Promise<MoveOutcome> {
     const { matches, maxBytes = Infinity, remainingBytes = () => Infinity } = pass;
-    const { chunkBytes } = this.#components.options.limits;
+    const chunkBytes = pass.chunkBytes ?? this.#components.options.limits.chunkBytes;
     let waiting: readonly StoreRow[] = [];
     let [waitingBytes, movedBytes] = [0, 0];
     for (let from: Uint8Array | undefined = pass.from ?? bucketRange("key").from; from && remainingBytes() > 0;) {
