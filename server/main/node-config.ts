@@ -1,15 +1,11 @@
 import type { Config } from "../config/config.ts";
+import { MIN_RECORDS_TO_SAVE_INDEX } from "../data-dir/store/saved-index.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
 import { memoryLimits, storeLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { peerDialWindowMs } from "./listeners/early-peers.ts";
 
-/**
- * The key index is saved in the store only if there are at least this many records. Rebuilding the index from that many
- * records adds more than a second to startup.
- */
-const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 const MEGABYTE = 1024 * 1024;
 /** etcd's default, which applies if the TTL is 0. */
 const DEFAULT_TOKEN_TTL_SECONDS = 300;

@@ -21,6 +21,9 @@ export interface SnapshotRow {
   readonly value: Uint8Array;
 }
 
+/** A function with the result of `hashFilePrefix`. */
+export type HashPrefix = (file: DiskFile, bytes: number) => Promise<Uint8Array>;
+
 const TRAILER_BYTES = 32;
 const TRAILER_UNIT_BYTES = 512;
 /** Hashing runs on the event loop. A chunk of this size blocks it for about a millisecond. */
@@ -48,11 +51,12 @@ export async function verifyTrailer(file: DiskFile): Promise<void> {
  */
 export async function trailerHashes(
   file: DiskFile,
+  hashPrefix: HashPrefix = hashFilePrefix,
 ): Promise<{ readonly expected: Uint8Array; readonly actual: Uint8Array }> {
   const size = await file.size();
   if (!hasTrailer(size)) throw new SnapshotError("the file has no trailing hash", file.path);
   const expected = await file.read(size - TRAILER_BYTES, TRAILER_BYTES);
-  return { expected, actual: await hashFilePrefix(file, size - TRAILER_BYTES) };
+  return { expected, actual: await hashPrefix(file, size - TRAILER_BYTES) };
 }
 
 /** Computes the SHA-256 of the first `bytes` bytes of a file. */

@@ -99,6 +99,7 @@ const SERVER: Program = {
     kvorum: "server/cli/kvorum-main",
     "compiled-program": "server/host/v8/compiled-program",
     "decode-policy-worker": "server/main/policy/decode-policy-worker",
+    "hash-thread-worker": "server/cli/etcdutl/hash-thread-worker",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
     "read-thread-worker": "server/host/store/read-thread-worker",

@@ -18,6 +18,7 @@ import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../../data-di
 import { sameUrlsByAddress } from "../../data-dir/bootstrap/same-urls.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { requireSingleArgument, parseCount, subcommand } from "../command-line.ts";
+import { hashInThread } from "./hash-thread.ts";
 import { lockWaitMs } from "./lock-wait.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { toolLog, toolLogger } from "../io/tool-log.ts";
@@ -143,7 +144,7 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
     // etcd seeks to the trailing hash before it checks anything else. Report the same error for a file that is too
     // short.
     if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
-    await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false });
+    await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false, hashPrefix: hashInThread });
   }
   if (!keepsIdentity) logMembers(cluster);
   toolLog("info", "restored snapshot", logFields);

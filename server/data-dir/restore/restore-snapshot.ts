@@ -14,7 +14,13 @@ import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 import type { ConfState } from "../../proto/raft-message.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
-import { hasTrailer, readDatabase, trailerHashes, type SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import {
+  hasTrailer,
+  readDatabase,
+  trailerHashes,
+  type HashPrefix,
+  type SnapshotRow,
+} from "../../snapshot/snapshot-file.ts";
 import { SnapshotError } from "../../snapshot/snapshot-error.ts";
 import { Wal } from "../../wal/wal.ts";
 import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
@@ -24,6 +30,8 @@ import type { OpenStore } from "../recovered.ts";
 import { isMembershipBucket, OriginHasher } from "../safeguards/data-origin.ts";
 import { importDatabase, positionRows, type AddedRow } from "../store/import-database.ts";
 import { ImportLoader } from "../store/import-loader.ts";
+import { saveFirstIndex } from "../store/index-pages.ts";
+import { MIN_RECORDS_TO_SAVE_INDEX } from "../store/saved-index.ts";
 import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
 import { downgradeVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";
@@ -65,6 +73,8 @@ export interface RestoreTarget {
 export interface RestoreOptions extends RestoreTarget {
   readonly file: string;
   readonly skipHashCheck: boolean;
+  /** Hashes a large file on another thread. Without it, the hash shares the thread with the import. */
+  readonly hashPrefix?: HashPrefix;
 }
 
 type RowConsumer = (rows: AsyncIterable<readonly SnapshotRow[]>) => Promise<void>;
@@ -88,7 +98,9 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
     await restore(options, {
       path: options.file,
       read: (consume) =>
-        options.skipHashCheck ? readSnapshotFile(database, consume) : readAndCheckHash(database, consume),
+        options.skipHashCheck
+          ? readSnapshotFile(database, consume)
+          : readAndCheckHash(database, consume, options.hashPrefix),
     });
   } finally {
     await database.close();
@@ -156,10 +168,10 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasSepa
  * Reads the rows while it verifies the file's hash. A wrong hash stops the reading, and takes precedence over any other
  * error, because the damage may have caused that error.
  */
-async function readAndCheckHash(database: DiskFile, consume: RowConsumer): Promise<void> {
+async function readAndCheckHash(database: DiskFile, consume: RowConsumer, hashPrefix?: HashPrefix): Promise<void> {
   const size = await database.size();
   if (!hasTrailer(size)) throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
-  const checked = checkHash(database);
+  const checked = checkHash(database, size > SMALL_FILE_BYTES ? hashPrefix : undefined);
   if (size <= SMALL_FILE_BYTES) await checked;
   let hasFailed = false;
   checked.catch(() => (hasFailed = true));
@@ -174,8 +186,8 @@ async function readAndCheckHash(database: DiskFile, consume: RowConsumer): Promi
   }
 }
 
-async function checkHash(database: DiskFile): Promise<void> {
-  const { expected, actual } = await trailerHashes(database);
+async function checkHash(database: DiskFile, hashPrefix?: HashPrefix): Promise<void> {
+  const { expected, actual } = await trailerHashes(database, hashPrefix);
   if (equalBytes(expected, actual)) return;
   throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
 }
@@ -260,6 +272,7 @@ async function makeStore(
       ],
     });
     verifyStateLoads(loader, source.path);
+    if (machine.mvcc.records >= MIN_RECORDS_TO_SAVE_INDEX) await saveFirstIndex(store, machine);
   } finally {
     await store.close();
   }

@@ -1,18 +1,12 @@
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
-import type { Revision } from "../../base/ids.ts";
-import { keyUnits } from "../../base/pace.ts";
-import type { Lessor } from "../../lease/lessor.ts";
-import { IndexPageWriter } from "../../mvcc/index-page.ts";
-import type { KeyIndex } from "../../mvcc/key-index.ts";
-import type { KeyRange } from "../../mvcc/key-range.ts";
 import type { Mvcc } from "../../mvcc/mvcc.ts";
-import type { TreeIndex } from "../../mvcc/tree-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { isUnreadable } from "../../ports/damage-error.ts";
 import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Replica } from "../../data-dir/replica.ts";
+import { buildPages, emptyHead } from "../../data-dir/store/index-pages.ts";
 import {
   savedIndexHeaderRow,
   pageKey,
@@ -24,10 +18,6 @@ import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
-/** The number of keys written to pages in one event-loop iteration. */
-const SLICE_KEYS = 1000;
-/** The cost of visiting an unchanged key, relative to writing one. */
-const UNCHANGED_KEY_COST = 1 / 32;
 /**
  * A save is due once this fraction of the records is missing from the saved index. At startup, such a record takes five
  * times as long to load as a record in the saved index.
@@ -38,6 +28,12 @@ const MAX_UNSAVED_FRACTION = 1 / 32;
  * of existing records.
  */
 const MAX_SAVED_RECORDS_RATIO = 1.5;
+/**
+ * A start loads appended versions more slowly, because they are out of order. From this multiple of `minRecords` on, a
+ * growing index is therefore saved in full whenever its size passes a power of `FULL_SAVE_GROWTH`.
+ */
+const LARGE_INDEX_FACTOR = 10;
+const FULL_SAVE_GROWTH = 1.25;
 /**
  * The delay before the next save, if the last save was aborted or a compaction has made the saved index obsolete.
  * Without the delay, a client that compacts every second would cause a save every second.
@@ -169,11 +165,12 @@ export class IndexSaver {
   }
 
   async #write({ mvcc, lessor }: StateMachine, store: Store, isInvalid: () => boolean): Promise<Outcome> {
-    const { flusher, workQueue, clock, logger } = this.#options;
+    const { flusher, workQueue, clock, logger, minRecords } = this.#options;
     const startMs = clock.monotonicMs();
     const { currentRevision: revision, cleanedRevision, unsavedRecords, records } = mvcc;
     const previous = await readSavedIndexHeader(store);
-    const isAppend = previous !== undefined && canAppendTo(previous, { cleanedRevision, unsavedRecords, records });
+    const isAppend =
+      previous !== undefined && canAppendTo(previous, { cleanedRevision, unsavedRecords, records }, minRecords);
     const base = isAppend ? previous : emptyHead(previous, cleanedRevision);
     let { pages } = base;
     const pace = paceBesideRequests(this.#options, () => this.#isUrgent?.() === true);
@@ -202,55 +199,20 @@ export class IndexSaver {
 /**
  * Checks whether new pages can be appended to the saved index. A full save is needed instead after a compaction beyond
  * the saved revision, because that compaction has dropped versions that were never saved. A full save is also needed if
- * startup would have to read too many compacted versions.
+ * startup would have to read too many compacted or appended versions.
  */
 function canAppendTo(
   head: SavedIndexHeader,
   current: Pick<Mvcc, "cleanedRevision" | "unsavedRecords" | "records">,
+  minRecords: number,
 ): boolean {
+  const sizeClass = (records: number): number =>
+    Math.max(0, Math.ceil(Math.log(records / (LARGE_INDEX_FACTOR * minRecords)) / Math.log(FULL_SAVE_GROWTH)));
   return (
+    sizeClass(head.records + current.unsavedRecords) === sizeClass(head.records) &&
     current.cleanedRevision <= head.revision &&
     head.records + current.unsavedRecords <= current.records * MAX_SAVED_RECORDS_RATIO
   );
-}
-
-/** Returns the header for a new full index, in the location that the previous index does not occupy. */
-function emptyHead(previous: SavedIndexHeader | undefined, compactRevision: Revision): SavedIndexHeader {
-  const location = previous?.place === 0 ? 1 : 0;
-  return { place: location, pages: 0, otherPages: previous?.pages ?? 0, records: 0, revision: 0, compactRevision };
-}
-
-/**
- * Yields pages that hold all versions after `afterRevision`, up to and including `revision`. Yields undefined between
- * time slices.
- */
-function* buildPages(
-  index: TreeIndex,
-  lessor: Lessor,
-  afterRevision: Revision,
-  revision: Revision,
-): Generator<Uint8Array | undefined, void> {
-  const writer = new IndexPageWriter();
-  let workUnits = 0;
-  const visit = (history: KeyIndex): void => {
-    const versions = history.versionsBetween(afterRevision, revision);
-    if (versions.length === 0) return;
-    const { key } = history;
-    writer.add({ key, versions, lease: lessor.leaseOf(key) });
-    workUnits += keyUnits(key.length);
-  };
-  let remaining: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
-  while (remaining) {
-    // Wait for a partly applied write to finish. Its lease changes must not be saved yet, because a flush could not
-    // write the matching changes to the store.
-    while (lessor.isChanging) yield undefined;
-    remaining = index.scan(remaining, SLICE_KEYS, visit);
-    workUnits += SLICE_KEYS * UNCHANGED_KEY_COST;
-    if (writer.isFull || (!remaining && !writer.isEmpty)) yield writer.take();
-    else if (workUnits >= SLICE_KEYS) yield undefined;
-    else continue;
-    workUnits = 0;
-  }
 }
 
 /**

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { explainError } from "../../../server/cli/command-error.ts";
 import { readStatus } from "../../../server/cli/etcdutl/etcdutl.ts";
+import { hashInThread } from "../../../server/cli/etcdutl/hash-thread.ts";
 import { cryptoRandom } from "../../../server/host/crypto-random.ts";
 import { openDiskStore } from "../../../server/host/store/open-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
@@ -123,6 +124,7 @@ test("a file that is imported during its hash check reports any damage as a wron
       cluster: CLUSTER,
       bumpRevision: 0,
       skipHashCheck: false,
+      hashPrefix: hashInThread,
     });
   // The offsets lie in a page header, in a value, and in the header of the root.
   for (const offset of [8192, 20_000, original.length - 32 - 4096]) {

@@ -141,6 +141,18 @@ test("new records are appended to the saved index, one page per batch", async ()
   expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
 });
 
+test("a large index that grows is saved in full after each quarter, so that a start loads most of it in order", async () => {
+  const fixture = setUp(10);
+  const fullSaves: number[] = [];
+  for (let keys = 1; keys <= 170; keys++) {
+    fixture.member.put(`k${String(keys)}`, "");
+    const head = await runSaver(fixture);
+    if (head?.pages === 1 && head.revision === keys + 1) fullSaves.push(keys);
+  }
+  // These are the first saves beyond 100, 125 and 156.25 records.
+  expect(fullSaves).toEqual([10, 102, 126, 162]);
+});
+
 test("a key that a later page detaches from its lease has no lease after a restart", async () => {
   const fixture = setUp(100);
   fixture.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });

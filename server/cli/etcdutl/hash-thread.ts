@@ -1,0 +1,29 @@
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import type { DiskFile } from "../../ports/disk.ts";
+import { hashFilePrefix } from "../../snapshot/snapshot-file.ts";
+
+/** The worker's module, which is TypeScript in the repository and JavaScript in the build. */
+const WORKER_FILE = new URL(
+  import.meta.url.endsWith(".ts") ? "./hash-thread-worker.ts" : "./hash-thread-worker.js",
+  import.meta.url,
+);
+
+export interface HashJob {
+  readonly path: string;
+  readonly bytes: number;
+}
+
+/**
+ * Runs `hashFilePrefix` on a worker thread. If that thread fails, the caller's thread does the work. It then meets a
+ * failure of the disk itself, and throws an error of the right class.
+ */
+export async function hashInThread(file: DiskFile, bytes: number): Promise<Uint8Array> {
+  try {
+    const worker = new Worker(WORKER_FILE, { workerData: { path: file.path, bytes } satisfies HashJob });
+    const [hash] = (await once(worker, "message")) as [Uint8Array];
+    return hash;
+  } catch {
+    return hashFilePrefix(file, bytes);
+  }
+}
