@@ -5,33 +5,30 @@ import { cold } from "./cold/cold.ts";
 import { coldCommand } from "./cold/options.ts";
 import { faults } from "./faults/faults.ts";
 import { faultsCommand } from "./faults/options.ts";
-import { growth } from "./growth/growth.ts";
-import { growthCommand } from "./growth/options.ts";
 import { large } from "./large/large.ts";
 import { largeCommand } from "./large/options.ts";
 import { productionCommand } from "./production/options.ts";
 import { production } from "./production/production.ts";
+import { replicatedCommand } from "./replicated/options.ts";
+import { replicated } from "./replicated/replicated.ts";
 import { buildEarlierCommits } from "./shared/extra-contenders.ts";
 import type { ComparisonValues } from "./shared/options.ts";
 import { NO_FOLDER } from "./shared/result-files.ts";
-import { smallRequestsCommand } from "./small-requests/options.ts";
-import { smallRequests } from "./small-requests/small-requests.ts";
 import { steadyCommand } from "./steady/options.ts";
 import { steady } from "./steady/steady.ts";
 import { tenantsCommand } from "./tenants/options.ts";
 import { tenants } from "./tenants/tenants.ts";
 
-const DEFAULT_COMMAND = smallRequestsCommand();
+const DEFAULT_COMMAND = productionCommand();
 
 /** Each benchmark's subcommand, and the function that runs it. Every subcommand has the option --out. */
 const BENCHMARKS = [
-  [DEFAULT_COMMAND, smallRequests],
-  [productionCommand(), production],
+  [DEFAULT_COMMAND, production],
   [steadyCommand(), steady],
   [coldCommand(), cold],
   [largeCommand(), large],
   [tenantsCommand(), tenants],
-  [growthCommand(), growth],
+  [replicatedCommand(), replicated],
   [faultsCommand(), faults],
 ] as const;
 

@@ -1,12 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { sampleLines } from "../../operator/types/metrics-text.ts";
-import { must } from "../../server/base/assert.ts";
 import { fillKeys } from "../support/clients/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { keepOption, parseNumber, serverOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { metricSum, waitUntilLevel } from "../support/members/follower-progress.ts";
 import { agreedLeader, transferLeadership } from "../support/members/leadership.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { mebibytes } from "../support/processes/process-stats.ts";
@@ -28,8 +27,6 @@ leader. The suite compares the bytes that the follower then receives with those 
 const VALUE_BYTES = 10 * 1024;
 const MAX_RECEIVED_RATIO = 1.2;
 const TIMEOUT_MS = 600_000;
-/** A follower has caught up once it lacks fewer entries than this. */
-const LEVEL_ENTRIES = 20n;
 
 const binary = serverBinary(values.server);
 const verdicts = new Verdicts();
@@ -99,18 +96,4 @@ async function checkAbsence(cluster: Cluster): Promise<void> {
       `${member.name} has deleted the retained segments`,
     );
   }
-}
-
-async function waitUntilLevel(follower: ClusterMember, leader: ClusterMember): Promise<void> {
-  const isLevel = async () => {
-    const { raftAppliedIndex } = await leader.client.status();
-    return (await follower.client.status(2000)).raftAppliedIndex + LEVEL_ENTRIES >= raftAppliedIndex || undefined;
-  };
-  await waitUntil("the follower has caught up", isLevel, { timeoutMs: TIMEOUT_MS, everyMs: 200 });
-}
-
-async function metricSum({ clientUrl }: ClusterMember, metric: string): Promise<number> {
-  const samples = sampleLines(await (await fetch(`${clientUrl}/metrics`)).text()).filter(({ name }) => name === metric);
-  must(samples[0], `the member has the metric ${metric}`);
-  return samples.reduce((sum, { value }) => sum + value, 0);
 }

@@ -1,5 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Architecture } from "../release/architecture.ts";
 import { cacheFolder } from "../cache-folder.ts";
@@ -184,6 +193,8 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   const go = (...args: readonly string[]): string => runGo(source, args, env);
   writeFileSync(join(source, "go.mod"), `module ${module.name}-tools\n\ngo 1.24.0\n`);
   if (module.staging !== undefined) go("mod", "edit", ...stagingReplacements(module.staging, go));
+  // A file that the module has dropped must not stay in the build.
+  for (const file of readdirSync(source)) if (file.endsWith(".go")) rmSync(join(source, file));
   for (const file of module.sources ?? []) copyFileSync(file, join(source, basename(file)));
   if (module.require.length > 0) {
     console.log(`  ${module.name}: downloading its Go modules …`);

@@ -206,10 +206,9 @@ const verify: readonly Step[] = [
     { name: "login-time", command: suite("login-time") },
     { name: "list-times", command: suite("list-times") },
     { name: "archive", command: suite("archive") },
-    { name: "bench", command: bench() },
     { name: "bench-production", command: bench("production", "--also", BASELINE_COMMIT) },
     { name: "bench-steady", command: bench("steady", "--also", BASELINE_COMMIT) },
-    { name: "bench-growth", command: bench("growth") },
+    { name: "bench-replicated", command: bench("replicated") },
     { name: "bench-faults", command: bench("faults") },
   ]),
 ];

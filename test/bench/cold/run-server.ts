@@ -3,7 +3,7 @@ import type { ClusterMember } from "../../support/members/cluster.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { startCluster, type Contender } from "../shared/contender.ts";
-import { deviceBytes } from "../shared/device.ts";
+import { deviceBytes, withDeviceTraffic } from "../shared/device.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { driverFor, type Driver, type Figures, type Workload } from "../shared/driver.ts";
 import { checkKeyCount, measureDisk, measureMemory, measureRestart, sequence } from "../shared/measurements.ts";
@@ -37,11 +37,8 @@ export async function* runServer(
   await supervise(`key count, ${server.label}`, [member], () => checkKeyCount(member, driver));
 }
 
-/** Restarts the member, and adds the MiB that the device has read until the first response. */
-export async function measureColdStart(member: ClusterMember, driver: Driver): Promise<Figures> {
-  const before = deviceBytes().read;
-  const figures = await measureRestart(member, driver);
-  return { ...figures, readMib: (deviceBytes().read - before) / 1024 ** 2 };
+function measureColdStart(member: ClusterMember, driver: Driver): Promise<Figures> {
+  return withDeviceTraffic(() => measureRestart(member, driver));
 }
 
 /** The rate covers the requests alone. The written bytes also cover the work that the member does afterwards. */

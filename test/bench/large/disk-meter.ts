@@ -1,4 +1,3 @@
-import type { ClusterMember } from "../../support/members/cluster.ts";
 import { usedBytes } from "../shared/disk.ts";
 import type { Figures } from "../shared/driver.ts";
 import { formatNumber } from "../shared/table.ts";
@@ -19,13 +18,13 @@ export function diskFigure(seconds: number): string {
 
 /** Samples and prints the size of a member's data directory during the load. */
 export class DiskMeter implements Disposable {
-  readonly #member: ClusterMember;
+  readonly #dataDir: string;
   readonly #options: Options;
   readonly #figures: Record<string, number> = {};
   #timers: readonly NodeJS.Timeout[] = [];
 
-  constructor(member: ClusterMember, options: Options) {
-    this.#member = member;
+  constructor(dataDir: string, options: Options) {
+    this.#dataDir = dataDir;
     this.#options = options;
   }
 
@@ -48,7 +47,7 @@ export class DiskMeter implements Disposable {
   }
 
   #sample(seconds: number): void {
-    const mib = usedBytes(this.#member.dataDir) / 1024 ** 2;
+    const mib = usedBytes(this.#dataDir) / 1024 ** 2;
     this.#figures[diskFigure(seconds)] = mib;
     console.log(`  disk after ${String(seconds)} s: ${formatNumber(mib)} MiB`);
   }

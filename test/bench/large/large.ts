@@ -3,7 +3,7 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage } from "../shared/disk.ts";
 import { largeLayout } from "./layout.ts";
-import { readOptions, SMALL_VALUE_BYTES } from "./options.ts";
+import { readOptions } from "./options.ts";
 import { diskBytes, runStore } from "./run-store.ts";
 
 /** Runs `npm run bench -- large`. */
@@ -16,7 +16,10 @@ export async function large(command: Command, verdicts: Verdicts): Promise<void>
     ...options,
     title: "A large store that is in use",
     workload: [
-      ["Store", `${store.keys.toLocaleString("en-US")} values, and ${pods.toLocaleString("en-US")} pods`],
+      [
+        "Store",
+        `${store.keys.toLocaleString("en-US")} values of 10 KiB that compress to 1/${String(options.compression)}, and ${pods.toLocaleString("en-US")} pods`,
+      ],
       ["Memory limit", `${String(memoryLimitMib)} MiB from the restart on, with an empty page cache`],
       [
         "Load",
@@ -26,9 +29,6 @@ export async function large(command: Command, verdicts: Verdicts): Promise<void>
     ],
     layout: largeLayout(options),
     rounds: 1,
-    runs: [SMALL_VALUE_BYTES, store.valueBytes].map((valueBytes) => ({
-      name: `values of ${String(valueBytes)} bytes`,
-      run: (server, driverProgram) => runStore({ ...options, valueBytes, server, driverProgram }),
-    })),
+    runs: [{ name: "one member", run: (server, driverProgram) => runStore({ ...options, server, driverProgram }) }],
   });
 }

@@ -1,20 +1,21 @@
-import { totalmem } from "node:os";
+import { existsSync } from "node:fs";
+import { tmpdir, totalmem } from "node:os";
+import { join } from "node:path";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
-import { processCpuSeconds } from "../../support/processes/process-stats.ts";
-import { measureColdStart } from "../cold/run-server.ts";
-import { withPeakMemory } from "../growth/peak-memory.ts";
+import { withPeakMemory } from "../shared/peak-memory.ts";
 import type { StepResult } from "../shared/comparison.ts";
-import { startCluster, type Contender } from "../shared/contender.ts";
-import { deviceBytes } from "../shared/device.ts";
-import { FIXED_BYTES, storeBytes } from "../shared/disk.ts";
+import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
+import { withDeviceTraffic } from "../shared/device.ts";
+import { FIXED_BYTES, storeBytes, usedBytes } from "../shared/disk.ts";
 import { driverFor, type Driver, type DriverOptions, type Figures } from "../shared/driver.ts";
-import { measureDisk, measureMemory, sequence } from "../shared/measurements.ts";
+import { measureMaintenance, measureMemory, measureRestart } from "../shared/measurements.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
 import { API_SERVERS, steadyStoreBytes } from "../steady/run-case.ts";
 import { UsageMeter } from "../steady/usage-meter.ts";
-import { finishedCompactions, type FilledStore } from "./compactions.ts";
+import { buildStore } from "./build-store.ts";
+import { finishedCompactions } from "./compactions.ts";
 import { DiskMeter } from "./disk-meter.ts";
 import type { Options } from "./options.ts";
 
@@ -25,8 +26,6 @@ const POD_BYTES = 6000;
 const SHORT_SHARE = 1 / 20;
 
 export interface StoreRun extends Options {
-  /** The size of each of the store's values. The load runs only if it is that of the large values. */
-  readonly valueBytes: number;
   readonly server: Contender;
   readonly driverProgram: string;
 }
@@ -39,62 +38,63 @@ export function diskBytes({ store, pods, rate, largeRate, seconds }: Options): n
   return largeBytes + steadyStoreBytes(pods, rate * seconds) + 2 * FIXED_BYTES;
 }
 
-/** Fills a fresh member, restarts it under the memory limit with an empty page cache, measures it, and removes it. */
+/** Fills a member, restarts it under the memory limit with an empty page cache, and measures it. */
 export async function* runStore(run: StoreRun): AsyncGenerator<StepResult> {
-  const { store, valueBytes, server } = run;
+  const { store, keep, compression } = run;
   await using cleanUp = new AsyncDisposableStack();
+  const folder = keep === undefined ? join(scratchFolder(cleanUp), "data") : join(tmpdir(), keep);
+  if (!existsSync(join(folder, "member"))) await buildStore(folder, store, compression);
   // Until the restart, the limit is the machine's whole memory.
   const cgroup = cleanUp.use(new MemoryCgroup(Math.ceil(totalmem() / 1024 ** 2)));
   const layout = { size: 1, quotaBytes: 2 * diskBytes(run), wrapper: cgroup.wrapper };
+  const server = { ...run.server, flags: [...run.server.flags, `--data-dir=${folder}`] };
   const member = (await startCluster(server, layout, cleanUp)).member(0);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
   const workload = { keys: run.pods, valueBytes: POD_BYTES, seconds: run.seconds };
-  const storeFlags = { folder: member.dataDir, "large-keys": store.keys, "large-value-bytes": valueBytes };
+  const storeFlags = { folder, compression, "large-keys": store.keys, "large-value-bytes": store.valueBytes };
   const driverWith: DriverWith = ({ flags, ...options }) =>
     driverFor(run.driverProgram, workload, { ...options, flags: { ...storeFlags, ...flags }, signal });
   const driver = driverWith({});
-  const measure = async (name: string, task: () => Promise<Figures>): Promise<StepResult> => ({
-    step: `${valueBytes.toLocaleString("en-US")} B: ${name}`,
-    figures: await supervise(name, [member], task),
+  const measure = async (step: string, task: () => Promise<Figures>): Promise<StepResult> => ({
+    step,
+    figures: { ...(await supervise(step, [member], task)), diskMib: usedBytes(folder) / 1024 ** 2 },
   });
+  const restart = async (step: string): Promise<StepResult> => {
+    await member.kill();
+    await driver("", "evict", 0);
+    cgroup.setLimit(run.memoryLimitMib);
+    return measure(step, () => withDeviceTraffic(() => start(member, driver)));
+  };
+  const countKeys = (): Promise<Figures> =>
+    supervise("key count", [member], () => driver(member.clientUrl, "steady-count", 1));
 
-  const fillResult = await measure("fill", () => fill(member, driver));
-  yield fillResult;
-  const { keys: rows = Number.NaN, revision = Number.NaN } = fillResult.figures;
-  const filled = { rows, revision };
-  await member.kill();
-  await driver("", "evict", 0);
-  cgroup.setLimit(run.memoryLimitMib);
-  yield await measure("restart after kill -9", () => sequence(measureColdStart, measureMemory)(member, driver));
-  yield await measure("compaction, idle", () => compactIdle(member, driver, filled));
-  if (valueBytes !== store.valueBytes) return;
+  await supervise("fill", [member], () => fill(member, driverWith));
+  const { revision = Number.NaN } = await countKeys();
+  for (let round = 0; round < run.restarts; round++) yield await restart("restart after kill -9");
 
-  using diskMeter = new DiskMeter(member, run);
-  const load = await measure("steady load", () => runLoad(run, member, driverWith, diskMeter));
+  using diskMeter = new DiskMeter(folder, run);
+  const load = await measure("steady load", () => runLoad({ ...run, revision }, member, driverWith, diskMeter));
   yield load;
   const { compactions: count = Number.NaN } = load.figures;
-  const compactions = await supervise("compactions", [member], () => finishedCompactions(member, filled, 1 + count));
-  for (const [number, figures] of compactions.entries())
-    if (number > 0) yield { step: `compaction ${String(number)} under load`, figures };
+  const compactions = await supervise("compactions", [member], () => finishedCompactions(member, count));
+  for (const [index, figures] of compactions.entries()) yield { step: `compaction ${String(index + 1)}`, figures };
   yield { step: "disk under load", figures: diskMeter.figures };
-  await supervise("key count", [member], () => driver(member.clientUrl, "steady-count", 1));
+  yield await restart("restart after kill -9, after the compactions");
+  yield await measure("defragmentation", () =>
+    withDeviceTraffic(() => withPeakMemory({ peakMib: member.pid }, measureMaintenance("defragment")(member, driver))),
+  );
+  await countKeys();
 }
 
-async function fill(member: ClusterMember, driver: Driver): Promise<Figures> {
-  const startMs = performance.now();
-  await driver(member.clientUrl, "steady-fill", FILL_CLIENTS);
-  const seconds = (performance.now() - startMs) / 1000;
+/** Adds the objects of the steady load. */
+async function fill(member: ClusterMember, driverWith: DriverWith): Promise<void> {
+  await driverWith({ flags: { "large-keys": 0 } })(member.clientUrl, "steady-fill", FILL_CLIENTS);
   await settle([member]);
-  return { seconds, ...(await measureDisk(member)), ...(await driver(member.clientUrl, "steady-count", 1)) };
 }
 
-async function compactIdle(member: ClusterMember, driver: Driver, filled: FilledStore): Promise<Figures> {
-  const before = { read: deviceBytes().read, cpuSeconds: processCpuSeconds(member.pid) };
-  const peak = await withPeakMemory({ peakMib: member.pid }, driver(member.clientUrl, "compact-idle", 1));
-  const readMib = (deviceBytes().read - before.read) / 1024 ** 2;
-  const cpuSeconds = processCpuSeconds(member.pid) - before.cpuSeconds;
-  const [compaction] = await finishedCompactions(member, filled, 1);
-  return { ...compaction, ...peak, readMib, cpuSeconds };
+async function start(member: ClusterMember, driver: Driver): Promise<Figures> {
+  const { seconds = Number.NaN } = await measureRestart(member, driver);
+  return { restartSeconds: seconds, ...(await measureMemory(member)) };
 }
 
 /**
@@ -102,7 +102,7 @@ async function compactIdle(member: ClusterMember, driver: Driver, filled: Filled
  * compaction on. The last compaction comes half an interval before the end, so that it runs under the load.
  */
 async function runLoad(
-  { rate, largeRate, compactEverySeconds }: Options,
+  { rate, largeRate, compactEverySeconds, revision }: Options & { readonly revision: number },
   member: ClusterMember,
   driverWith: DriverWith,
   diskMeter: DiskMeter,
@@ -110,6 +110,8 @@ async function runLoad(
   const duration = (share: number): string => `${(share * compactEverySeconds).toFixed(3)}s`;
   const flags = {
     rate,
+    // A kept store has fewer events than revisions, so the new events get unused names.
+    from: revision,
     "large-rate": largeRate,
     "warm-up": duration(SHORT_SHARE),
     "compact-every": duration(1),

@@ -47,12 +47,18 @@ export function comparisonTable(
       .map(([figure, label], index) => {
         const target = layout.target(step, figure);
         const row = { name: `${step}, ${label}`, samples, figure, target, kind: layout.stableFigures?.[figure] };
+        const limit = layout.limits?.[figure];
+        const valueCell = (server: string): string => {
+          const { value } = summarizeFigure(samples, figure, server, server);
+          return ratioCell(verdicts, row.name, value, server === KVORUM ? limit : undefined, formatNumber(value));
+        };
+        const limitText = limit ? `${KVORUM}: ${limit.bound} ${formatNumber(limit.ratio)}` : "";
         return [
           index === 0 ? stepCell(step, samples) : "",
           label,
-          ...labels.map((server) => formatNumber(summarizeFigure(samples, figure, server, server).value)),
+          ...labels.map(valueCell),
           ...columns.map((column) => judgedCell(row, column, verdicts)),
-          target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
+          target ? `${target.bound} ${target.ratio.toFixed(1)}` : limitText,
         ];
       }),
   );

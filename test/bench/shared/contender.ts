@@ -83,7 +83,7 @@ export function scratchFolder(cleanUp: AsyncDisposableStack): string {
 }
 
 /** Returns the command prefix that applies the server's memory limit, if it has one. */
-export function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): readonly string[] {
+function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): readonly string[] {
   return memoryLimitMib === undefined ? [] : cleanUp.use(new MemoryCgroup(memoryLimitMib)).wrapper;
 }
 

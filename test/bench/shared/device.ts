@@ -1,6 +1,8 @@
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import type { Figures } from "./driver.ts";
 
 /** The unit of the kernel's block statistics, whatever the device's own sector size is. */
 const SECTOR_BYTES = 512;
@@ -20,12 +22,26 @@ export function deviceBytes(): DeviceBytes {
   return { read: Number(fields[2]) * SECTOR_BYTES, written: Number(fields[6]) * SECTOR_BYTES };
 }
 
+/** Adds the device's traffic during a task to its figures. */
+export async function withDeviceTraffic(task: () => Promise<Figures>): Promise<Figures> {
+  const before = deviceBytes();
+  const figures = await task();
+  const { read, written } = deviceBytes();
+  return { ...figures, readMib: (read - before.read) / 1024 ** 2, writtenMib: (written - before.written) / 1024 ** 2 };
+}
+
 /** Describes the device for the report. Throws if the stores would not be on a block device. */
 export function describeDevice(): string {
   const folder = deviceFolder();
   // A partition uses the queue of its disk. The path is not normalized, because the folder is a symbolic link.
   const queue = existsSync(join(folder, "partition")) ? `${folder}/../queue` : `${folder}/queue`;
-  return `readahead of ${readFileSync(`${queue}/read_ahead_kb`, "utf8").trim()} KiB`;
+  return `${describeMount("FSTYPE,FS-OPTIONS")}; readahead of ${readFileSync(`${queue}/read_ahead_kb`, "utf8").trim()} KiB`;
+}
+
+function describeMount(columns: string): string {
+  const args = ["--noheadings", "--nofsroot", "--raw", "--output", columns, "--target", tmpdir()];
+  const { status, stdout } = spawnSync("findmnt", args, { encoding: "utf8" });
+  return status === 0 ? stdout.trim() : "unknown";
 }
 
 function deviceFolder(): string {
@@ -34,7 +50,10 @@ function deviceFolder(): string {
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
   const folder = `/sys/dev/block/${String(major)}:${String(minor)}`;
   if (existsSync(folder)) return folder;
+  // btrfs gives its files a device number of its own.
+  const source = join("/sys/class/block", basename(describeMount("SOURCE")));
+  if (existsSync(join(source, "stat"))) return source;
   throw new Error(
-    `${tmpdir()} has no block device whose traffic can be counted. Set TMPDIR to a folder on ext4 or XFS`,
+    `${tmpdir()} has no block device whose traffic can be counted. Set TMPDIR to a folder on ext4, XFS or btrfs`,
   );
 }

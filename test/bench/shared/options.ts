@@ -27,7 +27,7 @@ export const MAX_REPEATS = new Option(
   .default(DEFAULT_MAX_REPEATS);
 export const OUT = new Option(
   "--out <folder>",
-  `where to write Markdown and JSON; "${NO_FOLDER}" writes nothing. The default folder gets JSON only from growth`,
+  `where to write Markdown and JSON; "${NO_FOLDER}" writes nothing. The default folder gets no JSON`,
 ).default(RESULT_FOLDER, "test/bench/results");
 
 /** The values of `SERVER`, `FLAGS`, `ALSO` and `OUT`. */

@@ -5,8 +5,6 @@ import { join, resolve } from "node:path";
 export const RESULT_FOLDER = join(import.meta.dirname, "../results");
 /** The value of --out that writes nothing. */
 export const NO_FOLDER = "none";
-/** The published reports that keep their JSON. `growth --redraw` reads it. */
-const PUBLISHES_JSON = /^growth/;
 
 /**
  * Returns a file name suffix for a run with a memory limit, so that its results do not overwrite those of a run without
@@ -21,7 +19,7 @@ export function writeResults(folder: string, name: string, markdown: string, jso
   if (folder === NO_FOLDER) return "wrote no files";
   const path = join(folder, name);
   writeFileSync(`${path}.md`, markdown);
-  if (resolve(folder) === RESULT_FOLDER && !PUBLISHES_JSON.test(name)) return `wrote ${path}.md`;
+  if (resolve(folder) === RESULT_FOLDER) return `wrote ${path}.md`;
   writeFileSync(`${path}.json`, `${JSON.stringify(json, undefined, 2)}\n`);
   return `wrote ${path}.md and .json`;
 }

@@ -16,6 +16,8 @@ export interface TableLayout {
   /** The label of each figure, in the order of the rows. */
   readonly labels: Readonly<Record<string, string>>;
   readonly target: (step: string, figure: string) => Target | undefined;
+  /** The targets for figures of Kvorum that are not compared with another server. */
+  readonly limits?: Readonly<Record<string, Target>>;
   /** The figures that repeat well enough to be judged against an earlier commit. A rate must not fall, and a cost must not rise. */
   readonly stableFigures?: Readonly<Record<string, "rate" | "cost">>;
 }

@@ -21,7 +21,7 @@ export const CASES: readonly SteadyCase[] = [
     name: "zones",
     title: "three members, mutual TLS, 2 ms apart",
     members: 3,
-    rate: 150,
+    rate: 75,
     hasTls: true,
     roundTripMs: 2,
     maxRatios: { writeMedianMs: 0.7 },

@@ -1,5 +1,5 @@
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { anonymousMib } from "../growth/peak-memory.ts";
+import { anonymousMib } from "../shared/peak-memory.ts";
 import { deviceBytes } from "../shared/device.ts";
 import type { Figures } from "../shared/driver.ts";
 import { meanCpuSeconds } from "../shared/settle.ts";

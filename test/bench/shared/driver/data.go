@@ -50,10 +50,10 @@ func (s *store) sortedIDs() []uint64 {
 	return ids
 }
 
-// newValue returns half random bytes and half repeated text, which compresses about as an API object does.
+// newValue returns random bytes and then repeated text. Its compressed size is about that of the random bytes.
 func (s *store) newValue() string {
 	value := make([]byte, 0, s.valueBytes+len(valueText)+8)
-	for len(value) < s.valueBytes/2 {
+	for len(value) < s.valueBytes/s.compression {
 		value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
 	}
 	for len(value) < s.valueBytes {

@@ -46,12 +46,6 @@ func besideWriter(task func(*store, context.Context) error) func(*store, context
 	}
 }
 
-// wait is the task beside work that the server starts by itself.
-func (s *store) wait(context.Context) error {
-	time.Sleep(s.duration)
-	return nil
-}
-
 // writeOnce repeats a put that the server times out, so a wait can be longer than the server's request timeout.
 func (s *store) writeOnce(ctx context.Context) error {
 	for {

@@ -31,18 +31,12 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 
 	"advance-log":    (*store).advanceLog,
 	"catch-up":       (*store).catchUp,
-	"lone-writer":    besideWriter((*store).wait),
-	"grant":          (*store).grant,
-	"grant-expiring": (*store).grantExpiring,
-	"renew":          (*store).renew,
-	"revoke":         (*store).revoke,
-	"key-watchers":   amongWatchers(keyWatch),
-	"range-watchers": amongWatchers(rangeWatch),
+	"watched-update": (*store).watchedUpdate,
+	"paced-put":      (*store).pacedPut,
 
 	"steady-fill":  (*store).steadyFill,
 	"steady-count": (*store).steadyCount,
 	"steady":       (*store).steady,
-	"compact-idle": (*store).compactIdle,
 
 	"flood-fill":    (*store).floodFill,
 	"flood-puts":    flooding((*flood).puts),
@@ -69,11 +63,12 @@ func main() {
 	log.SetFlags(0)
 	s := &store{}
 	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL, or several with commas between them")
-	flag.IntVar(&s.keys, "keys", 0, "keys in the store, or the number of leases or watchers")
-	flag.IntVar(&s.from, "from", 0, "keys, leases or events that earlier steps have created")
+	flag.IntVar(&s.keys, "keys", 0, "keys in the store")
+	flag.IntVar(&s.from, "from", 0, "keys or events that earlier steps have created")
 	flag.StringVar(&s.file, "file", "", "where to save the snapshot or the histograms, or the file whose creation ends a flood")
 	flag.StringVar(&s.learner, "learner", "", "the client URL of the learner that catches up")
 	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
+	flag.IntVar(&s.compression, "compression", 4, "the factor by which a value compresses; the default is that of Kubernetes objects")
 	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")
 	flag.DurationVar(&s.duration, "duration", 0, "length of a timed step")
 	flag.DurationVar(&s.slice, "slice", 0, "length of the time slices between which a load pauses; 0 never pauses")

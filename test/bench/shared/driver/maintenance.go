@@ -30,11 +30,6 @@ func (s *store) compact(ctx context.Context) error {
 	return nil
 }
 
-// compactIdle compacts without any other request.
-func (s *store) compactIdle(ctx context.Context) (figures, error) {
-	return figures{}, s.compact(ctx)
-}
-
 // snapshot streams a snapshot and checks it. Without a file, it discards the bytes.
 func (s *store) snapshot(ctx context.Context) error {
 	response, err := s.connection(0).SnapshotWithVersion(ctx)

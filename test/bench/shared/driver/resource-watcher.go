@@ -17,6 +17,7 @@ type resourceWatcher struct {
 	// Only receive writes the revisions. It publishes them by raising the count.
 	revisions []int64
 	count     atomic.Int64
+	newest    atomic.Int64
 }
 
 func watchResource(ctx context.Context, client *clientv3.Client, r *resource, fromRevision int64) (*resourceWatcher, error) {
@@ -41,6 +42,7 @@ func (w *resourceWatcher) receive(record func(due time.Time)) error {
 			}
 			record(dueTime(event.Kv.Value))
 			w.revisions = append(w.revisions, event.Kv.ModRevision)
+			w.newest.Store(event.Kv.ModRevision)
 			w.count.Add(1)
 		}
 	}

@@ -16,6 +16,9 @@ import (
 
 const listsPerSecond = 1
 
+// longTTL, in seconds, outlasts the run.
+const longTTL = 24 * 60 * 60
+
 type steadySettings struct {
 	rate, largeRate, largeKeys, largeValueBytes    int
 	warmUp, compactEvery, compactFirst, compactLag time.Duration

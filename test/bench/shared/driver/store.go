@@ -22,6 +22,7 @@ type store struct {
 	file        string
 	learner     string
 	valueBytes  int
+	compression int
 	clients     int
 	duration    time.Duration
 	slice       time.Duration

@@ -1,5 +1,5 @@
 import { processMemory } from "../../support/processes/process-stats.ts";
-import type { Figures } from "../shared/driver.ts";
+import type { Figures } from "./driver.ts";
 
 const SAMPLE_EVERY_MS = 20;
 
