@@ -1,4 +1,5 @@
 import type { FaultReport } from "../types/cluster/fault-report.ts";
+import { MEMBER_PROGRESS, type ProgressReport } from "../types/cluster/member-progress.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { LastEntry, MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
@@ -24,7 +25,7 @@ const VOLUME_STATES = ["Empty", "Granted", "Owned", "Lost", "Foreign"] as const;
  * The state that a pod's process reports about itself and its volume, even while it waits for a permit. A permit is the
  * operator's signed permission for the pod to start a member.
  */
-export interface Identity extends FaultReport {
+export interface Identity extends FaultReport, ProgressReport {
   readonly podName: string;
   readonly podUid: string;
   readonly clusterUid: string;
@@ -37,8 +38,6 @@ export interface Identity extends FaultReport {
   readonly message?: string;
   /** The number of plaintext client connections on a port that accepts both TLS and plaintext. */
   readonly plainConnections?: number;
-  /** A number that grows while a learner catches up. */
-  readonly progress?: number;
   readonly dataFormat?: number;
   readonly lastEntry?: LastEntry;
   readonly space?: MemberSpace;
@@ -127,7 +126,6 @@ function parseIdentity(text: string): Identity | undefined {
     formerClusterUid,
     message,
     plainConnections,
-    progress,
     dataFormat,
     lastEntry,
     space,
@@ -147,13 +145,27 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof formerClusterUid === "string" && { formerClusterUid }),
     ...(typeof message === "string" && { message }),
     ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
-    ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
     ...(Number.isSafeInteger(dataFormat) && { dataFormat: Number(dataFormat) }),
     ...(isLastEntry(lastEntry) && { lastEntry }),
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
+    ...parseProgressReport(fields),
     ...parseFaultReport(fields),
+  };
+}
+
+function parseProgressReport(fields: Readonly<Partial<Record<keyof ProgressReport, unknown>>>): ProgressReport {
+  const { progress, task, appliedIndex } = fields;
+  const { step, doneBytes, totalBytes } = (task ?? {}) as Readonly<Record<string, unknown>>;
+  const bytes = {
+    ...(Number.isSafeInteger(doneBytes) && { doneBytes: Number(doneBytes) }),
+    ...(Number.isSafeInteger(totalBytes) && { totalBytes: Number(totalBytes) }),
+  };
+  return {
+    ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
+    ...(Number.isSafeInteger(appliedIndex) && { appliedIndex: Number(appliedIndex) }),
+    ...(isOneOf(MEMBER_PROGRESS.properties.step.enum, step) && { task: { step, ...bytes } }),
   };
 }
 

@@ -6,7 +6,7 @@ export function storeMethods(store: Store): Store {
     getMany: (keys) => store.getMany(keys),
     write: (operations, options) => store.write(operations, options),
     scan: (range, options) => store.scan(range, options),
-    compact: (range) => store.compact(range),
+    compact: (range, onMoved) => store.compact(range, onMoved),
     reclaim: (bytes) => store.reclaim(bytes),
     hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
     sizeOnDisk: () => store.sizeOnDisk(),

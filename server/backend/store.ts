@@ -54,8 +54,11 @@ export interface RowStore {
    */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
   scan(range: StoreRange): StoreScan;
-  /** Returns the space of deleted rows to the file system. It leaves damaged files alone. */
-  compact(range: StoreRange): Promise<void>;
+  /**
+   * Returns the space of deleted rows to the file system. It leaves damaged files alone. `onMoved` gets the bytes of
+   * the records that it rewrites in value files.
+   */
+  compact(range: StoreRange, onMoved?: (bytes: number) => void): Promise<void>;
   /**
    * Checks whether the disk has free space for a write of this size. Call it before an optional write, because a failed
    * write is fatal.

@@ -34,6 +34,7 @@ import { firstStart, EMPTY_CONF_STATE, makeStore } from "./bootstrap/first-start
 import { checkForceNewCluster, recordForceNewCluster } from "./safeguards/force-guard.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { loadStore } from "./store/load-store.ts";
+import { meteredStore } from "./store/metered-store.ts";
 import {
   newLogIdentity,
   readLogIdentity,
@@ -109,7 +110,8 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
     : await makeStore(options, storeInfo.folder, logIdentity);
   try {
     const machine = new StateMachine({ ...options.machine, memberId: selfId });
-    const state = await loadStore(store, machine);
+    const metered = meteredStore(store, (_, bytes) => options.onLoaded?.(bytes));
+    const state = await loadStore(metered, machine);
     if (!hasTerm && state.index === 0) {
       await store.close();
       return undefined;

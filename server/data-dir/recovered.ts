@@ -25,6 +25,8 @@ export interface RecoverOptions {
   readonly folder: DataFolder;
   readonly walSegmentBytes?: number | undefined;
   readonly openStore: OpenStore;
+  /** Called with the bytes of each batch of rows that a restart loads from the store. */
+  readonly onLoaded?: (bytes: number) => void;
   /** Defaults to `auto`. */
   readonly valueFiles?: ValueFilesMode | undefined;
   /** The state machine's options, without `memberId`, which comes from the data directory or the bootstrap. */

@@ -60,6 +60,8 @@ export interface Supervision {
   readonly joinsAs: MemberIdentity | undefined;
   readonly podAddresses: PodAddresses;
   readonly lock: NodeDependencies["lock"];
+  /** Receives the statistics before the store is loaded. */
+  readonly onStats: (stats: NodeStats) => void;
   readonly beforeParticipating: (member: MemberIdentity) => Promise<void>;
   /** Called when the cluster has removed this member. An unsupervised member exits instead. */
   readonly onRemoved: () => void;
@@ -81,6 +83,7 @@ export async function startMember({
   const { config, serverName, sameUrls } = await resolveConfig(providedConfig, folder, logger);
   const { cluster, ...rest } = nodeConfig(config);
   const stats = createStats(config, logger);
+  supervision?.onStats(stats);
   const localAddress = chooseLocalAddress(config, logger);
   const reservedFolders = providedConfig.walDir ? [folder.member, folder.wal] : [folder.member];
   const reservedSpace = new ReservedSpace(nodeDisk, reservedFolders, logger);

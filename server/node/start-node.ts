@@ -17,6 +17,7 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
   const stats = dependencies.stats ?? new NodeStats({ nowMs: () => clock.monotonicMs() });
   const { cluster, clusterState, forcesNewCluster, valueFiles } = config;
   const machine = { ...machineOptions(config), stats: stats.mvcc };
+  stats.catchUp.begin("LoadingStore");
   const recovered = await recover({
     ...dependencies,
     calls: dependencies.createPeerCalls(undefined),
@@ -25,9 +26,10 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
     clusterState,
     forcesNewCluster,
     valueFiles,
-  });
+    onLoaded: (bytes) => stats.catchUp.add("LoadingStore", bytes),
+  }).finally(() => stats.catchUp.end("LoadingStore"));
   try {
-    await defragmentAtStart(recovered, config, dependencies);
+    await defragmentAtStart(recovered, config, dependencies, stats);
     await dependencies.beforeParticipating?.({ selfId: recovered.selfId, clusterId: recovered.clusterId });
   } catch (error) {
     await closeRecovered(recovered);
@@ -47,6 +49,7 @@ async function defragmentAtStart(
   { replica: { machine, store } }: Recovered,
   { bootstrapDefragBytes: threshold }: Pick<NodeConfig, "bootstrapDefragBytes">,
   { logger }: Pick<NodeDependencies, "logger">,
+  { catchUp }: NodeStats,
 ): Promise<void> {
   if (threshold === undefined) return;
   const { dbSize, dbSizeInUse } = machine.sizes;
@@ -59,12 +62,15 @@ async function defragmentAtStart(
     logger.info("Skipping defragmentation", fields);
     return;
   }
+  catchUp.begin("Defragmenting");
   try {
-    await store.compact(ALL_BUCKETS);
+    await store.compact(ALL_BUCKETS, (bytes) => catchUp.add("Defragmenting", bytes));
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
     logger.error("failed to defragment", { error: error.message });
     return;
+  } finally {
+    catchUp.end("Defragmenting");
   }
   machine.defragment();
   logger.info("finished defragmenting directory", { ...fields, "current-db-size-bytes": machine.sizes.dbSize });

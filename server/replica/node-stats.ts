@@ -5,6 +5,7 @@ import { ConsensusStats } from "../consensus/consensus-stats.ts";
 import { DISK_BOUNDS_S, LogStats } from "../consensus/log-stats.ts";
 import { ApplyStats, type SlowRequestListener } from "./apply-stats.ts";
 import { OperationDurations } from "./operation-durations.ts";
+import { CatchUpStats } from "./catch-up-stats.ts";
 
 const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
 
@@ -38,11 +39,7 @@ export class NodeStats {
     receivedSeconds: new Distribution(doublingBounds(0.1, 10)),
     receivedSyncSeconds: new Distribution(DISK_BOUNDS_S),
   };
-  /**
-   * The number of snapshots that this member has begun to receive from a leader, and the sum of the bytes that it has
-   * received, imported and loaded.
-   */
-  readonly catchUp = { snapshots: 0, bytes: 0 };
+  readonly catchUp = new CatchUpStats();
   readonly hash = {
     fullHashSeconds: new Distribution(doublingBounds(0.01, 15)),
     revisionSeconds: new Distribution(doublingBounds(0.01, 15)),

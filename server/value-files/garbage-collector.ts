@@ -5,7 +5,7 @@ import { isUnreadable, unlessUnreadable } from "../ports/damage-error.ts";
 import { DiskError, noSpaceError } from "../ports/disk-error.ts";
 import { chooseFiles, garbageToCollect, MIN_COLLECTED_SHARE } from "./choose-files.ts";
 import type { FileTable, ValueFile } from "./file-table.ts";
-import { RecordMover, type StoreComponents } from "./record-mover.ts";
+import { RecordMover, type MovePass, type StoreComponents } from "./record-mover.ts";
 import { valueFilePath } from "./value-file-options.ts";
 
 /**
@@ -86,14 +86,15 @@ export class GarbageCollector {
    * Collects all garbage, moves large records from their rows to value files, and compacts the rows. Rejects with a
    * DiskError if the disk is too full for that. The store stays usable.
    */
-  defragment(range: StoreRange): Promise<void> {
+  defragment(range: StoreRange, onMoved?: MovePass["onMoved"]): Promise<void> {
     const { rows, writer, options } = this.#components;
     return this.#enqueue(async () => {
       const listFiles = this.#snapshotFilesWithGarbage();
       await this.#deleteFiles();
       const { chunkBytes } = options.limits;
       const shareBytes = Math.min(this.#table.sizeBytes * DEFRAGMENT_BATCH_SHARE, MAX_DEFRAGMENT_CHUNKS * chunkBytes);
-      while (await this.#collect(listFiles(), Infinity, 1, Math.max(chunkBytes, shareBytes)));
+      const pass = { chunkBytes: Math.max(chunkBytes, shareBytes), onMoved };
+      while (await this.#collect(listFiles(), Infinity, 1, pass));
       // A moved record keeps its space in the row store until the compaction, so the two alternate.
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
@@ -102,6 +103,7 @@ export class GarbageCollector {
               .moveAll({
                 matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
                 maxBytes,
+                onMoved,
               })
               .catch(unlessUnreadable)
           : "complete";
@@ -161,7 +163,7 @@ export class GarbageCollector {
     files: readonly ValueFile[],
     bytes: number,
     spaceShare: number,
-    chunkBytes?: number,
+    pass?: Pick<MovePass, "chunkBytes" | "onMoved">,
   ): Promise<boolean> {
     const { writer, options } = this.#components;
     if (files.length === 0 || bytes <= 0) return false;
@@ -176,11 +178,11 @@ export class GarbageCollector {
     const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
     const moving = this.#mover.moveAll({
       matches: ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
-      chunkBytes,
       from: listChosen()
         .flatMap(({ firstKey }) => firstKey ?? [])
         .toSorted(compareBytes)[0],
       remainingBytes: () => listChosen().reduce((sum, { liveBytes }) => sum + liveBytes, 0),
+      ...pass,
     });
     const outcome = await moving.catch((error: unknown) => this.#setAside(listChosen(), error));
     await this.#deleteFiles(outcome === "complete" ? chosen : undefined);

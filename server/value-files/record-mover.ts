@@ -39,6 +39,7 @@ export interface MovePass {
   readonly maxBytes?: number;
   /** The bytes that share one sync. The default is the limit `chunkBytes`. */
   readonly chunkBytes?: number | undefined;
+  readonly onMoved?: ((bytes: number) => void) | undefined;
 }
 
 export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
@@ -89,6 +90,7 @@ export class RecordMover {
         waiting = waiting.slice(chunk.length);
         waitingBytes -= bytes;
         movedBytes += bytes;
+        pass.onMoved?.(bytes);
       }
     }
     return "complete";

@@ -87,8 +87,8 @@ class ValueFileStore implements Store {
     return new ValueScan(rows.scan(range), options?.keepsPointers === true ? undefined : reader, scanPins.pin());
   }
 
-  compact(range: StoreRange): Promise<void> {
-    return this.#collector.defragment(range);
+  compact(range: StoreRange, onMoved?: (bytes: number) => void): Promise<void> {
+    return this.#collector.defragment(range, onMoved);
   }
 
   reclaim(bytes: number): Promise<void> {

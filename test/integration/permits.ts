@@ -266,6 +266,8 @@ async function checkRecreatedPod(testCluster: TestCluster): Promise<void> {
     after.memberId === before.memberId && after.podUid === next.uid,
     "a pod with a new UID and the old volume serves at once, as the same member",
   );
+  const { progress = 0, appliedIndex = Infinity, task } = after;
+  verdicts.check(progress > appliedIndex && !task, "the load of its store has counted as progress, and has ended");
   await checkAgreement(testCluster, "after it came back");
 }
 

@@ -1,8 +1,10 @@
 import { impairmentMessage, type FaultReport } from "../../types/cluster/fault-report.ts";
+import { memberProgressText } from "../../types/cluster/member-progress.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
 import { nodeProblem } from "./node-problem.ts";
+import { memberProgress } from "./member-progress.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 import { sourceMemberProblem } from "./takeover/source-members.ts";
 import { foreignVolumeMessage, mountFailureMessage } from "./volume-problem.ts";
@@ -122,6 +124,10 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   if (pod.isUnscheduled) return `${name} cannot be scheduled ${since(sinceMs)}${parenthesize(problem)}${advice}`;
   // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
+  const progress = memberProgress(observation, pod);
+  // A running member serves while it defragments, so that explains no failure.
+  if (progress && (process.kind === "Starting" || progress.step !== "Defragmenting"))
+    return memberProgressText(name, progress);
   switch (process.kind) {
     case "Unreachable":
       // If the container is not running, the kubelet's explanation is the more useful one.

@@ -1,5 +1,6 @@
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { FaultReport } from "../../types/cluster/fault-report.ts";
+import type { ProgressReport } from "../../types/cluster/member-progress.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
 import type { PeerCheck, RunningMember } from "../../types/cluster/running-member.ts";
@@ -312,7 +313,7 @@ export interface Pod {
   readonly sinceMs: number;
   /** The time since which the pod has not responded to this operator although its container is running. */
   readonly unresponsiveSinceMs?: number;
-  /** When this operator last saw the starting member or learner make progress in catching up. */
+  /** When this operator last saw the member make progress in starting or catching up. */
   readonly lastProgressMs?: number;
   /** When the pod was taken out of the client Service, because it is failing or ahead of its member's removal. */
   readonly leftServiceMs?: number;
@@ -371,11 +372,9 @@ export interface Waiting {
 export type Volume = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 
 /** The process has its permit and its data, but does not serve yet. */
-export interface Starting extends FaultReport {
+export interface Starting extends FaultReport, ProgressReport {
   readonly kind: "Starting";
   readonly memberId?: HexId;
-  /** A number that grows while the member catches up. Absent if the member's image does not report it. */
-  readonly progress?: number;
   /** What the process is waiting for. */
   readonly message?: string;
 }
@@ -383,7 +382,6 @@ export interface Starting extends FaultReport {
 /** The process runs as a member but reports no details, because authentication is on and the operator cannot log in. */
 export interface LoginRequired extends FaultReport {
   readonly kind: "LoginRequired";
-  readonly progress?: number;
   readonly memberId: HexId;
   readonly clusterId: HexId;
   /** Whether a linearizable read through this member succeeds. */

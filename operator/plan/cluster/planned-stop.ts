@@ -1,6 +1,7 @@
+import { stalledForMs } from "./member-progress.ts";
 import type { Observation } from "./observation.ts";
 
-/** How long a member that the operator has stopped may take to start again before that counts as a failure. */
+/** How long a member that the operator has stopped may make no progress in starting before that counts as a failure. */
 const RESTART_LIMIT_MS = 120_000;
 
 /** The operation for which the operator has taken the quorum away. */
@@ -22,8 +23,11 @@ export function plannedStop(observation: Observation): PlannedStop | undefined {
 }
 
 /** Checks whether the cluster has only just resumed, so that some of its members may still be starting. */
-export function hasJustResumed({ recorded: { operation }, nowMs }: Observation): boolean {
-  return operation?.type === "Resume" && nowMs - operation.startedMs < RESTART_LIMIT_MS;
+export function hasJustResumed(observation: Observation): boolean {
+  const { operation } = observation.recorded;
+  return (
+    operation?.type === "Resume" && stalledForMs(observation, operation.startedMs, observation.pods) < RESTART_LIMIT_MS
+  );
 }
 
 /** Checks whether the members of a hibernated cluster are about to start, or are still within their time to start. */
@@ -32,11 +36,15 @@ export function isResuming(observation: Observation): boolean {
   return recorded.quorumLostAt === undefined && (statefulSet?.replicas === 0 || hasJustResumed(observation));
 }
 
-function plannedRestart({ recorded: { operation }, statefulSet, pods, nowMs }: Observation): PlannedStop | undefined {
+function plannedRestart(observation: Observation): PlannedStop | undefined {
+  const { statefulSet, pods } = observation;
+  const { operation } = observation.recorded;
   if (operation?.type !== "Rollout" || operation.phase !== "DeletePod") return undefined;
   const size = statefulSet?.replicas ?? 0;
   const others = pods.filter(({ name, process }) => name !== operation.target && "healthy" in process);
-  if (size > 2 || others.length < size - 1 || nowMs - operation.startedMs >= RESTART_LIMIT_MS) return undefined;
+  if (size > 2 || others.length < size - 1) return undefined;
+  const restarted = pods.find(({ name }) => name === operation.target);
+  if (stalledForMs(observation, operation.startedMs, [restarted]) >= RESTART_LIMIT_MS) return undefined;
   const message = `${operation.target} is restarting, and a cluster of fewer than three members has no quorum meanwhile`;
   return { reason: "RolloutInProgress", message };
 }

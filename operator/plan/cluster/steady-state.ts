@@ -5,6 +5,7 @@ import { hasJustResumed } from "./planned-stop.ts";
 import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
 import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
+import { stalledForMs } from "./member-progress.ts";
 
 /** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;
@@ -43,7 +44,8 @@ function voterProblems(
     const pod = podAt(observation, voter.ordinal);
     const isServing = isHealthy(observation, voter);
     if (voter.ordinal === undefined || (isServing && pod?.ready === true)) continue;
-    const isBecomingReady = isServing && pod !== undefined && observation.nowMs - pod.sinceMs < READY_LIMIT_MS;
+    const isBecomingReady =
+      isServing && pod !== undefined && stalledForMs(observation, pod.sinceMs, [pod]) < READY_LIMIT_MS;
     (isBecomingReady ? notReady : unhealthy).push(unhealthyPodMessage(observation, voter.ordinal));
   }
   return [unhealthy, notReady];

@@ -24,6 +24,8 @@ export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "he
   readonly role: MemberStatus["role"];
   /** What the member's pod and metrics show now. Undefined if the user may not list pods. */
   readonly current: CurrentHealth["state"] | undefined;
+  /** Undefined if the status is stale. */
+  readonly progress: MemberStatus["progress"];
   readonly node: string | undefined;
   /** The number of committed log entries that the member has not applied yet. */
   readonly lagEntries: number | undefined;
@@ -130,6 +132,7 @@ function memberSummary(inputs: StatusInputs, member: MemberStatus, isStale: bool
     healthUnknown,
     current: current?.state,
     node: pod?.spec?.nodeName,
+    progress: isStale ? undefined : member.progress,
     lagEntries: isStale && metrics === undefined ? undefined : memberLag(inputs, { ...member, ...(role && { role }) }),
     keys: metricValue(metrics, "etcd_debugging_mvcc_keys_total"),
     dbSizeBytes: metricValue(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,

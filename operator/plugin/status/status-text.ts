@@ -1,7 +1,8 @@
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
+import { memberProgressText } from "../../types/cluster/member-progress.ts";
+import { formatBytes } from "../../types/format-bytes.ts";
 import { relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
-import { formatBytes } from "../../types/format-bytes.ts";
 
 /** Adds a color or a style to text, if the terminal supports it. */
 export type Colorize = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
@@ -38,6 +39,7 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
     ["Members:", membersText(summary)],
+    ...summary.members.flatMap((member) => progressRows(member, nowMs)),
     ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
     ["Endpoint:", summary.endpoint ?? UNKNOWN],
     ["Space:", spaceText(summary)],
@@ -62,6 +64,11 @@ function membersText({ members, replicas, voters = replicas, stale, leader }: Cl
     ...(voters === replicas ? [] : [`${String(replicas)} desired`]),
     `leader ${leader ?? (stale || unknown > 0 ? "unknown" : "none")}`,
   ].join(", ");
+}
+
+function progressRows({ name, progress }: MemberSummary, nowMs: number): readonly (readonly string[])[] {
+  if (!progress) return [];
+  return [["Progress:", `${memberProgressText(name, progress)}, updated ${relativeTime(progress.updatedAt, nowMs)}`]];
 }
 
 const quotaUsage = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;

@@ -5,6 +5,7 @@ import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
 import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
 import { IMPAIRMENTS } from "./fault-report.ts";
+import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 
 const OPERATION = {
@@ -113,6 +114,7 @@ const MEMBER = {
       enum: Object.values(IMPAIRMENTS),
     },
     damage: DAMAGE,
+    progress: MEMBER_PROGRESS,
     node: text("The node of the pod. While the pod has none, the node that its volume is tied to."),
     goneNode: {
       type: "object",

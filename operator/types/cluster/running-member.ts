@@ -1,17 +1,16 @@
 import type { HexId } from "../hex-id.ts";
 import type { FaultReport } from "./fault-report.ts";
+import type { ProgressReport } from "./member-progress.ts";
 
 /**
  * The state that a responding member reports. The member may have been removed from its cluster, or may belong to a
  * different cluster than the expected one.
  */
-export interface RunningMember extends FaultReport {
+export interface RunningMember extends FaultReport, ProgressReport {
   readonly kind: "Running";
   readonly memberId: HexId;
   readonly clusterId: HexId;
   readonly isLearner: boolean;
-  /** A number that grows while a learner catches up. */
-  readonly progress?: number;
   readonly isLeader: boolean;
   /**
    * For a voter, whether it serves a linearizable read. A learner cannot serve one, and is healthy if it has a leader.

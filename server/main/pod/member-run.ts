@@ -34,6 +34,8 @@ import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
 import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import type { IdentityResponse, Phase } from "./phase.ts";
+import { progressReport, type ProgressReport } from "./progress-report.ts";
+import type { CatchUpStats } from "../../replica/catch-up-stats.ts";
 import type { ServicePresence } from "./service-presence.ts";
 import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
@@ -65,8 +67,6 @@ const REMOVED_GRACE_MS = 1000;
  * quorum.
  */
 const LEADERLESS_TIMEOUT_MS = 10_000;
-/** A member that needs more snapshots than this to catch up is stuck in a loop, so it stops reporting progress. */
-const MAX_CATCH_UP_SNAPSHOTS = 5;
 
 /** The steps of a start. Tests use these names to crash the process between two steps. */
 export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
@@ -103,6 +103,7 @@ export class MemberRun {
   #contents: VolumeContents;
   #phase: Phase;
   #node: Node | undefined;
+  #catchUp: CatchUpStats | undefined;
   #dataFormat: DataFormat | undefined;
   #isStopping = false;
 
@@ -132,16 +133,10 @@ export class MemberRun {
   }
 
   /** The fields of the pod's identity that describe the member's data. */
-  get report(): Pick<IdentityResponse, "progress" | "dataFormat" | "damage" | "verification"> {
+  get report(): ProgressReport & Pick<IdentityResponse, "dataFormat" | "damage" | "verification"> {
     const { damage, requested } = this.verifier;
-    return { progress: this.#progress, dataFormat: this.#dataFormat, damage, verification: requested };
-  }
-
-  /** A number that grows while a starting member or a learner receives or loads a snapshot, or applies entries. */
-  get #progress(): number | undefined {
-    if (!this.#node || (this.#phase.kind !== "starting" && !this.#node.isLearner)) return undefined;
-    const { snapshots, bytes } = this.#node.stats.catchUp;
-    return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
+    const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
+    return { ...progress, dataFormat: this.#dataFormat, damage, verification: requested };
   }
 
   /** Starts the member if the volume's contents allow it without a new permit. Rejects if the process must exit. */
@@ -316,6 +311,7 @@ export class MemberRun {
         podAddresses: this.#options.podAddresses,
         // This process already holds the lock, and keeps it across start attempts.
         lock: async () => ({ release: async () => undefined }),
+        onStats: ({ catchUp }) => (this.#catchUp = catchUp),
         beforeParticipating: (member) => this.#beforeParticipating(owner, member),
         onRemoved: () => {
           this.#handleRemoval().catch(onFatal);

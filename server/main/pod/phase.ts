@@ -8,6 +8,7 @@ import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts"
 import type { Damage } from "../../ports/damage-error.ts";
 import type { RequestedPass } from "../verification/data-verifier.ts";
 import type { PeerCheck } from "./peer-checks.ts";
+import type { ProgressReport } from "./progress-report.ts";
 import type { SpaceReport } from "./space-report.ts";
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */
@@ -37,7 +38,7 @@ export type Phase =
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
 
 /** The response of GET /kvorum/v1/identity. IDs are in lowercase hexadecimal. */
-export interface IdentityResponse extends Pod {
+export interface IdentityResponse extends Pod, ProgressReport {
   readonly phase: "Waiting" | "Starting" | "Running";
   readonly volume: VolumeState;
   readonly memberId?: string;
@@ -50,8 +51,6 @@ export interface IdentityResponse extends Pod {
   readonly message?: string;
   /** The number of plaintext client connections, which would be closed if TLS were required. */
   readonly plainConnections?: number;
-  /** A number that grows while a starting member or a learner catches up with its leader. */
-  readonly progress?: number | undefined;
   /** The format of the data directory, once the member has opened it. */
   readonly dataFormat?: number | undefined;
   /** The last entry in a running member's log. A recovery from a lost quorum keeps the log up to this entry. */

@@ -19,6 +19,7 @@ import { ImportLoader } from "../../data-dir/store/import-loader.ts";
 import { importDatabase, positionRows } from "../../data-dir/store/import-database.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import { writeStoreIdentity, type LogIdentity } from "../../data-dir/safeguards/identity-marker.ts";
+import type { StoreTask } from "../catch-up-stats.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
@@ -83,7 +84,7 @@ export class SnapshotInstaller {
     const name = `${metadata.index.toString(16).padStart(16, "0")}-${String(this.#nextFileNumber++)}`;
     const file = join(folder.snapshots, `${name}.snap.db`);
     const newFolder = join(folder.snapshots, `store-${name}`);
-    this.#stats.catchUp.snapshots++;
+    this.#stats.catchUp.begin("ReceivingSnapshot");
     try {
       await this.#importSnapshot(newFolder, file, metadata, this.#trackBody(body), onProgress);
       stop();
@@ -98,6 +99,7 @@ export class SnapshotInstaller {
       }
       throw error;
     } finally {
+      this.#stats.catchUp.end("ReceivingSnapshot", "ImportingSnapshot");
       await disk.remove(file);
     }
   }
@@ -168,9 +170,11 @@ export class SnapshotInstaller {
       return loaded.loader.machine;
     }
     const machine = new StateMachine(options);
-    const onLoaded = this.#trackProgress("loading database snapshot");
+    this.#stats.catchUp.begin("LoadingStore");
+    const onLoaded = this.#trackProgress("LoadingStore", "loading database snapshot");
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
     await loadStore(metered, machine, (work) => workQueue.run(work));
+    this.#stats.catchUp.end("LoadingStore");
     return machine;
   }
 
@@ -183,20 +187,21 @@ export class SnapshotInstaller {
   }
 
   /** Returns a function that counts and logs the progress of one phase. */
-  #trackProgress(message: string): (bytes: number) => void {
+  #trackProgress(step: StoreTask["step"], message: string): (bytes: number) => void {
     const log = progressLog(this.#options.logger, message);
     return (bytes) => {
-      this.#stats.catchUp.bytes += bytes;
+      this.#stats.catchUp.add(step, bytes);
       log(bytes);
     };
   }
 
   async *#trackBody(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const onReceived = this.#trackProgress("saving database snapshot");
+    const onReceived = this.#trackProgress("ReceivingSnapshot", "saving database snapshot");
     for await (const chunk of body) {
       onReceived(chunk.length);
       yield chunk;
     }
+    this.#stats.catchUp.begin("ImportingSnapshot");
   }
 
   /**
@@ -248,9 +253,10 @@ export class SnapshotInstaller {
         reclaimAhead(body, () => database, reclaim),
         file,
       );
+      this.#stats.catchUp.setTotal("ReceivingSnapshot", database.sizeBytes);
       const loader = database.isInOrder ? new ImportLoader(new StateMachine(machine)) : undefined;
       this.#loaded = loader && { folder: newFolder, loader };
-      const onImported = this.#trackProgress("importing database snapshot");
+      const onImported = this.#trackProgress("ImportingSnapshot", "importing database snapshot");
       store = meteredStore(await openStore(newFolder), (_, bytes) => {
         onImported(bytes);
         onProgress?.();

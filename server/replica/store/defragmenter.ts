@@ -45,8 +45,8 @@ export class Defragmenter {
   }
 
   async run(): Promise<void> {
-    const { disk } = this.#stats;
-    disk.defragsRunning++;
+    const { disk, catchUp } = this.#stats;
+    if (disk.defragsRunning++ === 0) catchUp.begin("Defragmenting");
     try {
       await this.#stats.timed(disk.defragSeconds, () => this.#run());
       this.#failedMs = -Infinity;
@@ -54,7 +54,7 @@ export class Defragmenter {
       this.#failedMs = this.#clock.monotonicMs();
       throw error;
     } finally {
-      disk.defragsRunning--;
+      if (--disk.defragsRunning === 0) catchUp.end("Defragmenting");
     }
   }
 
@@ -65,7 +65,8 @@ export class Defragmenter {
     const droppedBytes = machine.mvcc.clearCache();
     this.#collectDropped?.(droppedBytes);
     await this.#flusher.flush();
-    await store.compact(ALL_BUCKETS).catch((error: unknown) => {
+    const onMoved = (bytes: number): void => this.#stats.catchUp.add("Defragmenting", bytes);
+    await store.compact(ALL_BUCKETS, onMoved).catch((error: unknown) => {
       // A snapshot has replaced this store with an unfragmented one, and closed it.
       if (this.#replica.store !== store) return;
       if (this.#flusher.isStopped) throw new DomainError("stopped", { cause: error });

@@ -421,3 +421,13 @@ test("a deletion reads its row only if the record may be in a value file", async
   const withoutLookup = await countCalls(2, 99);
   expect([await countCalls(3, 100), await countCalls(4, undefined)]).toEqual([withoutLookup + 1, withoutLookup + 1]);
 });
+
+test("a defragmentation reports the bytes that it moves", async () => {
+  // Without `onFailure`, no background collection moves the record first.
+  const store = await new StoreMachine().open({ onFailure: undefined });
+  await put(store, [1, 2]);
+  await remove(store, [1]);
+  let movedBytes = 0;
+  await store.compact(RECORDS, (bytes) => (movedBytes += bytes));
+  expect(movedBytes).toBe(recordKey(2).length + record(2).length);
+});

@@ -2621,6 +2621,38 @@ spec:
                                   type: integer
                                   format: int64
                                   description: The revision of the affected record, if it is known.
+                      progress:
+                        type: object
+                        description: Present while the member loads its store, catches up or defragments.
+                        required:
+                          - step
+                          - updatedAt
+                        properties:
+                          step:
+                            type: string
+                            description: What the member is doing.
+                            enum:
+                              - LoadingStore
+                              - ReceivingSnapshot
+                              - ImportingSnapshot
+                              - ApplyingLog
+                              - Defragmenting
+                          doneBytes:
+                            type: integer
+                            format: int64
+                            description: The bytes that this step has processed.
+                          totalBytes:
+                            type: integer
+                            format: int64
+                            description: For ReceivingSnapshot, the size of the snapshot.
+                          remainingEntries:
+                            type: integer
+                            format: int64
+                            description: For ApplyingLog, the number of entries by which the member is behind the leader.
+                          updatedAt:
+                            type: string
+                            format: date-time
+                            description: When the step or its figures last changed. The figures change at most every five seconds.
                       node:
                         type: string
                         maxLength: 4096

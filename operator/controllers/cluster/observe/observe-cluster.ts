@@ -203,7 +203,10 @@ function observedPods(
   const reports = new Map(
     probes.map(({ pod, process }) => [pod.metadata.uid, "progress" in process ? process.progress : undefined]),
   );
-  const progressRecords = progress.update(cluster.metadata.uid, reports, nowMs);
+  const working = probes
+    .filter(({ pod }) => cluster.status?.members?.some((row) => row.name === pod.metadata.name && row.progress))
+    .map(({ pod }) => pod.metadata.uid);
+  const progressRecords = progress.update(cluster.metadata.uid, reports, nowMs, working);
   return probes.map(({ ordinal, pod, process }) => {
     const progressRecord = progressRecords.get(pod.metadata.uid);
     const unresponsiveSinceMs = unresponsiveSince.get(pod.metadata.uid);

@@ -52,7 +52,7 @@ export async function probePod(
   if (result.kind !== "Identity") return result;
   if (result.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };
-  const { phase, volume, memberId, message, progress, peerChecks } = result.identity;
+  const { phase, volume, memberId, message, task, peerChecks } = result.identity;
   const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   const faults = faultReport(result.identity);
   switch (phase) {
@@ -65,7 +65,7 @@ export async function probePod(
         ...(peerChecks && { peerChecks }),
       };
     case "Starting":
-      return { kind: "Starting", ...reported, ...faults, ...(progress !== undefined && { progress }) };
+      return { kind: "Starting", ...reported, ...faults, ...(task && { task }), ...counters(result.identity) };
     case "Running": {
       const cachedVersion = podVersions.get(uid);
       const health = await memberHealth({
@@ -77,9 +77,16 @@ export async function probePod(
       });
       if (health.kind === "Running" && cachedVersion === undefined && health.version !== "")
         podVersions.set(uid, health.version);
-      return { ...runningProcess(result.identity, health), ...faults, ...(progress !== undefined && { progress }) };
+      // The counters of any other member grow with the clients' writes, and would hide a stall.
+      const isBehind = health.kind === "Running" && (health.isLearner || (!health.healthy && !faults.impairment));
+      const progress = { ...(task && { task }), ...(isBehind && counters(result.identity)) };
+      return { ...runningProcess(result.identity, health), ...faults, ...progress };
     }
   }
+}
+
+function counters({ progress, appliedIndex }: Identity): Pick<Identity, "progress" | "appliedIndex"> {
+  return { ...(progress !== undefined && { progress }), ...(appliedIndex !== undefined && { appliedIndex }) };
 }
 
 function faultReport({ impairment, damage, refusesToStart, verification }: Identity): FaultReport {

@@ -2,6 +2,7 @@ import { claimName, podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, unhealthyPodMessage, podAt } from "../member-pod.ts";
+import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
@@ -9,7 +10,7 @@ import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 
 /** How long the adoption of the first member waits for the other pods to respond. */
 const POD_WAIT_MS = 60_000;
-/** How long the members may take to form a quorum before the adoption is reported as blocked. */
+/** How long the members may make no progress toward a quorum before the adoption is reported as blocked. */
 const QUORUM_WAIT_MS = 600_000;
 
 /**
@@ -167,7 +168,7 @@ function waitForQuorum(observation: Observation): Decision {
   const size = adoptedSize(observation);
   const starting = observation.pods.filter(({ process }) => process.kind === "Starting").length;
   const adopting = bootstrapOperation(observation);
-  const isWithinDeadline = observation.nowMs - adopting.startedMs < QUORUM_WAIT_MS;
+  const isWithinDeadline = stalledForMs(observation, adopting.startedMs, observation.pods) < QUORUM_WAIT_MS;
   if (isWithinDeadline && (starting > size / 2 || !haveAllPodsResponded(observation))) {
     const message = `waiting for the adopted members to form a quorum: ${describePods(observation)}`;
     return wait("Adopting", message, RETRY_MS.memberProcess, adopting);

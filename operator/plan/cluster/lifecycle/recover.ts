@@ -4,11 +4,12 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage } from "../member-pod.ts";
+import { stalledForMs } from "../member-progress.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
 import { type Survivor, isAhead, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
-/** How long to wait for a starting member. A member that never received its data never finishes starting. */
+/** How long a starting member may make no progress. One that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
 
 /**
@@ -91,15 +92,17 @@ function backUpRunningMembers(observation: Observation, { backups, member }: Rec
 }
 
 /** Waits for a member that has just restarted. It may have the newest data, or complete the quorum. */
-function awaitStarting({ pods, recorded, nowMs }: Observation): Decision | undefined {
-  const starting = pods.find(({ name, process }) => {
+function awaitStarting(observation: Observation): Decision | undefined {
+  const { pods, recorded } = observation;
+  const starting = pods.find((pod) => {
+    if (pod.process.kind !== "Starting") return false;
     const since = recorded.members?.find(
-      (memberStatus) => memberStatus.name === name && memberStatus.phase === "Waiting",
+      (memberStatus) => memberStatus.name === pod.name && memberStatus.phase === "Waiting",
     )?.lastTransitionTime;
-    return process.kind === "Starting" && (since === undefined || nowMs - Date.parse(since) < STARTING_LIMIT_MS);
+    return since === undefined || stalledForMs(observation, Date.parse(since), [pod]) < STARTING_LIMIT_MS;
   });
   if (!starting) return undefined;
-  const message = `${starting.name} is starting and may have data: the recovery waits up to two minutes for it`;
+  const message = `${starting.name} is starting and may have data: the recovery waits for it, unless it makes no progress for two minutes`;
   return wait("Recovering", message, RETRY_MS.memberProcess, recorded.operation);
 }
 

@@ -5,13 +5,14 @@ import { restartObstacle } from "../known-damage.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage, isHealthy, currentLeader, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";
+import { stalledForMs } from "../member-progress.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
 import { canRestartWithoutDataLoss } from "./restart-outdated.ts";
 import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
 /**
- * How long a restarted pod may take to become ready before the rollout is reported as stalled. The rollout keeps
+ * How long a restarted pod may make no progress before the rollout is reported as stalled. The rollout keeps
  * waiting either way.
  */
 const STALLED_AFTER_MS = 120_000;
@@ -50,7 +51,6 @@ interface OutdatedVoter {
 }
 
 function awaitHealthyVoters(observation: QuorateObservation): Decision | undefined {
-  const { nowMs, recorded } = observation;
   const unhealthy = voters(observation).find((voter) => {
     const pod = podAt(observation, voter.ordinal);
     // The operator may be unable to log in until this pod restarts with the current template.
@@ -58,10 +58,10 @@ function awaitHealthyVoters(observation: QuorateObservation): Decision | undefin
     return !isHealthy(observation, voter) || pod?.ready !== true;
   });
   if (unhealthy?.ordinal === undefined) return undefined;
-  const inFlight = recorded.operation;
+  const inFlight = observation.recorded.operation;
   const pod = podAt(observation, unhealthy.ordinal);
   const isStalled =
-    nowMs - unhealthySinceMs(observation, unhealthy.ordinal) >=
+    stalledForMs(observation, unhealthySinceMs(observation, unhealthy.ordinal), [pod]) >=
     (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
   const message = `the rollout is ${isStalled ? "stalled" : "waiting"}: ${unhealthyPodMessage(observation, unhealthy.ordinal)}`;
   return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.memberProcess, inFlight);

@@ -12,6 +12,7 @@ import {
   isHealthy,
   podAt,
 } from "../member-pod.ts";
+import { stalledForMs } from "../member-progress.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
@@ -105,7 +106,7 @@ function hasLostDisk(joining: Member, { process, uid }: Pod, { podUid, type }: O
  * because it may have caught up while the operator was not observing it.
  */
 function isOverdue({ observation, joining, pod }: LearnerContext, { startedMs, phase }: Operation): boolean {
-  if (observation.nowMs - Math.max(startedMs, pod?.lastProgressMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
+  if (stalledForMs(observation, startedMs, [pod]) < LEARNER_LIMIT_MS) return false;
   return ["Promote", "FinishReplace"].includes(phase) || !isHealthy(observation, joining);
 }
 

@@ -2,13 +2,14 @@ import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
 import { faultsOf, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 
-/** How long a cluster that leaves hibernation is reported as Resuming before it is reported as QuorumLost. */
+/** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
 
 /**
@@ -65,11 +66,11 @@ function restartCrashing(observation: Observation): Decision | undefined {
 }
 
 function waitForQuorum(observation: Observation): Decision {
-  const { nowMs, recorded } = observation;
+  const { pods, recorded } = observation;
   const inFlight = recorded.operation;
   const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
   if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
-  const isResuming = inFlight?.type === "Resume" && nowMs - inFlight.startedMs < RESUMING_MS;
+  const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;
   return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }
 

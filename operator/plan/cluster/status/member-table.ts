@@ -14,6 +14,7 @@ import {
   podAt,
 } from "../member-pod.ts";
 import { nodeGoneSinceMs } from "../node-problem.ts";
+import { memberProgress } from "../member-progress.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 
 /**
@@ -45,6 +46,7 @@ function buildRow(
   const member = memberAt(observation, ordinal);
   const phase = phaseOf(pod);
   const healthy = member ? isHealthy(observation, member) : isHealthyButRequiresLogin(pod);
+  const progress = memberProgress(observation, pod);
   const role = member && roleOf(observation, member);
   // Without a quorum the member list is unknown, so the last known ID is kept.
   const id = member?.id ?? (observation.members ? undefined : (previousRow?.id ?? (pod && volumeMemberId(pod))));
@@ -59,6 +61,7 @@ function buildRow(
     ...(isOutOfReach(pod) && { healthUnknown: true }),
     ...(!healthy && previousRow && lastKnownFields(observation, previousRow)),
     ...runningFields(pod),
+    ...(progress && { progress }),
     ...faultFields(observation, ordinal),
     ...nodeFields(observation, ordinal),
     ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),

@@ -76,3 +76,13 @@ test.each([
   const members = NAMES.map((name, index) => ({ name, role: roles[index], phase: "Running", healthy: true }));
   expect(text(summarize({}, { voters, members }))).toContain(` ${expected}\n`);
 });
+
+test("a member's progress is shown with its age, unless the status is stale", () => {
+  const figures = { doneBytes: 25 * 2 ** 30, totalBytes: 100 * 2 ** 30, updatedAt: new Date(-3000).toISOString() };
+  const members = NAMES.map((name) => ({ name, role: role(name), phase: "Running", healthy: true }));
+  const status = { members: members.with(2, { ...members[2], progress: { step: "ReceivingSnapshot", ...figures } }) };
+  expect(text(summarize({}, status))).toMatch(
+    /^Progress: +x-2 is receiving a snapshot: 25 GiB of 100 GiB \(25%\), updated 3s ago$/m,
+  );
+  expect(text(summarize({ "x-2": metrics(0, 0) }, status))).not.toContain("Progress:");
+});

@@ -4,6 +4,7 @@ import type { Store } from "../../../../server/backend/store.ts";
 import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
+import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { SnapshotInstaller } from "../../../../server/replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../../../../server/replica/snapshots/snapshot-source.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
@@ -54,6 +55,7 @@ describe("a received snapshot", () => {
   let disk: SimulatedDisk;
   let replica: Replica;
   let pins: Pins;
+  let stats: NodeStats;
   let installer: SnapshotInstaller;
   let closed: Store[];
   let snapshotBytes: Uint8Array;
@@ -92,7 +94,9 @@ describe("a received snapshot", () => {
     const path = "/data/member/store-0";
     replica = { machine, store: await stores.open(path), storeFolder: path, confState };
     pins = new Pins();
+    stats = new NodeStats();
     installer = new SnapshotInstaller({
+      stats,
       disk,
       folder,
       logger,
@@ -107,6 +111,18 @@ describe("a received snapshot", () => {
   });
 
   const metadata = () => ({ index, term: 2, confState });
+
+  test.each([0, 1])("shows its progress until it ends, with %i bytes missing", async (missing) => {
+    let task: unknown;
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      yield snapshotBytes.subarray(0, 8192);
+      task = { ...stats.catchUp.task };
+      yield snapshotBytes.subarray(8192, snapshotBytes.length - missing);
+    }
+    const [{ status }] = await Promise.allSettled([installer.receive(metadata(), chunks())]);
+    expect(task).toEqual({ step: "ReceivingSnapshot", doneBytes: 8192, totalBytes: snapshotBytes.length });
+    expect([status, stats.catchUp.task]).toEqual([missing > 0 ? "rejected" : "fulfilled", undefined]);
+  });
 
   async function* body(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < snapshotBytes.length; at += 4096) {

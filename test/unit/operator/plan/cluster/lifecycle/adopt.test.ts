@@ -166,3 +166,12 @@ test("does not record the cluster ID from a pod of the former cluster that is st
   const { step } = plan({ ...adoptingCluster({ pods, claims: [] }), cluster });
   expect(step.kind).not.toBe("LatchCluster");
 });
+
+test("waits for starting members until ten minutes after their last progress", () => {
+  const lastProgressMs = NOW_MS + 3_600_000;
+  const pods = [0, 1, 2].map((i) => pod(i, { process: { kind: "Starting", memberId: `m${i}` }, lastProgressMs }));
+  const first = adoptingCluster({ pods });
+  const recorded = { ...first.recorded, operation: plan(first).operation };
+  const reasons = [599_999, 600_000].map((ms) => plan({ ...first, recorded, nowMs: lastProgressMs + ms }).reason);
+  expect(reasons).toEqual(["Adopting", "AdoptionBlocked"]);
+});

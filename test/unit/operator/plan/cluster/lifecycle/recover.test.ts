@@ -134,3 +134,11 @@ test.each([
   const claims = observation.claims.map((claim) => (claim.ordinal === 1 ? { ...claim, terminating } : claim));
   expect(plan({ ...observation, claims }).reason).toBe(expected);
 });
+
+test("a recovery waits for a starting member until two minutes after its last progress", () => {
+  const lastProgressMs = NOW_MS + 3_600_000;
+  const first = recovering({}, pod(1, { process: { kind: "Starting" }, lastProgressMs }));
+  const recorded = { ...first.recorded, members: memberTable(first) };
+  const steps = [119_999, 120_000].map((ms) => plan({ ...first, recorded, nowMs: lastProgressMs + ms }).step.kind);
+  expect(steps).toEqual(["Wait", "BeginReplacement"]);
+});
