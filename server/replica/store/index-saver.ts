@@ -78,6 +78,7 @@ export class IndexSaver {
   #isStopped = false;
   #lastOutcome: Outcome | undefined;
   #lastSaveMs = -Infinity;
+  #lastSaveForCompactionMs = -Infinity;
   /** Checks whether the compaction that waits for the save is urgent. */
   #isUrgent: (() => boolean) | undefined;
 
@@ -96,14 +97,17 @@ export class IndexSaver {
    * the index then stays usable at all times.
    */
   async saveBeforeCompaction(isUrgent: () => boolean): Promise<void> {
-    const { replica, minRecords, knownDamage } = this.#options;
+    const { replica, clock, minRecords, knownDamage } = this.#options;
+    const isDamaged = knownDamage.lastDamagedRevision > 0;
+    if (!isDamaged && clock.monotonicMs() < this.#lastSaveForCompactionMs + COOLDOWN_MS) return;
     this.#isUrgent = isUrgent;
     await this.#running;
     const { records, savedRevision, currentRevision } = replica.machine.mvcc;
-    const isWorthSaving = records >= minRecords || knownDamage.lastDamagedRevision > 0;
+    const isWorthSaving = records >= minRecords || isDamaged;
     if (isWorthSaving && savedRevision < currentRevision && !this.#running && !this.#isStopped) this.#start();
     await this.#running;
     this.#isUrgent = undefined;
+    this.#lastSaveForCompactionMs = clock.monotonicMs();
   }
 
   /** Stops saving, but first saves the index if the next start depends on it. Call it before the flusher stops. */

@@ -225,6 +225,7 @@ test("the saved index stays usable through Kubernetes' compactions, although too
   await runSaver(fixture);
   for (let round = 0; round < 5; round++) {
     const revision = mvcc.currentRevision;
+    fixture.clock.advance(300_000);
     putKeys(fixture, 10);
     member.delete(`k${String(100 + round)}`);
     compact(member, revision, false);
@@ -233,6 +234,19 @@ test("the saved index stays usable through Kubernetes' compactions, although too
     compact(member, revision, true);
     await expectQuickStart();
   }
+});
+
+test.each([
+  { gapMs: 9999, revision: 101 },
+  { gapMs: 10_000, revision: 102 },
+])("a compaction $gapMs ms after another leaves the index saved at $revision", async ({ gapMs, revision }) => {
+  const fixture = setUp(100);
+  for (const keys of [100, 1]) {
+    putKeys(fixture, keys);
+    await fixture.saver.saveBeforeCompaction(() => true);
+    fixture.clock.advance(gapMs);
+  }
+  expect(await readSavedIndexHeader(fixture.store)).toMatchObject({ revision });
 });
 
 test("saved versions that have since been compacted do not count against the quota after a restart", async () => {
