@@ -54,7 +54,10 @@ export function fetchSpace(
   { sizeBytes, uncompressedBytes }: SnapshotSizes,
   target: SizedCluster,
 ): JobSpace {
-  const limits = [store.spec.jobs?.resources, purpose === "restore" ? target.spec.resources : undefined];
+  const own = store.spec.jobs?.resources;
+  // A check must fail wherever the restore would, so without a limit of its own it enforces the restore's.
+  const hasOwnLimit = own?.limits?.["ephemeral-storage"] !== undefined;
+  const limits = purpose === "check" && hasOwnLimit ? [own] : [own, target.spec.resources];
   if (sizeBytes === undefined) return jobSpace(store, 0, 2 * largestDatabaseBytes(target), limits);
   // A backup may be older than the store's encryption, so the minimum does not count a decrypted copy.
   const decodedBytes = uncompressedBytes ?? (store.spec.encryption ? sizeBytes : 0);

@@ -136,3 +136,15 @@ test.each([
     volumeBytes: gibibytes * GIB,
   });
 });
+
+test.each([
+  [{}, 7],
+  [{ resources: { limits: { memory: "1Gi" } } }, 7],
+  [limit("6Gi"), 6],
+  [limit("8Gi"), 8],
+])("with spec.jobs %j, the check before an in-place restore has no more space than the restore", async (jobs, gib) => {
+  const { metadata, ...cluster } = etcdCluster(limit("7Gi"));
+  await fixture.put("clusters", { ...cluster, metadata: { ...metadata, name: "z", uid: "uid-of-z" } });
+  await restore({ jobs }, { clusterName: "z", inPlace: true });
+  expect(onlyPod().containers[0]?.env).toContainEqual({ name: "KVORUM_SPACE_LIMIT", value: String(gib * GIB) });
+});
