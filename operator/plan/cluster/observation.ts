@@ -205,7 +205,7 @@ export interface DeletionBackup {
   /**
    * - Blocked: the backup's Job cannot be created, or cannot create a pod.
    * - Whole: the backup is verified and holds the member's entire log.
-   * - Empty, Unreadable: the backup failed for a reason that concerns only this volume.
+   * - Empty, Unreadable: the backup failed for a reason that may concern only this volume.
    * - Failed: any other failure.
    */
   readonly state: "Pending" | "Blocked" | "Whole" | "Empty" | "Unreadable" | "Failed";

@@ -87,6 +87,9 @@ function backupState(cluster: EtcdCluster, { spec, status }: EtcdBackup): Backup
       return { state: status.logTrouble === undefined ? "Whole" : "Unreadable" };
     case "Failed":
       if (reason === "VolumeEmpty") return { state: "Empty" };
+      // The cause may also be a scratch volume or the store's. Skipping this member is safe either way, because the
+      // final backup requires that the volumes that were read cover every write.
+      if (reason === "Unschedulable" || reason === "JobNotStarted") return { state: "Unreadable" };
       return { state: isUnreadableReason(reason) ? "Unreadable" : "Failed" };
     case "Completed":
     case "Running":

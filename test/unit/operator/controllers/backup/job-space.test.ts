@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
+import { observeClusterDeletion } from "../../../../../operator/controllers/cluster/observe/observe-deletion.ts";
 import { observeSeedRestore } from "../../../../../operator/controllers/cluster/observe/observe-seed-restore.ts";
 import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
 import { fetchSpace, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
@@ -7,6 +8,7 @@ import { snapshotJob } from "../../../../../operator/resources/jobs/snapshot-job
 import type { Job } from "../../../../../operator/resources/kubernetes-objects.ts";
 import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
 import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
+import { comparisonBackupName } from "../../../../../operator/types/names.ts";
 import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
 import type { EtcdBackupStoreSpecInput } from "../../../../../operator/types/store/etcd-backup-store.ts";
 import {
@@ -147,4 +149,18 @@ test.each([
   await fixture.put("clusters", { ...cluster, metadata: { ...metadata, name: "z", uid: "uid-of-z" } });
   await restore({ jobs }, { clusterName: "z", inPlace: true });
   expect(onlyPod().containers[0]?.env).toContainEqual({ name: "KVORUM_SPACE_LIMIT", value: String(gib * GIB) });
+});
+
+test.each([
+  ["Unschedulable", "Unreadable"],
+  ["JobNotStarted", "Unreadable"],
+  ["StoreRefused", "Failed"],
+])("a deletion counts a volume's backup that failed with %s as %s", async (reason, state) => {
+  const { metadata, ...cluster } = etcdCluster();
+  const backup = etcdBackup({ member: "x-0", fromVolume: true }, comparisonBackupName("x", metadata.uid, 0));
+  const status = { phase: "Failed", conditions: [{ type: "Failed", status: "True", reason }] };
+  await fixture.put("backups", { ...backup, status } as never);
+  const deleted = { ...cluster, metadata: { ...metadata, deletionTimestamp: "2026-01-01T00:00:00Z" } };
+  const deletion = await observeClusterDeletion(fixture.dependencies, deleted, { claims: [{ ordinal: 0 }] } as never);
+  expect(deletion?.volumeBackups).toMatchObject([{ state }]);
 });
