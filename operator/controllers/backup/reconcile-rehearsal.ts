@@ -134,7 +134,7 @@ async function startRehearsal(
     (store.metadata.name === schedule.spec.storeRef.name && archiveStatus) || {};
   const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
   const inputs = { schedule, cluster, store, backup, archive };
-  const space = rehearsalSpace(store, backup, cluster, rehearsalBytes(inputs));
+  const space = rehearsalSpace(store, backup, rehearsalBytes(inputs));
   const problem = spaceProblem(store, space);
   if (problem) return problem;
   const desired = snapshotJob(rehearsalJob(inputs, dependencies.platform), store, space);

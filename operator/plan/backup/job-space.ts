@@ -65,13 +65,8 @@ export function fetchSpace(
 }
 
 /** Returns the space of a rehearsal, which holds the snapshot twice, and `expectedBytes` with the restored data. */
-export function rehearsalSpace(
-  store: EtcdBackupStore,
-  { status }: EtcdBackup,
-  { spec }: SizedCluster,
-  expectedBytes: number,
-): JobSpace {
-  return jobSpace(store, 2 * databaseBytes(status), expectedBytes, [store.spec.jobs?.resources ?? spec.resources]);
+export function rehearsalSpace(store: EtcdBackupStore, { status }: EtcdBackup, expectedBytes: number): JobSpace {
+  return jobSpace(store, 2 * databaseBytes(status), expectedBytes, [store.spec.jobs?.resources]);
 }
 
 /** Returns the reason to refuse a Job that cannot fit its ephemeral storage or a scratch volume of a fixed size. */

@@ -21,6 +21,7 @@ import { restorePod } from "../restore/restore-job.ts";
 import { serverArguments } from "../pod/server-arguments.ts";
 import { usesValueFiles } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
+import { jobResources } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
 import { databaseBytes } from "../../types/backup/snapshot-sizes.ts";
 
@@ -115,10 +116,11 @@ function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   const volumes = pod.volumes.map((volume) =>
     volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,
   );
-  const initContainers = (pod.initContainers ?? []).flatMap((fetch) => [
-    fetch,
-    ...archiveCheckContainers(fetch, inputs),
-  ]);
+  // The limit of an init container also applies to the pod's emptyDirs.
+  const keepsLimit = store.spec.jobs?.scratch !== undefined || jobResources(store) !== undefined;
+  const initContainers = (pod.initContainers ?? [])
+    .map((fetch): Container => (keepsLimit ? fetch : { ...fetch, resources: withoutStorageLimit(fetch.resources) }))
+    .flatMap((fetch) => [fetch, ...archiveCheckContainers(fetch, inputs)]);
   return { ...pod, initContainers, containers, volumes };
 }
 
@@ -138,7 +140,12 @@ function archiveCheckContainers(fetch: Container, { cluster, store, archive }: R
  * evicted. Also drops the members' ephemeral storage limit, which is sized for their logs.
  */
 function withEphemeralStorage(resources: Resources | undefined, sizeMib: number): Resources {
-  const { [EPHEMERAL_STORAGE]: _memberLimit, ...limits } = resources?.limits ?? {};
   const requests = { ...resources?.requests, [EPHEMERAL_STORAGE]: `${String(sizeMib)}Mi` };
-  return { requests, ...(Object.keys(limits).length > 0 && { limits }) };
+  return withoutStorageLimit({ ...resources, requests });
+}
+
+function withoutStorageLimit(resources: Resources | undefined): Resources {
+  const { [EPHEMERAL_STORAGE]: _memberLimit, ...limits } = resources?.limits ?? {};
+  const requests = resources?.requests;
+  return { ...(requests && { requests }), ...(Object.keys(limits).length > 0 && { limits }) };
 }

@@ -3,7 +3,8 @@ import { EtcdBackupController } from "../../../../../operator/controllers/backup
 import { observeClusterDeletion } from "../../../../../operator/controllers/cluster/observe/observe-deletion.ts";
 import { observeSeedRestore } from "../../../../../operator/controllers/cluster/observe/observe-seed-restore.ts";
 import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
-import { fetchSpace, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
+import { fetchSpace, rehearsalSpace, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
+import { rehearsalJob } from "../../../../../operator/resources/backup/rehearsal-job.ts";
 import { snapshotJob } from "../../../../../operator/resources/jobs/snapshot-job.ts";
 import type { Job } from "../../../../../operator/resources/kubernetes-objects.ts";
 import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
@@ -14,6 +15,7 @@ import type { EtcdBackupStoreSpecInput } from "../../../../../operator/types/sto
 import {
   BUCKET,
   etcdBackup,
+  etcdBackupSchedule,
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
@@ -163,4 +165,16 @@ test.each([
   const deleted = { ...cluster, metadata: { ...metadata, deletionTimestamp: "2026-01-01T00:00:00Z" } };
   const deletion = await observeClusterDeletion(fixture.dependencies, deleted, { claims: [{ ordinal: 0 }] } as never);
   expect(deletion?.volumeBackups).toMatchObject([{ state }]);
+});
+
+test.each([
+  [{}, undefined, undefined],
+  [limit("4Gi"), "4Gi", 4 * GIB],
+])("with spec.jobs %j, a rehearsal does not inherit the members' ephemeral-storage limit", (jobs, size, bytes) => {
+  const [store, cluster, backup] = [etcdBackupStore({ ...BUCKET, jobs }), etcdCluster(limit("1Gi")), etcdBackup()];
+  const inputs = { schedule: etcdBackupSchedule(), cluster, store, backup, archive: { clusterId: "c1", revision: 1 } };
+  const { initContainers = [], containers } = rehearsalJob(inputs, PLATFORM).spec.template.spec;
+  const limits = [...initContainers, ...containers].map(({ resources }) => resources?.limits?.["ephemeral-storage"]);
+  expect(limits).toEqual([size, size, undefined]);
+  expect(rehearsalSpace(store, backup, GIB).limitBytes).toBe(bytes);
 });
