@@ -1,5 +1,5 @@
 import { impairmentMessage, type FaultReport } from "../../types/cluster/fault-report.ts";
-import { memberProgressText } from "../../types/cluster/member-progress.ts";
+import { lagText, memberProgressText } from "../../types/cluster/member-progress.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
@@ -122,12 +122,20 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";
   if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}${advice}`;
   if (pod.isUnscheduled) return `${name} cannot be scheduled ${since(sinceMs)}${parenthesize(problem)}${advice}`;
-  // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
-  const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   const progress = memberProgress(observation, pod);
+  // Under writes, nearly every unhealthy member is behind, so its lag does not replace the cause.
+  if (progress?.remainingEntries !== undefined)
+    return `${processMessage(observation, pod, name)}; it is ${lagText(progress.remainingEntries)}`;
   // A running member serves while it defragments, so that explains no failure.
   if (progress && (process.kind === "Starting" || progress.step !== "Defragmenting"))
     return memberProgressText(name, progress);
+  return processMessage(observation, pod, name);
+}
+
+function processMessage(observation: Observation, pod: Pod, name: string): string {
+  const { process, sinceMs, problem } = pod;
+  // While the kubelet still reports the pod as ready, `sinceMs` is not the time at which the problem began.
+  const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
     case "Unreachable":
       // If the container is not running, the kubelet's explanation is the more useful one.

@@ -13,7 +13,11 @@ export function memberProgress(observation: Observation, pod: Pod | undefined): 
   const previous = recorded.members?.find(({ name }) => name === pod.name)?.progress;
   if (previous?.step === current.step) {
     const isSame = previous.doneBytes === current.doneBytes && previous.remainingEntries === current.remainingEntries;
-    if (isSame || Math.abs(nowMs - Date.parse(previous.updatedAt)) < REFRESH_MS) return previous;
+    const updatedMs = Date.parse(previous.updatedAt);
+    if (isSame || Math.abs(nowMs - updatedMs) < REFRESH_MS) return previous;
+    // The lag of a stuck member grows with every write, which is not progress.
+    const hasAdvanced = pod.lastProgressMs !== undefined && Date.parse(timestamp(pod.lastProgressMs)) > updatedMs;
+    if (!hasAdvanced && (current.remainingEntries ?? 0) > (previous.remainingEntries ?? 0)) return previous;
   }
   return { ...current, updatedAt: timestamp(nowMs) };
 }

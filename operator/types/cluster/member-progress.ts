@@ -42,9 +42,13 @@ const STEP_TEXTS = {
 export function memberProgressText(name: string, progress: MemberProgress): string {
   const { step, doneBytes = 0, totalBytes = 0, remainingEntries } = progress;
   const action = `${name} is ${STEP_TEXTS[step]}`;
-  if (remainingEntries !== undefined)
-    return `${action}: ${String(remainingEntries)} ${remainingEntries === 1 ? "entry" : "entries"} behind`;
+  if (remainingEntries !== undefined) return `${action}: ${lagText(remainingEntries)}`;
   if (totalBytes === 0) return doneBytes === 0 ? action : `${action}: ${formatBytes(doneBytes)} so far`;
   const percent = Math.min(100, Math.floor((100 * doneBytes) / totalBytes));
   return `${action}: ${formatBytes(doneBytes)} of ${formatBytes(totalBytes)} (${String(percent)}%)`;
+}
+
+/** Returns a text such as `7 entries behind`. */
+export function lagText(remainingEntries: number): string {
+  return `${String(remainingEntries)} ${remainingEntries === 1 ? "entry" : "entries"} behind`;
 }

@@ -38,7 +38,7 @@ test.each([
 test.each([
   [{ task: { step: "LoadingStore", doneBytes: 2048 } }, "LoadingStore", "x-0 is loading its store: 2 KiB so far"],
   [{ task: { step: "Defragmenting", doneBytes: 0 } }, "Defragmenting", "x-0 is defragmenting"],
-  [{ appliedIndex: 3 }, "ApplyingLog", "x-0 is catching up from the log: 7 entries behind"],
+  [{ appliedIndex: 3 }, "ApplyingLog", "it is starting; it is 7 entries behind"],
   [{ appliedIndex: 10 }, undefined, "it is starting"],
 ] as const)("the report %j appears as %s in the status and in the rollout's message", (report, step, message) => {
   const observation = during("Rollout", 3, pod(0, { process: { ...STARTING, ...report } }));
@@ -58,4 +58,23 @@ test("the status changes every five seconds while the work advances, and not at 
   expect(rowsAfter(5000, 2, first)).toMatchObject([
     { progress: { doneBytes: 2, totalBytes: 4 }, message: "x-0 is receiving a snapshot: 2 B of 4 B (50%)" },
   ]);
+});
+
+test.each([
+  [{ ...STARTING, message: "no leader" }, /not ready since .*: no leader; it is 7 entries behind/],
+  [running(0, { healthy: false, errors: ["no leader"] }), /unhealthy since .*\(no leader\); it is 7 entries behind/],
+])("the message of a member that is behind keeps the cause in %j", (process, message) => {
+  const slow = pod(0, { process: { ...process, appliedIndex: 3 } as Pod["process"], ready: false });
+  expect(memberTable(during(undefined, 3, slow))[0]?.message).toMatch(message);
+});
+
+test("a growing lag changes the status only if the member has advanced", () => {
+  const rows = (nowMs: number, raftIndex: number, lastProgressMs: number, members?: readonly MemberStatus[]) => {
+    const slow = pod(0, { process: { ...STARTING, appliedIndex: 3 }, lastProgressMs });
+    const pods = [slow, pod(1, { process: running(1, { raftIndex }) })];
+    return memberTable(observed(2, { nowMs, pods, recorded: { clusterId: "c1", members } }), members);
+  };
+  const first = rows(NOW_MS, 10, NOW_MS);
+  expect(rows(NOW_MS + 60_000, 100, NOW_MS, first)[0]?.progress).toEqual(first[0]?.progress);
+  expect(rows(NOW_MS + 60_000, 100, NOW_MS + 59_000, first)[0]?.progress?.remainingEntries).toBe(97);
 });
