@@ -1,5 +1,5 @@
 /** The number of copies of the data on the volume during a restore: the snapshot and the restored data. */
-export const RESTORE_COPIES = 2;
+const RESTORE_COPIES = 2;
 /** Additional space for the WAL's first segment, which is allocated at its full size, and for LevelDB's compactions. */
 const RESERVED_BYTES = 160 * 1024 * 1024;
 

@@ -93,7 +93,6 @@ test("a backup that may just fit runs on ephemeral storage", async () => {
 test.each([
   [{ jobs: limit("5Gi") }, {}, /at least 6Gi.*spec.jobs.scratch/],
   [{}, { template: { storage: { size: "20Gi" }, ...limit("1Gi") } }, /limit is 1Gi/],
-  [{}, { template: { storage: { size: "9Gi" } } }, /spec.template.storage.size is 9Gi/],
   [{ jobs: limit("5Gi") }, { clusterName: "x", inPlace: true }, /at least 6Gi/],
 ])("a restore that cannot fit %j with %j fails before it creates anything", async (store, spec, message) => {
   await restore(store, spec);
@@ -177,4 +176,9 @@ test.each([
   const limits = [...initContainers, ...containers].map(({ resources }) => resources?.limits?.["ephemeral-storage"]);
   expect(limits).toEqual([size, size, undefined]);
   expect(rehearsalSpace(store, backup, GIB).limitBytes).toBe(bytes);
+});
+
+test("a restore creates a cluster that requests too small a volume, because the volume may be larger", async () => {
+  await restore({}, { template: { storage: { size: "8Gi" }, server: { quotaBackendBytes: "4Gi" } } });
+  expect(fixture.names("clusters")).toHaveLength(2);
 });
