@@ -15,6 +15,9 @@ const HEADROOM_FACTOR = 1.25;
 const RESERVED_BYTES = GIBIBYTE / 2;
 /** The size assumed for a database that the operator cannot observe. It is the maximum that etcd suggests. */
 const ASSUMED_DATABASE_BYTES = 8 * GIBIBYTE;
+/** A member's `dbSizeInUse` counts an empty database, and pages that its rows fill only to this share. */
+const PAGE_FILL_SHARE = 3686 / 4096;
+const EMPTY_DATABASE_BYTES = 5 * 4096;
 
 /** A cluster, or the template of one that a restore will create. */
 export interface SizedCluster {
@@ -44,7 +47,7 @@ export function uploadSpace(
   if (members.length === 0) return jobSpace(store, 0, copies * largestDatabaseBytes(cluster), limits);
   const inUseBytes = Math.min(...members.map(({ dbSizeInUseBytes = 0 }) => dbSizeInUseBytes));
   const minCopies = encryption && compression !== "Zstd" ? 2 : 1;
-  return jobSpace(store, minCopies * inUseBytes, copies * allocatedBytes, limits);
+  return jobSpace(store, minCopies * minSnapshotBytes(inUseBytes), copies * allocatedBytes, limits);
 }
 
 /** Returns the space of a Job that downloads a snapshot, to check it or to restore it into `target`. */
@@ -103,4 +106,9 @@ function jobSpace(
 function largestDatabaseBytes({ spec, status }: SizedCluster): number {
   const volumeBytes = Math.max(quantityValue(spec.storage.size) ?? 0, quantityValue(status?.volumeSize ?? "") ?? 0);
   return Math.max(volumeBytes / 2, quantityValue(spec.server.quotaBackendBytes ?? "") ?? 0);
+}
+
+/** Returns the size of the rows alone. A snapshot of large values fills its pages, and is hardly larger. */
+function minSnapshotBytes(inUseBytes: number): number {
+  return Math.floor(Math.max(0, inUseBytes - EMPTY_DATABASE_BYTES) * PAGE_FILL_SHARE);
 }

@@ -75,8 +75,8 @@ test("a backup gets a scratch volume with the inherited labels, and releases it 
 });
 
 test.each([
-  [{ jobs: limit("5119Mi") }, /at least 5Gi.*limit is 5119Mi: set spec.jobs.scratch.* to 8Gi$/],
-  [{ jobs: limit("9Gi"), encryption: { keySecretRef: { name: "k" } } }, /at least 10Gi/],
+  [{ jobs: limit("4607Mi") }, /at least 4.*limit is 4607Mi: set spec.jobs.scratch.* to 8Gi$/],
+  [{ jobs: limit("8Gi"), encryption: { keySecretRef: { name: "k" } } }, /at least 9/],
   [{ jobs: { scratch: { size: "4Gi" } } }, /scratch.size .* is 4Gi: remove that field/],
 ])("a backup that cannot fit %j fails without a Job", async (store, message) => {
   await backUp(store);
@@ -85,8 +85,8 @@ test.each([
   expect(fixture.names("jobs")).toEqual([]);
 });
 
-test("a backup that may just fit runs on ephemeral storage", async () => {
-  await backUp({ jobs: limit("5Gi") });
+test("a backup whose rows may just fit runs on ephemeral storage", async () => {
+  await backUp({ jobs: limit("4608Mi") });
   expect(onlyPod().volumes).toContainEqual({ name: "tmp", emptyDir: {} });
 });
 
