@@ -14,6 +14,7 @@ let controller: JobProgressController;
 let response: unknown;
 const driveBackup = () => fixture.drive(new EtcdBackupController(fixture.dependencies), "ns/b");
 const progress = () => fixture.status("backups", "b")["progress"];
+const spec = () => fixture.get("jobs", "b-upload")["spec"];
 
 beforeEach(async () => {
   fixture = await ControllerFixture.start();
@@ -58,7 +59,6 @@ test("the status and the plugin show a Job's progress every five seconds, until 
 });
 
 test("the deadline stays six hours ahead of a Job that advances, and not of one that stalls", async () => {
-  const spec = () => fixture.get("jobs", "b-upload")["spec"];
   await report(uploaded(1), (WEEK_SECONDS - EXTENSION_SECONDS - 4) * 1000);
   expect(spec()).toMatchObject({ activeDeadlineSeconds: WEEK_SECONDS });
   await report(uploaded(2), 5000);
