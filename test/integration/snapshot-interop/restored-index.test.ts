@@ -29,7 +29,8 @@ test.each([
     await restoreRows(target, slicesOf([...puts, ...metaRows()]), "rows");
     const store = await openDiskStore(storeFolder(folder, 0));
     const machine = new StateMachine(MACHINE_OPTIONS);
-    await loadStore(store, machine).finally(() => store.close());
+    await loadStore(store, machine);
+    await store.close();
     const { unsavedRecords, currentRevision, index } = machine.mvcc;
     expect([unsavedRecords, currentRevision]).toEqual([readRecords, keys + 1 + bumpRevision]);
     expect(puts.every((_, i) => index.get(`key${String(i)}`)?.newest().main === i + 2)).toBe(true);
