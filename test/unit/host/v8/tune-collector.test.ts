@@ -46,15 +46,16 @@ test.each([
   expect(streamingEndMs(10_000, gapMs, previousEndMs)).toBe(endMs);
 });
 
-test("buffers start a major collection only while their trigger is on", () => {
-  const trace = (isOn: boolean): string =>
-    evaluate(
-      [...NODE_FLAGS, "--trace-incremental-marking"],
-      `const { setBufferTrigger } = require("./server/host/v8/major-collection.ts");
+const trace = (isOn: boolean): string =>
+  evaluate(
+    [...NODE_FLAGS, "--trace-incremental-marking"],
+    `const { setBufferTrigger } = require("./server/host/v8/major-collection.ts");
       setBufferTrigger(false);
       setBufferTrigger(${String(isOn)});
       Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(2 ** 20));`,
-    );
+  );
+
+test("buffers start a major collection only while their trigger is on", () => {
   expect(trace(true)).toContain("external memory pressure");
   expect(trace(false)).not.toContain("external memory pressure");
 });
