@@ -25,7 +25,7 @@ const values = suiteCommand(
 while a background observer writes, watches and polls the members, and checks the invariants I1 to I7 at the end.
 Kubernetes is shut down afterward, unless it was already running.`,
 )
-  .option("--all", `every scenario; otherwise the main ones (${MAIN_IDS.join(", ")})`, false)
+  .option("--all", `every scenario except large-store; otherwise the main ones (${MAIN_IDS.join(", ")})`, false)
   .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier?: string[]) => [
     ...(earlier ?? []),
     ...ids.split(","),
@@ -35,13 +35,14 @@ Kubernetes is shut down afterward, unless it was already running.`,
   .option("--keep", "keep the namespaces, and the cluster", false)
   .option("--installed", "use the image and the operator that are already installed", false)
   .option("--image-from <folder>", "build the image from another checkout, which must not change during the build")
-  .option("--list", "list the scenarios", false)
+  .option("--list", "list the scenarios of --all", false)
   .parse()
   .opts();
 
 const scenarios = await loadScenarios();
+const listed = [...scenarios].filter(([, { hasOwnStep }]) => !hasOwnStep);
 if (values.list) {
-  for (const [id, { title }] of scenarios) console.log(`${id.padEnd(21)} ${title}`);
+  for (const [id, { title }] of listed) console.log(`${id.padEnd(21)} ${title}`);
   process.exit(0);
 }
 
@@ -63,7 +64,7 @@ await verdicts.conclude(async () => {
 
 function selectScenarios(): readonly (readonly [id: string, scenario: Scenario])[] {
   const ids = (values.scenario ?? []).filter((id) => id !== "");
-  if (ids.length === 0 && values.all) return [...scenarios];
+  if (ids.length === 0 && values.all) return listed;
   return (ids.length > 0 ? ids : MAIN_IDS).map((id) => {
     const scenario = scenarios.get(id);
     if (!scenario) throw new Error(`there is no scenario ${id}: see --list`);

@@ -183,6 +183,7 @@ const verify: readonly Step[] = [
   { name: "operator-idle", command: suite("operator-idle") },
   { name: "scenarios", command: suite("e2e"), parts: { flag: "--scenario" } },
   { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
+  { name: "large-store", command: suite("e2e", "--scenario", "large-store"), notNightly: "judges time" },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "image-trust", command: testFiles("test/package/image-trust") },
   { name: "release", command: testFiles("test/package/publish") },

@@ -42,6 +42,12 @@ export class NamespaceObjects {
     return items.filter(({ metadata }) => metadata.labels?.["app.kubernetes.io/component"] === "member");
   }
 
+  /** Returns the pods of all Jobs. */
+  async jobPods(): Promise<readonly Pod[]> {
+    const path = `/api/v1/namespaces/${this.#namespace}/pods?labelSelector=job-name`;
+    return (await this.#reader.get<List<Pod>>(path)).items;
+  }
+
   async claims(cluster: string): Promise<readonly Claim[]> {
     return (await this.#reader.get<List<Claim>>(this.#clusterListPath("persistentvolumeclaims", cluster))).items;
   }

@@ -7,5 +7,7 @@ export interface Scenario {
   readonly needsS3?: boolean;
   /** Whether it needs three workers in three zones. They run every pod but the S3 server, including the operator. */
   readonly needsWorkers?: boolean;
+  /** Whether `--all` and `--list` leave it out, because it has its own step in `npm run verify`. */
+  readonly hasOwnStep?: boolean;
   readonly run: (test: TestCase) => Promise<void>;
 }

@@ -15,12 +15,12 @@ export function waitForVerifiedBackup(
 }
 
 /** Waits until an EtcdRestore is complete. */
-export function waitForCompletedRestore(test: TestCase, name: string): Promise<EtcdRestoreStatus> {
-  return waitForPhase<EtcdRestoreStatus>(test, "etcdrestores", {
-    name,
-    phase: "Completed",
-    limitMs: DEFAULT_TIMEOUT_MS,
-  });
+export function waitForCompletedRestore(
+  test: TestCase,
+  name: string,
+  limitMs = DEFAULT_TIMEOUT_MS,
+): Promise<EtcdRestoreStatus> {
+  return waitForPhase<EtcdRestoreStatus>(test, "etcdrestores", { name, phase: "Completed", limitMs });
 }
 
 /** Waits until an object has a phase. Throws at once if it fails instead. */

@@ -3,6 +3,8 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import type { MemberHash } from "./equal-data.ts";
 
 const HASH_TIMEOUT_MS = 30_000;
+/** A member reads its whole store for a hash. */
+const SCAN_TIMEOUT_MS = 300_000;
 
 /** A member's name and a client connected to it. */
 export interface NamedClient {
@@ -28,7 +30,7 @@ function hashMember({ name, client }: NamedClient, revision: bigint): Promise<Me
   return waitUntil(
     `${name} hashes its data at revision ${String(revision)}`,
     async () => {
-      const response = await client.maintenance.hashKV({ revision }, { timeoutMs: HASH_TIMEOUT_MS });
+      const response = await client.maintenance.hashKV({ revision }, { timeoutMs: SCAN_TIMEOUT_MS });
       const { hash, compactRevision } = response;
       return { member: name, revision: Number(revision), hash, compactRevision: Number(compactRevision) };
     },
