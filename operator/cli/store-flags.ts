@@ -1,9 +1,13 @@
+import { setFlagsFromString } from "node:v8";
 import type { Command } from "commander";
 import type { StoreFlags } from "../backup/store/open-store.ts";
 import type { JobEnvironment } from "../backup/job/job-result.ts";
 import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
 import { PROGRESS_PORT_VARIABLE, SPACE_LIMIT_VARIABLE } from "../types/names.ts";
+
+/** Buffers count against the heap's growth, so the operator's setting would collect after every few MB of a snapshot. */
+const JOB_HEAP_GROWING_PERCENT = 100;
 
 /**
  * Adds the flags that select a store, a snapshot in it, and the file for the Job's result.
@@ -63,6 +67,7 @@ export async function runJobCommand<F extends StoreFlags>(
   flags: F & { readonly resultFile?: string },
   { out }: Terminal,
 ): Promise<void> {
+  setFlagsFromString(`--heap-growing-percent=${String(JOB_HEAP_GROWING_PERCENT)}`);
   const log = (line: string): void => out(`${line}\n`);
   process.once("SIGTERM", exitOnSigterm);
   try {

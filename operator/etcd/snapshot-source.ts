@@ -140,7 +140,7 @@ export async function* readSnapshot(
   endpoint: string,
   tls?: ClientTls,
   user?: UserLogin,
-  { hasAlternative = false, dbSize = 0, onSize }: SnapshotRead = {},
+  { hasAlternative = false, dbSize = 0, onSize, onVerified }: SnapshotRead = {},
 ): AsyncGenerator<Uint8Array> {
   const client = maintenanceClient({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
   let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
@@ -171,7 +171,7 @@ export async function* readSnapshot(
     client.close();
   }
   const problem = check.validate();
-  if (problem === undefined) return;
+  if (problem === undefined) return onVerified?.(check.fileDigest());
   throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${problem}; take the backup again`);
 }
 
@@ -180,6 +180,8 @@ interface SnapshotRead {
   readonly dbSize?: number;
   /** Receives the snapshot's size when the first chunk arrives. */
   readonly onSize?: (sizeBytes: number) => void;
+  /** Receives the SHA-256 of all chunks after the last one, so that the caller need not hash them again. */
+  readonly onVerified?: (sha256: string) => void;
 }
 
 /** Returns how long a member may take to prepare the snapshot of a database. */
@@ -229,10 +231,15 @@ class TrailerCheck {
     this.#tail = tail;
   }
 
+  /** Returns the SHA-256 of the whole stream with its trailer, in hex. */
+  fileDigest(): string {
+    return this.#hash.copy().update(this.#tail).digest("hex");
+  }
+
   /** Returns a description of the problem, or undefined if the snapshot is intact. */
   validate(): string | undefined {
     if (this.bytes === 0) return "it is empty";
     if (this.bytes % MIN_PAGE_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;
-    return this.#hash.digest().equals(this.#tail) ? undefined : "its hash does not match its content";
+    return this.#hash.copy().digest().equals(this.#tail) ? undefined : "its hash does not match its content";
   }
 }

@@ -18,7 +18,7 @@ import type { EncryptionKeys } from "../encryption/encryption-keys.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import { bytesSource, type ObjectStore } from "../store/object-store.ts";
-import { spool, type SpooledFile } from "../snapshot/spool.ts";
+import { writeChunks, type SpooledFile } from "../snapshot/spool.ts";
 import { requireFreeSpace } from "../job/require-free-space.ts";
 import { readStoredManifest } from "./stored-manifest.ts";
 import { readBack } from "./verify-backup.ts";
@@ -212,12 +212,15 @@ async function fetchFromMember(options: TakeBackupOptions): Promise<FetchedSnaps
     let spooled: SpooledFile | undefined;
     try {
       dependencies.beginStep?.("Preparing");
+      let sha256 = "";
       const chunks = readSnapshot(source.endpoint, tls, user, {
         hasAlternative: source !== sources.at(-1),
         dbSize: source.dbSize,
         onSize: (sizeBytes) => dependencies.beginStep?.("Receiving", sizeBytes),
+        onVerified: (digest) => (sha256 = digest),
       });
-      spooled = await spool(dependencies.disk, path, chunks);
+      const written = await writeChunks(dependencies.disk, path, chunks);
+      spooled = { ...written, sha256 };
       dependencies.beginStep?.("Checking");
       const name = `the snapshot of ${source.endpoint}`;
       const summary = await checkContent(spooled.file, { name });
