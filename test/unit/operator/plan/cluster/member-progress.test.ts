@@ -68,12 +68,13 @@ test.each([
   expect(memberTable(during(undefined, 3, slow))[0]?.message).toMatch(message);
 });
 
+const rows = (nowMs: number, raftIndex: number, lastProgressMs: number, members?: readonly MemberStatus[]) => {
+  const slow = pod(0, { process: { ...STARTING, appliedIndex: 3 }, lastProgressMs });
+  const pods = [slow, pod(1, { process: running(1, { raftIndex }) })];
+  return memberTable(observed(2, { nowMs, pods, recorded: { clusterId: "c1", members } }), members);
+};
+
 test("a growing lag changes the status only if the member has advanced", () => {
-  const rows = (nowMs: number, raftIndex: number, lastProgressMs: number, members?: readonly MemberStatus[]) => {
-    const slow = pod(0, { process: { ...STARTING, appliedIndex: 3 }, lastProgressMs });
-    const pods = [slow, pod(1, { process: running(1, { raftIndex }) })];
-    return memberTable(observed(2, { nowMs, pods, recorded: { clusterId: "c1", members } }), members);
-  };
   const first = rows(NOW_MS, 10, NOW_MS);
   expect(rows(NOW_MS + 60_000, 100, NOW_MS, first)[0]?.progress).toEqual(first[0]?.progress);
   expect(rows(NOW_MS + 60_000, 100, NOW_MS + 59_000, first)[0]?.progress?.remainingEntries).toBe(97);
