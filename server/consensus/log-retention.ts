@@ -70,6 +70,8 @@ interface Hold extends HeldTransfer {
 export class LogRetention {
   readonly #options: LogRetentionOptions;
   readonly #holds = new Map<NodeId, Hold>();
+  /** Where each ended hold began. A member can leave before it has reported the position that its snapshot gave it. */
+  readonly #heldAfter = new Map<NodeId, Index>();
   /** The members that retained segments serve, so that their loss is logged once. */
   #served = new Set<NodeId>();
   #maxRetainedBytes = Infinity;
@@ -102,7 +104,8 @@ export class LogRetention {
   findFirstNeeded(): Index {
     const { peers, backlog } = this.#options;
     const positions = peers();
-    for (const id of this.#holds.keys()) if (!positions.some((peer) => peer.id === id)) this.#holds.delete(id);
+    for (const byMember of [this.#holds, this.#heldAfter])
+      for (const id of byMember.keys()) if (!positions.some((peer) => peer.id === id)) byMember.delete(id);
     const served = new Set<NodeId>();
     const first = Math.min(...positions.map((peer) => this.#firstNeededBy(peer, served)));
     this.#served = served;
@@ -136,7 +139,7 @@ export class LogRetention {
   #firstNeededBy(peer: PeerPosition, served: Set<NodeId>): Index {
     const { wal, logger, snapshotBytes } = this.#options;
     const hold = this.#currentHold(peer);
-    const first = Math.max(peer.index, hold?.after ?? 0);
+    const first = Math.max(peer.index, hold?.after ?? this.#heldAfter.get(peer.id) ?? 0);
     const absentBytes = snapshotBytes() < MIN_SNAPSHOT_BYTES ? 0 : snapshotBytes() * LOG_SHARE;
     const maxBytes = hold ? Math.max(MIN_HELD_BYTES, snapshotBytes()) : absentBytes;
     const size = maxBytes > 0 && (first > 0 || hold) ? wal.sizeFrom(first) : undefined;
@@ -153,6 +156,7 @@ export class LogRetention {
       });
     }
     this.#holds.delete(peer.id);
+    this.#heldAfter.delete(peer.id);
     // The leader is about to send a snapshot, which may outlast its leadership.
     return peer.isConnected && peer.isBehind && absentBytes > 0 ? this.#createHold(peer.id).after : Infinity;
   }
@@ -163,7 +167,10 @@ export class LogRetention {
     if (!hold) return undefined;
     const nowMs = clock.monotonicMs();
     if (hold.isSending || (isConnected && isBehind)) hold.lastNeededAtMs = nowMs;
-    else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
+    else if (nowMs - hold.lastNeededAtMs >= RELEASE_DELAY_MS) {
+      this.#holds.delete(id);
+      this.#heldAfter.set(id, hold.after);
+    }
     return this.#holds.get(id);
   }
 

@@ -192,6 +192,16 @@ test("a snapshot's receiver keeps its entries however long it takes, until 30 s 
   expect([await member.after(29_999), await member.after(1)]).toEqual([3, 0]);
 });
 
+test("a snapshot's receiver that leaves before it has reported its position is treated like any absent member", async () => {
+  const { member, transfer } = await leaderSendingSnapshot();
+  member.snapshotBytes = 1000 * MIB;
+  transfer.isSending = false;
+  expect(await member.after(HOUR_MS)).toBe(3);
+  expect(await member.readAfter(20)).toEqual(range(21, 50));
+  await member.writeUpTo(100);
+  expect(await member.after(0)).toBe(0);
+});
+
 test("a snapshot's receiver loses its entries once they outgrow both the snapshot and 1 GiB", async () => {
   const { member } = await leaderSendingSnapshot();
   await member.writeUpTo(170);
