@@ -95,6 +95,8 @@ export const consistencyLevels = {
   "/v3electionpb.Election/Observe": "composed",
   "/v3electionpb.Election/Resign": "composed",
   "/kvorum.v1.Membership/Replace": "log",
+  "/kvorum.v1.Membership/AddStandby": "log",
+  "/kvorum.v1.Membership/Switchover": "log",
   "/grpc.health.v1.Health/Check": "own-state",
   "/grpc.health.v1.Health/Watch": "own-state",
 } as const satisfies Readonly<

@@ -55,7 +55,12 @@ export const META = {
 } as const;
 
 /** Rows of bucket `cluster`. */
-export const CLUSTER = { clusterVersion: ascii("clusterVersion"), downgrade: ascii("downgrade") } as const;
+export const CLUSTER = {
+  clusterVersion: ascii("clusterVersion"),
+  downgrade: ascii("downgrade"),
+  /** The number of switchovers, in decimal. Only a cluster that has had one has this row, and etcd ignores it. */
+  switchovers: ascii("kvorumSwitchovers"),
+} as const;
 
 /** Rows of bucket `auth`. */
 export const AUTH = { enabled: ascii("authEnabled"), revision: ascii("authRevision") } as const;

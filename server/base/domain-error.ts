@@ -31,6 +31,7 @@ export type Fault =
   | "member-not-learner"
   | "learner-not-ready"
   | "too-many-learners"
+  | "standby-refused"
   /** The membership changed between the validation of a membership change and its application. */
   | "members-changed"
   | "cluster-id-mismatch"

@@ -39,6 +39,7 @@ import { setUpTls } from "../main/listeners/tls.ts";
 import { createTracer } from "../main/create-tracer.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { PodAddresses } from "../transport/pod-addresses.ts";
+import { siteReport } from "../main/pod/site-report.ts";
 
 interface MemberFlags {
   readonly clusterUid: string;
@@ -190,6 +191,7 @@ async function superviseMember(
           // Even without fields, this tells the operator that the release has policies.
           policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
+          site: run.phase.kind === "running" ? siteReport(run.phase.node, config) : undefined,
           space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),

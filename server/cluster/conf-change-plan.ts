@@ -6,11 +6,14 @@ import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../proto/raft-m
 import { parseMemberContext } from "./member-json.ts";
 import type { MemberContext } from "./member-json.ts";
 import type { Member } from "./member.ts";
+import { checkSwitchover, MAX_STANDBY_MEMBERS } from "./switchover.ts";
 
 /** One step that a valid configuration change applies to the membership. */
 export type MemberStep =
   | { readonly kind: "add" | "update"; readonly member: Member }
-  | { readonly kind: "promote" | "remove"; readonly id: NodeId };
+  | { readonly kind: "promote" | "remove"; readonly id: NodeId }
+  /** Promotes the standby's members, and demotes the voters. */
+  | { readonly kind: "switch" };
 
 /**
  * The membership that a change is validated against. It is always the applied state, and never includes pending
@@ -20,6 +23,7 @@ export interface CurrentMembers {
   member(id: NodeId): Member | undefined;
   isRemoved(id: NodeId): boolean;
   readonly members: readonly Member[];
+  readonly switchovers: number;
 }
 
 /** Checks whether a change has the V2 format. */
@@ -32,11 +36,12 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
  * part of it takes effect.
  *
  * The rules have exactly the same effect as etcd's (membership/cluster.go, ValidateConfigurationChange), because every
- * member of a mixed cluster must reach the same decision. Kvorum adds two rules:
+ * member of a mixed cluster must reach the same decision. Kvorum adds these rules:
  *
  * - A joint change, which etcd does not accept, may list the expected voters in `among`. It is rejected if the current
  *   voters differ.
  * - The last voter cannot be removed. Removing it would crash etcd's members.
+ * - The members of a standby, which a mixed cluster cannot have, do not count as learners. Only a switchover promotes them.
  */
 export function planConfChange(
   current: CurrentMembers,
@@ -47,6 +52,10 @@ export function planConfChange(
   const singleChanges = isConfChangeV2(change) ? change.changes : [change];
   const leaving = singleChanges.filter(({ type }) => type === ConfChangeType.RemoveNode).map(({ nodeId }) => nodeId);
   if (context?.among && !isSameSet(context.among, votersOf(current))) throw new DomainError("members-changed");
+  if (context?.switchover !== undefined) {
+    checkSwitchover(current, context.switchover, singleChanges);
+    return [{ kind: "switch" }];
+  }
   const planner = new Planner(current, context, leaving, maxLearners, isConfChangeV2(change));
   const steps = singleChanges.map((singleChange) => planner.step(singleChange));
   if (removesAllVoters(current, steps)) throw new DomainError("not-enough-started");
@@ -123,7 +132,7 @@ class Planner {
 
   #promote(id: NodeId): MemberStep {
     const member = this.#requireMember(id);
-    if (!member.isLearner) throw new DomainError("member-not-learner");
+    if (!member.isLearner || member.isStandby) throw new DomainError("member-not-learner");
     // A learner that shares the URLs of the voter it replaces can be promoted only by the change that removes that
     // voter.
     this.#requireFreeUrls(member.peerUrls, id, undefined);
@@ -135,7 +144,7 @@ class Planner {
     const { member } = this.#contextOf(id);
     const replaces = member.isLearner ? member.replaces : undefined;
     this.#requireFreeUrls(member.peerUrls, id, replaces);
-    if (isLearner && member.isLearner) this.#checkLearnerLimit();
+    if (isLearner && member.isLearner) this.#checkLearnerLimit(member);
     return { kind: "add", member: { ...member, replaces } };
   }
 
@@ -171,9 +180,11 @@ class Planner {
     }
   }
 
-  #checkLearnerLimit(): void {
-    const learners = this.#current.members.filter((member) => member.isLearner).length;
-    if (learners >= this.#maxLearners) throw new DomainError("too-many-learners");
+  #checkLearnerLimit({ isStandby }: Member): void {
+    const learners = this.#current.members.filter(
+      (member) => member.isLearner && member.isStandby === isStandby,
+    ).length;
+    if (learners >= (isStandby ? MAX_STANDBY_MEMBERS : this.#maxLearners)) throw new DomainError("too-many-learners");
   }
 }
 

@@ -11,6 +11,8 @@ export interface MemberContext {
    * applied. Undefined if the change does not list them. The name is that of the JSON field.
    */
   readonly among: readonly NodeId[] | undefined;
+  /** The number of the switchover that the change performs, if it is one. */
+  readonly switchover?: number;
 }
 
 interface MemberJson {
@@ -21,7 +23,9 @@ interface MemberJson {
   readonly clientURLs?: readonly string[] | null;
   readonly replaces?: bigint;
   readonly isLeaving?: boolean;
+  readonly isStandby?: boolean;
   readonly isPromote?: boolean;
+  readonly switchover?: bigint;
   readonly among?: readonly bigint[];
 }
 
@@ -33,16 +37,17 @@ interface DowngradeJson {
 /**
  * Encodes a member as etcd's encoding/json does. The result is the row value in the `members` bucket, and the context
  * of a change. It must be byte-identical to etcd's, because every bootstrapping member writes the same entries
- * independently. `replaces` and `isLeaving` are specific to Kvorum and come last.
+ * independently. `replaces`, `isLeaving` and `isStandby` are specific to Kvorum and come last.
  */
 export function memberJson(member: Member): string {
-  const { id, peerUrls, isLearner, name, clientUrls, replaces, isLeaving } = member;
+  const { id, peerUrls, isLearner, name, clientUrls, replaces, isLeaving, isStandby } = member;
   const fields = [`"id":${id}`, `"peerURLs":${jsonStringArray(peerUrls)}`];
   if (isLearner) fields.push(`"isLearner":true`);
   if (name !== "") fields.push(`"name":${goJsonString(name)}`);
   if (clientUrls.length > 0) fields.push(`"clientURLs":${jsonStringArray(clientUrls)}`);
   if (replaces !== undefined) fields.push(`"replaces":${replaces}`);
   if (isLeaving) fields.push(`"isLeaving":true`);
+  if (isStandby) fields.push(`"isStandby":true`);
   return `{${fields.join(",")}}`;
 }
 
@@ -62,8 +67,10 @@ export function parseMemberContext(text: string): MemberContext {
     clientUrls: json.clientURLs ?? [],
     replaces: json.replaces,
     ...(json.isLeaving && { isLeaving: true as const }),
+    ...(json.isStandby && { isStandby: true as const }),
   };
-  return { member, isPromote: json.isPromote ?? false, among: json.among };
+  const switchover = json.switchover === undefined ? {} : { switchover: Number(json.switchover) };
+  return { member, isPromote: json.isPromote ?? false, among: json.among, ...switchover };
 }
 
 /** Encodes the `downgrade` row of the `cluster` bucket. */

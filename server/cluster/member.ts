@@ -11,10 +11,15 @@ export interface Member {
   /** The voter that this learner will replace. The learner may share that voter's peer URLs until then. */
   readonly replaces: NodeId | undefined;
   /**
-   * Set for a voter that a joint configuration is removing. It stays a member until the cluster leaves the joint
-   * configuration, because its vote may be needed.
+   * Set for a voter that a joint configuration is removing or demoting. It stays a voter until the cluster leaves the
+   * joint configuration, because its vote may be needed.
    */
   readonly isLeaving?: true;
+  /**
+   * Set for a member of the standby: a learner that serves clients as a follower does, and that only a switchover
+   * promotes. A leaving voter with this mark becomes such a learner.
+   */
+  readonly isStandby?: true;
 }
 
 /** The cluster-wide downgrade job. */

@@ -28,6 +28,7 @@ export class Membership implements CurrentMembers {
   readonly #members = new Map<NodeId, Member>();
   readonly #removed = new Set<NodeId>();
   #clusterVersion: string | undefined;
+  #switchovers = 0;
   #downgrade: DowngradeInfo = { isEnabled: false, targetVersion: "" };
 
   constructor(buffer: WriteBuffer, maxLearners: number) {
@@ -62,6 +63,11 @@ export class Membership implements CurrentMembers {
     return this.#downgrade;
   }
 
+  /** The number of switchovers between the voters and a standby, including one that is in progress. */
+  get switchovers(): number {
+    return this.#switchovers;
+  }
+
   /** Loads a row of the `members`, `members_removed` or `cluster` bucket. */
   load(bucket: "members" | "members_removed" | "cluster", key: Uint8Array, value: Uint8Array): void {
     const [name, text] = [decode(key), decode(value)];
@@ -71,6 +77,7 @@ export class Membership implements CurrentMembers {
     } else if (bucket === "members_removed") this.#removed.add(BigInt(`0x${name}`));
     else if (name === decode(CLUSTER.clusterVersion)) this.#clusterVersion = text;
     else if (name === decode(CLUSTER.downgrade)) this.#downgrade = parseDowngrade(text);
+    else if (name === decode(CLUSTER.switchovers)) this.#switchovers = Number(text);
   }
 
   /** Validates a change without applying it. Throws the DomainError with which it would be rejected. */
@@ -91,6 +98,7 @@ export class Membership implements CurrentMembers {
       const steps = planConfChange(this, change, this.#maxLearners);
       const isJoint = entersJoint(change);
       const applyEvents = steps.flatMap((step) => {
+        if (step.kind === "switch") return this.#startSwitchover();
         if (isJoint && step.kind === "remove" && !this.member(step.id)?.isLearner) return this.#startLeaving(step.id);
         return [this.#applyStep(step)];
       });
@@ -123,7 +131,7 @@ export class Membership implements CurrentMembers {
     return [{ kind: "downgrade-changed", downgrade }];
   }
 
-  #applyStep(step: MemberStep): MembershipEvent {
+  #applyStep(step: Exclude<MemberStep, { readonly kind: "switch" }>): MembershipEvent {
     switch (step.kind) {
       case "add":
         this.#put(step.member);
@@ -148,7 +156,16 @@ export class Membership implements CurrentMembers {
     return [];
   }
 
+  #startSwitchover(): readonly MembershipEvent[] {
+    this.#buffer.put("cluster", CLUSTER.switchovers, encode(String(++this.#switchovers)));
+    for (const { isStandby, ...member } of this.members)
+      this.#put(isStandby ? { ...member, isLearner: false } : { ...member, isStandby: true, isLeaving: true });
+    return [];
+  }
+
   #leaveJoint(): readonly MembershipEvent[] {
+    for (const { isLeaving, ...member } of this.members)
+      if (isLeaving && member.isStandby) this.#put({ ...member, isLearner: true });
     return this.members.filter((member) => member.isLeaving).map((member) => this.#remove(member.id));
   }
 

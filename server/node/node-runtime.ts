@@ -138,10 +138,13 @@ export class NodeRuntime {
     const { applied } = this.#state;
     const leadership = this.#leadership;
     const members = new MemberService({
+      selfId,
       replica,
       leadership,
       clock,
       changes: this.#memberChanges,
+      electionTimeoutMs: this.#requests.electionTimeoutMs,
+      catchUp: () => this.#requests.readBarrier.wait(),
       stats: this.#state.stats,
       calls: this.#calls,
       requestTimeoutMs: this.#requests.requestTimeoutMs,

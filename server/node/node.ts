@@ -156,9 +156,13 @@ export class Node {
     return this.#components.lastEntry();
   }
 
-  /** Whether this member is a learner. As in etcd, a learner rejects most RPCs, but serves serializable reads. */
+  /**
+   * Whether this member is a learner outside a standby. As in etcd, such a learner rejects most RPCs, but serves
+   * serializable reads.
+   */
   get isLearner(): boolean {
-    return this.machine.membership.member(this.selfId)?.isLearner ?? false;
+    const self = this.machine.membership.member(this.selfId);
+    return self !== undefined && self.isLearner && !self.isStandby;
   }
 
   /**

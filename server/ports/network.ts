@@ -88,6 +88,8 @@ export interface PeerVersion {
   readonly storage: string;
   /** The Kvorum release, which etcd members omit. A member that reports it supports ConfChangeV2. */
   readonly kvorum?: string;
+  /** Whether the member can apply the changes of a standby. */
+  readonly standby?: true;
 }
 
 export interface PeerHashKv {

@@ -26,8 +26,14 @@ export function snapshotApplied(raft: RaftState, { metadata }: Snapshot): void {
 
 function appliedTo(raft: RaftState, index: Index, size: number): void {
   raft.log.appliedTo(Math.max(index, raft.log.applied), size);
+  leaveJointIfDue(raft);
+}
+
+/**
+ * Makes the leader propose to leave a joint configuration once it has applied that configuration. The proposal is dropped
+ * during a leadership transfer, so it is repeated whenever entries are applied, and when the transfer has failed.
+ */
+export function leaveJointIfDue(raft: RaftState): void {
   const isLeaderWithoutPendingChange = raft.log.applied >= raft.pendingConfIndex && raft.role === "leader";
-  // The leader proposes to leave a joint configuration once it has applied that configuration. The proposal is dropped
-  // during a leadership transfer, so it is retried whenever entries are applied.
   if (isLeaderWithoutPendingChange && raft.tracker.configuration.autoLeave) propose(raft, [leaveJointEntry]);
 }

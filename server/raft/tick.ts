@@ -1,5 +1,6 @@
 import { NO_NODE } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
+import { leaveJointIfDue } from "./applied.ts";
 import { isPromotable } from "./election.ts";
 import { makeMessage } from "./make-message.ts";
 import type { RaftState } from "./raft-state.ts";
@@ -53,7 +54,10 @@ function tickHeartbeat(raft: RaftState): void {
     raft.electionElapsed = 0;
     if (raft.config.checkQuorum) stepLocally(raft, MessageType.CheckQuorum);
     // A transfer that takes a whole election timeout has failed, so the leader resumes normal operation.
-    if (raft.leadTransferee !== NO_NODE) abortTransfer(raft);
+    if (raft.leadTransferee !== NO_NODE) {
+      abortTransfer(raft);
+      leaveJointIfDue(raft);
+    }
   }
   if (!isLeader(raft) || raft.heartbeatElapsed < raft.config.heartbeatTicks) return;
   raft.heartbeatElapsed = 0;

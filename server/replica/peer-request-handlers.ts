@@ -36,6 +36,7 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
       etcdcluster: membership().clusterVersion ?? "not_decided",
       storage: replica.machine.storageVersion.detected ?? "unknown",
       kvorum: KVORUM_VERSION,
+      standby: true,
     }),
     async downgradeEnabled() {
       await options.linearizable();

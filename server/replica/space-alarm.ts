@@ -69,6 +69,7 @@ export class SpaceAlarm {
    * Handles an applied write that did not fit. `isSizeCurrent` is true if the member's size is known to be up to date.
    */
   onExceeded(costBytes: number, isSizeCurrent: boolean): void {
+    if (this.#isStandby) return;
     if (isSizeCurrent) return this.#raiseAlarm();
     this.#deferredWrites++;
     void this.#joinCheck(costBytes);
@@ -76,6 +77,11 @@ export class SpaceAlarm {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** A standby that is too small must not stop the primary's writers, so it refuses only its own. */
+  get #isStandby(): boolean {
+    return this.#options.replica.machine.membership.member(this.#options.selfId)?.isStandby === true;
   }
 
   #joinCheck(costBytes: number): Promise<void> {
@@ -140,6 +146,7 @@ export class SpaceAlarm {
   #raiseAlarm(): void {
     const { selfId, replica, flusher, logger, propose } = this.#options;
     const { indexMemory, alarms, mvcc, lessor } = replica.machine;
+    if (this.#isStandby) return;
     // An active alarm ends the wait for compactions early. This member's size is then not final, so it must not raise
     // an alarm of its own.
     if (mvcc.compactionJobs.length > 0 && alarms.has(AlarmType.NOSPACE)) return;

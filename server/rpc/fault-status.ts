@@ -39,6 +39,7 @@ export const faultStatus = {
     "etcdserver: can only promote a learner member which is in sync with leader",
   ],
   "members-changed": [Code.UNAVAILABLE, "etcdserver: re-configuration failed due to another change of members"],
+  "standby-refused": [Code.FAILED_PRECONDITION, "kvorum: the change to the standby is refused:"],
   "too-many-learners": [Code.FAILED_PRECONDITION, "etcdserver: too many learner members in cluster"],
   "cluster-id-mismatch": [Code.FAILED_PRECONDITION, "etcdserver: cluster ID mismatch"],
   "request-too-large": [Code.INVALID_ARGUMENT, "etcdserver: request is too large"],

@@ -42,20 +42,21 @@ export function parseMembers(text: string): readonly RemoteMember[] {
   });
 }
 
-/** Encodes the response of /version. The Kvorum release comes last, in a field that etcd ignores. */
-export function versionJson({ etcdserver, etcdcluster, storage, kvorum }: PeerVersion): string {
-  return JSON.stringify({ etcdserver, etcdcluster, storage, ...(kvorum !== undefined && { kvorum }) });
+/** Encodes the response of /version. Kvorum's own fields come last, and etcd ignores them. */
+export function versionJson({ etcdserver, etcdcluster, storage, kvorum, standby }: PeerVersion): string {
+  return JSON.stringify({ etcdserver, etcdcluster, storage, kvorum, standby });
 }
 
 /** Parses the response of /version. Throws a SyntaxError if it is malformed. */
 export function parseVersion(text: string): PeerVersion {
-  const { etcdserver, etcdcluster, storage, kvorum } = requireObject(JSON.parse(text));
+  const { etcdserver, etcdcluster, storage, kvorum, standby } = requireObject(JSON.parse(text));
   if (typeof etcdserver !== "string") throw new SyntaxError("the response is not a version");
   return {
     etcdserver,
     etcdcluster: typeof etcdcluster === "string" ? etcdcluster : "not_decided",
     storage: typeof storage === "string" ? storage : "unknown",
     ...(typeof kvorum === "string" && { kvorum }),
+    ...(standby === true && { standby }),
   };
 }
 

@@ -1,4 +1,8 @@
-import { ClusterSimulation, type SimulationStats } from "../../test/simulation/cluster/cluster-simulation.ts";
+import {
+  ClusterSimulation,
+  standbyCircumstances,
+  type SimulationStats,
+} from "../../test/simulation/cluster/cluster-simulation.ts";
 import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
 import { Verdicts } from "../../test/support/harness/verdicts.ts";
 
@@ -15,10 +19,11 @@ gives the same events. Exits with 1 at the first seed that violates an invariant
   .option("--seeds <n>", "how many seeds (default 100)", parseNumber)
   .option("--seed <s>", "the first one (default 1); with --seeds 1 only this one", parseNumber)
   .option("--length <ms>", "how long faults are injected, in virtual time", parseNumber, 30_000)
+  .option("--standby", "build a standby and switch over, instead of changing single members", false)
   .option("--trace", "print what the members log", false)
   .option("--details", "print a count for each kind of event", false)
   .parse()
-  .opts<{ seeds?: number; seed?: number; length: number; trace: boolean; details: boolean }>();
+  .opts<{ seeds?: number; seed?: number; length: number; standby: boolean; trace: boolean; details: boolean }>();
 
 const PROGRESS_SEEDS = 50;
 
@@ -33,11 +38,14 @@ async function run(): Promise<void> {
   const all: SimulationStats[] = [];
   for (let seed = first; seed < first + seeds; seed++) {
     const trace = values.trace ? (line: string): void => console.log(line) : undefined;
+    const circumstances = values.standby ? standbyCircumstances(seed) : {};
     try {
-      all.push(await new ClusterSimulation({ seed, lengthMs, ...(trace && { trace }) }).run());
+      all.push(await new ClusterSimulation({ seed, lengthMs, circumstances, ...(trace && { trace }) }).run());
     } catch (error) {
       console.error(`seed ${String(seed)}:`, error);
-      console.error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
+      console.error(
+        `to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace${values.standby ? " --standby" : ""}`,
+      );
       break;
     }
     if (all.length % PROGRESS_SEEDS === 0 && all.length < seeds)

@@ -5,6 +5,7 @@ import {
   ReplaceResponseSchema,
   type Membership,
 } from "../../proto/gen/kvorum_membership_pb.js";
+import { MemberAddResponseSchema, MemberListResponseSchema } from "../../proto/gen/rpc_pb.js";
 import type { Implementation } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
 import { refuseOnLearner } from "../refusals.ts";
@@ -13,7 +14,7 @@ import { checkPeerUrls } from "./peer-urls.ts";
 
 /**
  * Kvorum's own Membership service. Its Replace RPC adds a learner and then swaps it for an existing member in one joint
- * configuration change, which etcd's Cluster service cannot do.
+ * configuration change, which etcd's Cluster service cannot do. The other RPCs manage a standby.
  */
 export function membershipService(node: Node, access: Access): Implementation<typeof Membership> {
   return {
@@ -28,6 +29,19 @@ export function membershipService(node: Node, access: Access): Implementation<ty
         successor: memberMessage(successor),
         members: memberMessages(node),
       });
+    },
+    async addStandby(request, call) {
+      refuseOnLearner(node);
+      await access.requireAdmin(call);
+      checkPeerUrls(request.peerUrls);
+      const member = memberMessage(await node.members.standby.add(request.peerUrls, call));
+      return create(MemberAddResponseSchema, { header: memberHeader(node), member, members: memberMessages(node) });
+    },
+    async switchover(request, call) {
+      refuseOnLearner(node);
+      await access.requireAdmin(call);
+      await node.members.standby.switchOver(request.number, call);
+      return create(MemberListResponseSchema, { header: memberHeader(node), members: memberMessages(node) });
     },
   };
 }

@@ -5,7 +5,7 @@ import type { KeyAccess } from "../../policy/audit-filter.ts";
 import { LEASE_EXPIRY_METHOD, type KeyAction } from "../../policy/audit-line.ts";
 import type { AuditOperation } from "../../policy/policy.ts";
 import { Permission_Type as PermissionType } from "../../proto/gen/auth_pb.js";
-import type { ReplaceRequest } from "../../proto/gen/kvorum_membership_pb.js";
+import type { AddStandbyRequest, ReplaceRequest } from "../../proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   DowngradeRequest_DowngradeAction as DowngradeAction,
@@ -108,6 +108,8 @@ export const AUDITED_METHODS: Readonly<Record<string, AuditedMethod>> = {
     ...ADMIN,
     target: ({ memberId, peerUrls }: ReplaceRequest) => ({ member: hexId(memberId), peers: hostsOf(peerUrls) }),
   },
+  AddStandby: { ...ADMIN, target: ({ peerUrls }: AddStandbyRequest) => ({ peers: hostsOf(peerUrls) }) },
+  Switchover: ADMIN,
 
   Alarm: {
     operation: ({ action }: AlarmRequest) => (action === AlarmAction.GET ? undefined : "Admin"),

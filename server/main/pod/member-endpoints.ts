@@ -65,6 +65,7 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
             etcdcluster: "not_decided",
             storage: "unknown",
             kvorum: KVORUM_VERSION,
+            standby: true,
           }),
         );
       default:

@@ -387,7 +387,8 @@ export class MemberRun {
       if (await Promise.race([published, tick])) return;
       // A member that is still receiving the cluster's data has nothing to serve yet.
       const self = node.machine.membership.member(node.selfId);
-      const isLeaderless = node.leadership.leader === NO_NODE && self?.isLearner === false;
+      const hasJoined = self !== undefined && (!self.isLearner || (self.isStandby === true && self.name !== ""));
+      const isLeaderless = node.leadership.leader === NO_NODE && hasJoined;
       leaderlessMs = isLeaderless ? leaderlessMs + RETRY_INTERVAL_MS : 0;
     }
   }

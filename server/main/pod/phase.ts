@@ -9,6 +9,7 @@ import type { Damage } from "../../ports/damage-error.ts";
 import type { RequestedPass } from "../verification/data-verifier.ts";
 import type { PeerCheck } from "./peer-checks.ts";
 import type { ProgressReport } from "./progress-report.ts";
+import type { SiteReport } from "./site-report.ts";
 import type { SpaceReport } from "./space-report.ts";
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */
@@ -56,6 +57,7 @@ export interface IdentityResponse extends Pod, ProgressReport {
   /** The last entry in a running member's log. A recovery from a lost quorum keeps the log up to this entry. */
   readonly lastEntry?: Node["lastEntry"];
   readonly space?: SpaceReport | undefined;
+  readonly site?: SiteReport | undefined;
   /** Present while the running member sends its clients to the others. */
   readonly impairment?: ImpairmentCause;
   /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */

@@ -6,7 +6,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import type { Message } from "@bufbuild/protobuf";
-import type { Member, ResponseHeader } from "./rpc_pb.js";
+import type { Member, MemberAddResponseSchema, MemberListResponseSchema, ResponseHeader } from "./rpc_pb.js";
 
 /**
  * Describes the file kvorum_membership.proto.
@@ -94,6 +94,40 @@ export enum ReplaceResponse_Phase {
 export declare const ReplaceResponse_PhaseSchema: GenEnum<ReplaceResponse_Phase>;
 
 /**
+ * @generated from message kvorum.v1.AddStandbyRequest
+ */
+export declare type AddStandbyRequest = Message<"kvorum.v1.AddStandbyRequest"> & {
+  /**
+   * @generated from field: repeated string peer_urls = 1;
+   */
+  peerUrls: string[];
+};
+
+/**
+ * Describes the message kvorum.v1.AddStandbyRequest.
+ * Use `create(AddStandbyRequestSchema)` to create a new message.
+ */
+export declare const AddStandbyRequestSchema: GenMessage<AddStandbyRequest>;
+
+/**
+ * @generated from message kvorum.v1.SwitchoverRequest
+ */
+export declare type SwitchoverRequest = Message<"kvorum.v1.SwitchoverRequest"> & {
+  /**
+   * 1 for the cluster's first switchover, 2 for its second, and so on. A number that has been used does nothing.
+   *
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+};
+
+/**
+ * Describes the message kvorum.v1.SwitchoverRequest.
+ * Use `create(SwitchoverRequestSchema)` to create a new message.
+ */
+export declare const SwitchoverRequestSchema: GenMessage<SwitchoverRequest>;
+
+/**
  * @generated from service kvorum.v1.Membership
  */
 export declare const Membership: GenService<{
@@ -107,6 +141,26 @@ export declare const Membership: GenService<{
     methodKind: "unary";
     input: typeof ReplaceRequestSchema;
     output: typeof ReplaceResponseSchema;
+  },
+  /**
+   * Adds a member to the standby. It has no vote, but serves clients as a follower does.
+   *
+   * @generated from rpc kvorum.v1.Membership.AddStandby
+   */
+  addStandby: {
+    methodKind: "unary";
+    input: typeof AddStandbyRequestSchema;
+    output: typeof MemberAddResponseSchema;
+  },
+  /**
+   * Makes the standby's members the voters, and the voters the standby, in one joint consensus change.
+   *
+   * @generated from rpc kvorum.v1.Membership.Switchover
+   */
+  switchover: {
+    methodKind: "unary";
+    input: typeof SwitchoverRequestSchema;
+    output: typeof MemberListResponseSchema;
   },
 }>;
 

@@ -11,7 +11,7 @@ import { file_rpc } from "./rpc_pb.js";
  * Describes the file kvorum_membership.proto.
  */
 export const file_kvorum_membership = /*@__PURE__*/
-  fileDesc("Chdrdm9ydW1fbWVtYmVyc2hpcC5wcm90bxIJa3ZvcnVtLnYxIjYKDlJlcGxhY2VSZXF1ZXN0EhEKCW1lbWJlcl9pZBgBIAEoBBIRCglwZWVyX3VybHMYAiADKAki5AEKD1JlcGxhY2VSZXNwb25zZRIsCgZoZWFkZXIYASABKAsyHC5ldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXISLwoFcGhhc2UYAiABKA4yIC5rdm9ydW0udjEuUmVwbGFjZVJlc3BvbnNlLlBoYXNlEicKCXN1Y2Nlc3NvchgDIAEoCzIULmV0Y2RzZXJ2ZXJwYi5NZW1iZXISJQoHbWVtYmVycxgEIAMoCzIULmV0Y2RzZXJ2ZXJwYi5NZW1iZXIiIgoFUGhhc2USCwoHTEVBUk5FUhAAEgwKCFJFUExBQ0VEEAEyTgoKTWVtYmVyc2hpcBJACgdSZXBsYWNlEhkua3ZvcnVtLnYxLlJlcGxhY2VSZXF1ZXN0Ghoua3ZvcnVtLnYxLlJlcGxhY2VSZXNwb25zZWIGcHJvdG8z", [file_rpc]);
+  fileDesc("Chdrdm9ydW1fbWVtYmVyc2hpcC5wcm90bxIJa3ZvcnVtLnYxIjYKDlJlcGxhY2VSZXF1ZXN0EhEKCW1lbWJlcl9pZBgBIAEoBBIRCglwZWVyX3VybHMYAiADKAki5AEKD1JlcGxhY2VSZXNwb25zZRIsCgZoZWFkZXIYASABKAsyHC5ldGNkc2VydmVycGIuUmVzcG9uc2VIZWFkZXISLwoFcGhhc2UYAiABKA4yIC5rdm9ydW0udjEuUmVwbGFjZVJlc3BvbnNlLlBoYXNlEicKCXN1Y2Nlc3NvchgDIAEoCzIULmV0Y2RzZXJ2ZXJwYi5NZW1iZXISJQoHbWVtYmVycxgEIAMoCzIULmV0Y2RzZXJ2ZXJwYi5NZW1iZXIiIgoFUGhhc2USCwoHTEVBUk5FUhAAEgwKCFJFUExBQ0VEEAEiJgoRQWRkU3RhbmRieVJlcXVlc3QSEQoJcGVlcl91cmxzGAEgAygJIiMKEVN3aXRjaG92ZXJSZXF1ZXN0Eg4KBm51bWJlchgBIAEoDTLpAQoKTWVtYmVyc2hpcBJACgdSZXBsYWNlEhkua3ZvcnVtLnYxLlJlcGxhY2VSZXF1ZXN0Ghoua3ZvcnVtLnYxLlJlcGxhY2VSZXNwb25zZRJLCgpBZGRTdGFuZGJ5Ehwua3ZvcnVtLnYxLkFkZFN0YW5kYnlSZXF1ZXN0Gh8uZXRjZHNlcnZlcnBiLk1lbWJlckFkZFJlc3BvbnNlEkwKClN3aXRjaG92ZXISHC5rdm9ydW0udjEuU3dpdGNob3ZlclJlcXVlc3QaIC5ldGNkc2VydmVycGIuTWVtYmVyTGlzdFJlc3BvbnNlYgZwcm90bzM", [file_rpc]);
 
 /**
  * Describes the message kvorum.v1.ReplaceRequest.
@@ -38,6 +38,20 @@ export const ReplaceResponse_PhaseSchema = /*@__PURE__*/
  */
 export const ReplaceResponse_Phase = /*@__PURE__*/
   tsEnum(ReplaceResponse_PhaseSchema);
+
+/**
+ * Describes the message kvorum.v1.AddStandbyRequest.
+ * Use `create(AddStandbyRequestSchema)` to create a new message.
+ */
+export const AddStandbyRequestSchema = /*@__PURE__*/
+  messageDesc(file_kvorum_membership, 2);
+
+/**
+ * Describes the message kvorum.v1.SwitchoverRequest.
+ * Use `create(SwitchoverRequestSchema)` to create a new message.
+ */
+export const SwitchoverRequestSchema = /*@__PURE__*/
+  messageDesc(file_kvorum_membership, 3);
 
 /**
  * @generated from service kvorum.v1.Membership

@@ -188,9 +188,10 @@ export class CorruptionCheck {
     );
   }
 
+  /** Leaves out the standby, because its faults must neither raise the alarm nor keep a voter from starting. */
   #peers(): readonly Member[] {
     const { selfId, replica } = this.#options;
-    return replica.machine.membership.members.filter((member) => member.id !== selfId);
+    return replica.machine.membership.members.filter((member) => member.id !== selfId && !member.isStandby);
   }
 
   /**

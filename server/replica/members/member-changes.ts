@@ -63,6 +63,8 @@ interface ChangeRequest {
   readonly requestContext: RequestContext;
   /** Rejects if the change is not allowed for the current membership, which may have changed since the last check. */
   readonly check: () => Promise<void>;
+  /** Set if `check` has made sure that every member accepts a joint change. */
+  readonly isJoint?: true;
   /** Runs when this request reaches the front of the queue. */
   readonly prepare?: () => Promise<void>;
 }
@@ -101,7 +103,7 @@ export class MemberChanges {
     const { replica, clock, strictReconfigCheck } = this.#options;
     const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
     const member: Member = { id, peerUrls: peerUrls.toSorted(), isLearner, name: "", clientUrls: [], replaces };
-    await this.#runChange({
+    await this.run({
       requestContext: context,
       changes: [{ type: isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(memberJson(member)),
@@ -118,7 +120,7 @@ export class MemberChanges {
 
   async remove(id: NodeId, context: RequestContext): Promise<void> {
     const { replica, selfId, moveLeaderFrom, strictReconfigCheck } = this.#options;
-    const removal = this.#runChange({
+    const removal = this.run({
       requestContext: context,
       changes: [{ type: ConfChangeType.RemoveNode, nodeId: id }],
       check: async () => {
@@ -150,7 +152,7 @@ export class MemberChanges {
       clientUrls: [],
       replaces: undefined,
     };
-    await this.#runChange({
+    await this.run({
       requestContext: context,
       changes: [{ type: ConfChangeType.UpdateNode, nodeId: id }],
       context: encoder.encode(memberJson(updated)),
@@ -160,7 +162,7 @@ export class MemberChanges {
 
   /** Promotes a learner to a voter. Works only on the leader, because only the leader knows the learner's progress. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
-    await this.#runChange({
+    await this.run({
       requestContext: context,
       changes: [{ type: ConfChangeType.AddNode, nodeId: id }],
       context: encoder.encode(promoteJson(id)),
@@ -180,7 +182,7 @@ export class MemberChanges {
       await this.#options.moveLeaderFrom(replaced);
       throw new DomainError("leader-changed");
     }
-    await this.#runChange({
+    await this.run({
       requestContext: context,
       changes: [
         { type: ConfChangeType.AddNode, nodeId: successor },
@@ -226,7 +228,7 @@ export class MemberChanges {
    * change is checked before it is queued, so that an invalid change fails immediately. It is checked again just before
    * it is proposed, because the membership may have changed.
    */
-  async #runChange(request: ChangeRequest): Promise<void> {
+  async run(request: ChangeRequest): Promise<void> {
     await request.check();
     const result = this.#lastChange.then(async () => {
       await request.prepare?.();
@@ -295,7 +297,12 @@ export class MemberChanges {
    * when it grows from one voter to two, or while a member is unresponsive. Such a voter is added with a simple change,
    * because it may run etcd, which does not support joint consensus.
    */
-  async #buildConfChange(id: bigint, { changes, context }: ChangeRequest): Promise<ConfChange | ConfChangeV2> {
+  async #buildConfChange(id: bigint, { changes, context, isJoint }: ChangeRequest): Promise<ConfChange | ConfChangeV2> {
+    const jointChange = (): ConfChangeV2 => {
+      const voterIds = this.#voters().map((voter) => voter.id);
+      return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, voterIds) };
+    };
+    if (isJoint) return jointChange();
     const first = must(changes[0]);
     const member = this.#options.replica.machine.membership.member(first.nodeId);
     const isNewVoter = first.type === ConfChangeType.AddNode && !member;
@@ -306,10 +313,8 @@ export class MemberChanges {
       (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
     const { canSwap, canUseJoint } = this.#options;
     const replaced = changes[1]?.nodeId;
-    if (!isSimple && (await (replaced === undefined ? canUseJoint(isNewVoter) : canSwap(first.nodeId, replaced)))) {
-      const voterIds = this.#voters().map((voter) => voter.id);
-      return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, voterIds) };
-    }
+    if (!isSimple && (await (replaced === undefined ? canUseJoint(isNewVoter) : canSwap(first.nodeId, replaced))))
+      return jointChange();
     if (changes.length > 1) throw new DomainError("not-capable");
     return { ...first, id, context };
   }

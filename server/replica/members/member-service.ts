@@ -1,24 +1,18 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { NO_NODE, type NodeId } from "../../base/ids.ts";
 import type { Member } from "../../cluster/member.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { PeerCalls } from "../../ports/network.ts";
+import { standbyRefusal } from "../../cluster/switchover.ts";
 import type { Leadership } from "../../consensus/leadership.ts";
-import type { MemberChanges } from "./member-changes.ts";
 import { NodeStats } from "../node-stats.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
-import type { Replica } from "../../data-dir/replica.ts";
+import { StandbyChanges, type StandbyChangesOptions } from "./standby-changes.ts";
 
 /** The delay between attempts to reach the leader. */
 const RETRY_MS = 100;
 
-export interface MemberServiceOptions {
-  readonly replica: Replica;
+export interface MemberServiceOptions extends StandbyChangesOptions {
   readonly leadership: Leadership;
-  readonly changes: MemberChanges;
-  readonly calls: PeerCalls;
-  readonly clock: Clock;
   readonly requestTimeoutMs: number;
   readonly stats?: NodeStats | undefined;
 }
@@ -34,10 +28,12 @@ export interface Replacement {
  * on any member, and a follower forwards a promotion to the leader.
  */
 export class MemberService {
+  readonly standby: StandbyChanges;
   readonly #options: MemberServiceOptions;
   readonly #stats: NodeStats;
 
   constructor(options: MemberServiceOptions) {
+    this.standby = new StandbyChanges(options);
     this.#options = options;
     this.#stats = options.stats ?? new NodeStats();
   }
@@ -62,6 +58,8 @@ export class MemberService {
   /** Promotes a learner to a voter. Works on any member, because a follower forwards the request to the leader. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
     const { leadership, replica, calls, clock, requestTimeoutMs } = this.#options;
+    if (replica.machine.membership.member(id)?.isStandby)
+      throw standbyRefusal("only a switchover promotes a member of the standby");
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
       if (context.isCancelled) throw new DomainError("canceled");

@@ -136,13 +136,15 @@ export class VersionMonitor {
    */
   async allAreKvorum(mustRespond = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
-    const peers = this.#peers();
+    // A standby runs Kvorum, and its silence must not delay a repair of the voters.
+    const peers = this.#peers().filter(({ isStandby }) => !isStandby);
     const responses = await this.#fetchVersions(peers);
     if (mustRespond && peers.some(({ name }, index) => name !== "" && !responses[index])) return false;
     return replica.machine.membership.members.every(
       // A member that has not started (and so has no name) applies no entries yet. A member that has started but never
       // responded may run etcd.
-      (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
+      (member) =>
+        member.id === selfId || member.isStandby === true || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
     );
   }
 

@@ -18,6 +18,8 @@ type Gate = (typeof GATES)[number];
  */
 export interface Circumstances {
   readonly members: number;
+  /** If set, the run builds a standby of this size and switches over, instead of changing single members. */
+  readonly standbyMembers?: number;
   /** The one feature gate that differs from its default, if any. */
   readonly flippedGate: Gate | undefined;
   /** Whether the run has only faults that etcd rides out, and no membership changes. No client may then notice. */

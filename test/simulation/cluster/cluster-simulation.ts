@@ -19,6 +19,7 @@ import { Observers } from "./observers.ts";
 import { checkAppliedOnce } from "./applied-once-checker.ts";
 import { SimulatedMember, type MemberWorld, type PlantedFaults } from "./simulated-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
+import { StandbyDriver } from "./standby-driver.ts";
 import { StreamWorkload } from "./stream-workload.ts";
 import { VirtualTime } from "./virtual-time.ts";
 import { WatchChecker } from "./watch-checker.ts";
@@ -62,6 +63,12 @@ export interface SimulationStats {
   /** The number of applied configurations that were joint. */
   readonly joint: number;
   readonly details: Readonly<Record<string, number>>;
+}
+
+/** Returns the settings of a run with a standby. A switchover needs every member, so other faults are rare. */
+export function standbyCircumstances(seed: number): Partial<Circumstances> {
+  const [members, standbyMembers] = [1 + (seed % 3), seed % 2 === 0 ? 3 : 1];
+  return { members, standbyMembers, isMild: false, maxFaultIntervalMs: 30_000 };
 }
 
 /**
@@ -122,7 +129,7 @@ export class ClusterSimulation {
 
   /** Runs the simulation to its end, or throws at the first violation. */
   async run(): Promise<SimulationStats> {
-    const { members, isMild, preVote } = this.#circumstances;
+    const { members, isMild, preVote, standbyMembers = 0 } = this.#circumstances;
     const urls = Array.from({ length: members }, (_, i) => `http://m${String(i)}:2380`);
     const cluster = urls.map((url) => ({ name: memberNameFromUrl(url), peerUrls: [url] }));
     for (const url of urls) this.#addMachine(url, () => cluster, "new");
@@ -134,7 +141,9 @@ export class ClusterSimulation {
       members: () => this.#members,
       onPause: (lengthMs) => this.#failedWrites.recordPause(this.#time.nowMs, this.#time.nowMs + lengthMs),
     });
-    const driver = new MembershipDriver({
+    const driver = new (standbyMembers > 0 ? StandbyDriver : MembershipDriver)({
+      standbyMembers,
+      network: this.#network,
       time: this.#time,
       random: this.#random,
       members: () => this.#members,
@@ -153,6 +162,7 @@ export class ClusterSimulation {
     this.#streams.stop();
     await this.#waitForRecovery(driver);
     this.#checkAll();
+    if (driver instanceof StandbyDriver) driver.check(getConvergenceStatus(this.#members).members);
     const stats = this.#collectStats(nemesis, driver);
     const noticed = [...MOVES, ...(preVote ? FAILURES : [])].filter((name) => name in stats.details);
     if (isMild && noticed.length > 0) throw new Violation(`clients noticed mild faults: ${noticed.join(", ")}`);

@@ -7,6 +7,7 @@ import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
+import type { SimulatedNetwork } from "./simulated-network.ts";
 
 const MAX_STEP_DELAY_MS = 3000;
 const STEP_TIMEOUT_MS = 12_000;
@@ -17,6 +18,8 @@ export interface MembershipDriverOptions {
   readonly time: VirtualTime;
   readonly random: Random;
   readonly members: () => readonly SimulatedMember[];
+  readonly network: SimulatedNetwork;
+  readonly standbyMembers: number;
   readonly lists: MemberListChecker;
   /** Starts a new machine with an empty disk. */
   readonly addMachine: (peerUrl: string, cluster: () => readonly InitialMember[]) => void;
@@ -27,32 +30,32 @@ export interface MembershipDriverOptions {
  * member.
  */
 export class MembershipDriver {
-  readonly #options: MembershipDriverOptions;
-  #isStopped = false;
+  protected readonly options: MembershipDriverOptions;
+  protected isStopped = false;
   #urlCount = 0;
   readonly counts: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
   unexpectedError: unknown;
 
   constructor(options: MembershipDriverOptions) {
-    this.#options = options;
+    this.options = options;
     this.#scheduleNextStep();
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.isStopped = true;
   }
 
   #scheduleNextStep(): void {
-    const { time, random } = this.#options;
+    const { time, random } = this.options;
     time.after(500 + random.below(MAX_STEP_DELAY_MS), () => {
-      if (this.#isStopped) return;
-      const nodes = this.#options
+      if (this.isStopped) return;
+      const nodes = this.options
         .members()
         .flatMap(({ node }) => (node && node.members.list().length > 0 ? [node] : []));
       const leader = nodes.find(({ leadership }) => leadership.isLeader);
       const node = random.below(3) > 0 ? leader : nodes[random.below(nodes.length)];
-      const step = node ? this.#step(node) : Promise.resolve();
+      const step = node ? this.step(node) : Promise.resolve();
       Promise.race([step, time.sleep(STEP_TIMEOUT_MS)]).then(
         () => {
           this.#scheduleNextStep();
@@ -66,8 +69,8 @@ export class MembershipDriver {
     });
   }
 
-  async #step(node: Node): Promise<void> {
-    const { random, lists } = this.#options;
+  protected async step(node: Node): Promise<void> {
+    const { random, lists } = this.options;
     const list = node.members.list();
     const learner = list.find(({ isLearner }) => isLearner);
     const voters = list.filter(({ isLearner }) => !isLearner);
@@ -94,7 +97,7 @@ export class MembershipDriver {
   }
 
   #remove(kind: string, node: Node, id: Member["id"]): Promise<void> {
-    const { lists } = this.#options;
+    const { lists } = this.options;
     lists.recordRemovalRequest(id);
     return this.#runAndCount(kind, async () => {
       await node.members.remove(id, INTERNAL_CONTEXT);
@@ -103,7 +106,7 @@ export class MembershipDriver {
   }
 
   #replace(node: Node, id: Member["id"]): Promise<void> {
-    const { lists } = this.#options;
+    const { lists } = this.options;
     lists.recordRemovalRequest(id);
     return this.#runAndCount("replace", async () => {
       const { phase, successor } = await node.members.replace(id, [this.#newPeerUrl()], INTERNAL_CONTEXT);
@@ -125,7 +128,7 @@ export class MembershipDriver {
 
   /** Starts a machine for each new member that has none, even if the request that added the member got no response. */
   provisionMachines(): void {
-    const { members, addMachine } = this.#options;
+    const { members, addMachine } = this.options;
     for (const { peerUrls, name } of this.#currentMembers()) {
       const [url] = peerUrls;
       if (url === undefined || name !== "" || members().some(({ peerUrl }) => peerUrl === url)) continue;
@@ -141,7 +144,7 @@ export class MembershipDriver {
 
   /** Returns the member list of the running member with the highest applied index. */
   #currentMembers(): readonly Member[] {
-    const [mostRecent] = this.#options
+    const [mostRecent] = this.options
       .members()
       .flatMap(({ node }) => (node ? [node] : []))
       .toSorted((a, b) => b.raftStatus.appliedIndex - a.raftStatus.appliedIndex);

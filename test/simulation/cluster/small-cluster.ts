@@ -14,7 +14,7 @@ import { VirtualTime } from "./virtual-time.ts";
 
 /** A simulated cluster without random faults, which a test drives step by step. */
 export class SmallCluster {
-  readonly members: readonly SimulatedMember[];
+  readonly members: SimulatedMember[];
   readonly time = new VirtualTime();
   readonly network: SimulatedNetwork;
   readonly #world: MemberWorld;
@@ -56,10 +56,18 @@ export class SmallCluster {
   }
 
   /** Starts a machine with an empty disk for a member that has been added. */
-  join(name: string): void {
+  join(name: string, config = this.#world.config): SimulatedMember {
     const peerUrl = `http://${name}:2380`;
     const all = [...this.members, { name, peerUrl }].map((each) => ({ name: each.name, peerUrls: [each.peerUrl] }));
-    new SimulatedMember({ name, peerUrl, world: this.#world, cluster: () => all, clusterState: "existing" }).start();
+    const member = new SimulatedMember({
+      name,
+      peerUrl,
+      world: { ...this.#world, config },
+      cluster: () => all,
+      clusterState: "existing",
+    });
+    member.start();
+    return member;
   }
 
   node(index = 0): Node {

@@ -44,7 +44,11 @@ function rejectingNode(): Node {
     linearizable: () => Promise.reject(new StoppedAtLevel("linearizable")),
     propose: () => Promise.reject(new StoppedAtLevel("log")),
     leases: stopAt("leader"),
-    members: { list: () => machine.membership.members, ...memberChanges() },
+    members: {
+      list: () => machine.membership.members,
+      ...memberChanges(),
+      standby: { add: rejectChange, switchOver: rejectChange },
+    },
     hash: () => Promise.resolve(1),
     hashKv: () => Promise.resolve({ hash: 1, revision: 1, compactRevision: 0 }),
     defragment: () => Promise.resolve(),
@@ -85,6 +89,7 @@ const requests: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "/etcdserverpb.KV/DeleteRange": { key: bytes("k") },
   "/etcdserverpb.Cluster/MemberAdd": { peerURLs: ["http://a:1"] },
   "/kvorum.v1.Membership/Replace": { peerUrls: ["http://a:1"] },
+  "/kvorum.v1.Membership/AddStandby": { peerUrls: ["http://a:1"] },
   "/etcdserverpb.Maintenance/Downgrade": { action: 2 },
 };
 

@@ -162,4 +162,6 @@ export const METHOD_REQUESTS: readonly MethodRequest[] = [
   defineRequest(Health.method.check, {}),
   defineRequest(Health.method.watch, {}),
   defineRequest(Membership.method.replace, { memberId: 1n, peerUrls: ["https://127.0.0.1:1"] }),
+  defineRequest(Membership.method.addStandby, { peerUrls: ["no URL"] }),
+  defineRequest(Membership.method.switchover, {}),
 ];

@@ -1,0 +1,24 @@
+import { siteRole, type SiteRole } from "../../cluster/switchover.ts";
+import type { Config } from "../../config/config.ts";
+import type { Node } from "../../node/node.ts";
+
+/** What the operators of a primary and its standby need to know about a running member. */
+export interface SiteReport {
+  /** As this member has applied it, which may be out of date. */
+  readonly role: SiteRole;
+  readonly switchovers: number;
+  /** The common names that the peer port admits. */
+  readonly peerNames: readonly string[];
+  /** Equal on members that would compact alike as the leader. */
+  readonly autoCompaction: string;
+}
+
+/** Builds the field `site` of a member's identity. */
+export function siteReport({ machine: { membership }, selfId }: Node, config: Config): SiteReport {
+  return {
+    role: siteRole(membership.members, selfId),
+    switchovers: membership.switchovers,
+    peerNames: config.peerTls.allowedCommonNames,
+    autoCompaction: Object.values(config.autoCompaction).join(" "),
+  };
+}

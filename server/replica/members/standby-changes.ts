@@ -1,0 +1,114 @@
+import { DomainError } from "../../base/domain-error.ts";
+import { hexId, type NodeId } from "../../base/ids.ts";
+import { memberJson } from "../../cluster/member-json.ts";
+import type { Member } from "../../cluster/member.ts";
+import { checkSwitchover, standbyRefusal, switchoverChanges } from "../../cluster/switchover.ts";
+import { memberId } from "../../data-dir/bootstrap/member-id.ts";
+import type { Replica } from "../../data-dir/replica.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PeerCalls } from "../../ports/network.ts";
+import { ConfChangeType } from "../../proto/raft-message.ts";
+import type { RequestContext } from "../proposals.ts";
+import type { MemberChanges } from "./member-changes.ts";
+
+/** A version call may have to open a connection to the other site first. */
+const VERSION_TIMEOUT_MS = 3000;
+
+const encoder = new TextEncoder();
+
+export interface StandbyChangesOptions {
+  readonly selfId: NodeId;
+  readonly replica: Replica;
+  readonly changes: MemberChanges;
+  readonly calls: PeerCalls;
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+  /** Resolves once this member has applied everything that was committed before the call. */
+  readonly catchUp: () => Promise<void>;
+}
+
+/** Adds members to the standby, and swaps them with the voters. Both work on any member, and are safe to repeat. */
+export class StandbyChanges {
+  readonly #options: StandbyChangesOptions;
+
+  constructor(options: StandbyChangesOptions) {
+    this.#options = options;
+  }
+
+  /** Adds a member to the standby, or returns the one that has these URLs. */
+  async add(urls: readonly string[], requestContext: RequestContext): Promise<Member> {
+    const { replica, changes, clock, catchUp } = this.#options;
+    await catchUp();
+    const peerUrls = urls.toSorted();
+    const { members } = replica.machine.membership;
+    const existing = members.find((member) => member.isStandby && member.peerUrls.join() === peerUrls.join());
+    if (existing) return existing;
+    const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
+    const member: Member = {
+      id,
+      peerUrls,
+      isLearner: true,
+      isStandby: true,
+      name: "",
+      clientUrls: [],
+      replaces: undefined,
+    };
+    // Once a standby exists, a member that is down must not prevent its repair.
+    const mustRespond = !members.some(({ isStandby }) => isStandby);
+    await Promise.all(this.#peers.map((peer) => this.#checkRelease(peer, mustRespond)));
+    await changes.run({
+      requestContext,
+      changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: id }],
+      context: encoder.encode(memberJson(member)),
+      check: () => Promise.resolve(),
+    });
+    return member;
+  }
+
+  /** Performs the switchover with this number, unless it has already begun. */
+  async switchOver(number: number, requestContext: RequestContext): Promise<void> {
+    const { replica, changes, catchUp } = this.#options;
+    await catchUp();
+    const hasBegun = (): boolean => number > 0 && number <= replica.machine.membership.switchovers;
+    if (hasBegun()) return;
+    const swaps = switchoverChanges(replica.machine.membership.members);
+    const check = async (): Promise<void> => {
+      checkSwitchover(replica.machine.membership, number, swaps);
+      await Promise.all(this.#peers.map((peer) => this.#checkLevel(peer)));
+    };
+    const context = encoder.encode(JSON.stringify({ switchover: number }));
+    await changes.run({ requestContext, changes: swaps, context, check, isJoint: true }).catch((error: unknown) => {
+      if (!(error instanceof DomainError && error.fault === "standby-refused")) throw error;
+      // A refusal by the state machine has no detail.
+      if (!hasBegun()) throw standbyRefusal(error.detail ?? "the members have changed: try again");
+    });
+  }
+
+  get #peers(): readonly Member[] {
+    return this.#options.replica.machine.membership.members.filter(({ id }) => id !== this.#options.selfId);
+  }
+
+  /** A release without standbys would refuse a change that the others apply. */
+  async #checkRelease(member: Member, mustRespond: boolean): Promise<void> {
+    const version = await this.#options.calls.version(member.peerUrls, VERSION_TIMEOUT_MS).catch(() => undefined);
+    if (!version && mustRespond) throw standbyRefusal(`${label(member)} does not respond: repair it first`);
+    if (version && !version.standby)
+      throw standbyRefusal(`${label(member)} runs a release without standbys: upgrade it first`);
+  }
+
+  /**
+   * The joint configuration needs a majority of each site, so a member that lags would pause the writes. A member answers
+   * this call after a linearizable read, which shows that it has a leader and has applied every committed entry.
+   */
+  async #checkLevel(member: Member): Promise<void> {
+    const { calls, electionTimeoutMs } = this.#options;
+    await this.#checkRelease(member, true);
+    await calls.downgradeEnabled(member.peerUrls, electionTimeoutMs).catch(() => {
+      throw standbyRefusal(`${label(member)} is more than ${String(electionTimeoutMs)} ms behind: let it catch up`);
+    });
+  }
+}
+
+function label({ id, name }: Member): string {
+  return name === "" ? `member ${hexId(id)}` : name;
+}

@@ -1,0 +1,88 @@
+import { expect, test } from "vitest";
+import { seededRandom } from "../../../server/base/prng.ts";
+import { siteRole } from "../../../server/cluster/switchover.ts";
+import { MessageType } from "../../../server/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
+import { ClusterSimulation, standbyCircumstances } from "./cluster-simulation.ts";
+import { SmallCluster } from "./small-cluster.ts";
+
+const put = (bytes = 1) => ({ put: { key: Buffer.from("k"), value: Buffer.alloc(bytes) } });
+const roles = ({ members }) => members.map(({ node }) => siteRole(node.members.list(), node.selfId)).join();
+const switchOver = (cluster, number, index = 0) =>
+  cluster.runToCompletion(cluster.node(index).members.standby.switchOver(number, INTERNAL_CONTEXT));
+const refusal = (detail) => ({ fault: "standby-refused", detail: expect.stringContaining(detail) });
+
+/** Starts two voters and a standby of two. */
+async function startSites(standbyConfig?) {
+  const cluster = new SmallCluster(2, seededRandom(1), {}, { strictReconfigCheck: false, preVote: true });
+  await cluster.start();
+  for (const name of ["s0", "s1"]) {
+    await cluster.runToCompletion(cluster.node().members.standby.add([`http://${name}:2380`], INTERNAL_CONTEXT));
+    cluster.members.push(cluster.join(name, standbyConfig));
+    await cluster.advance(2000);
+  }
+  return cluster;
+}
+
+test("switchovers with crashes and cuts pass all checks, and leave one site with the voters", async () => {
+  const totals = { "member switchover": 0, "member fault in a switchover": 0 };
+  for (let seed = 1; seed <= 6; seed++) {
+    const { details } = await new ClusterSimulation({ seed, circumstances: standbyCircumstances(seed) }).run();
+    for (const name of Object.keys(totals)) totals[name] += details[name] ?? 0;
+  }
+  expect(Math.min(...Object.values(totals))).toBeGreaterThan(2);
+});
+
+test("each number switches once, also after a restart, and both sites take writes", async () => {
+  const cluster = await startSites();
+  await expect(switchOver(cluster, 2)).rejects.toMatchObject(refusal("has the number 1"));
+  await switchOver(cluster, 1, 2);
+  await cluster.advance(5000);
+  for (const member of cluster.members) member.cutPower();
+  await cluster.start();
+  await switchOver(cluster, 1);
+  expect([await cluster.write(put(), 0), await cluster.write(put(), 3)]).toEqual([undefined, undefined]);
+  expect(roles(cluster)).toBe("Standby,Standby,Primary,Primary");
+});
+
+test("an idle cluster ends its switchover although the transfer of the leadership fails", async () => {
+  const cluster = await startSites();
+  cluster.network.isDropped = ({ type }) => type === MessageType.TimeoutNow;
+  await switchOver(cluster, 1);
+  await cluster.advance(5000);
+  expect(roles(cluster)).toBe("Standby,Standby,Primary,Primary");
+});
+
+test.each([
+  [700, true],
+  [1300, false],
+])("a member that lacks an entry for %i ms allows a switchover: %s", async (behindMs, isAllowed) => {
+  const cluster = await startSites();
+  const untilMs = cluster.time.nowMs + behindMs;
+  cluster.network.isDropped = ({ type, to }) =>
+    type === MessageType.App && to === cluster.members[3].id && cluster.time.nowMs < untilMs;
+  await cluster.write(put());
+  const result = await switchOver(cluster, 1).then(
+    () => "done",
+    ({ detail }) => detail,
+  );
+  expect(result).toBe(isAllowed ? "done" : "s1 is more than 1000 ms behind: let it catch up");
+});
+
+test("a member that is down or joining prevents a switchover, and a standby takes no learner's place", async () => {
+  const cluster = await startSites();
+  const { members } = cluster.node();
+  await expect(members.promote(cluster.members[2].id, INTERNAL_CONTEXT)).rejects.toMatchObject(refusal("switchover"));
+  cluster.members[3].cutPower();
+  await expect(switchOver(cluster, 1)).rejects.toMatchObject(refusal("s1 does not respond"));
+  await cluster.runToCompletion(members.add(["http://m2:2380"], true, INTERNAL_CONTEXT));
+  await expect(switchOver(cluster, 1)).rejects.toMatchObject(refusal("is joining or leaving"));
+});
+
+test("a standby that has reached its quota refuses only its own clients", async () => {
+  const cluster = await startSites({ quotaBytes: 100_000 });
+  for (let count = 0; count < 50; count++) expect(await cluster.write(put(4000))).toBeUndefined();
+  expect(await cluster.write(put(), 2)).toBe("no-space");
+  await cluster.advance(3000);
+  expect(await cluster.write(put())).toBeUndefined();
+});
