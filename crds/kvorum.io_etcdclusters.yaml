@@ -2110,9 +2110,150 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9a-f]{64}$')
                               message: must be 64 lower-case hex digits, as printed by sha256sum
+                partner:
+                  type: object
+                  description: The other site of a primary and its standby. An EtcdCluster that is created with a partner joins it as the standby, and ignores bootstrap.restore and bootstrap.takeOver.
+                  required:
+                    - name
+                    - namespace
+                    - peers
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      description: The name of the other site's EtcdCluster.
+                    namespace:
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      description: Its namespace, in its own Kubernetes.
+                    peers:
+                      type: array
+                      description: NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports.
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        properties:
+                          namespaceSelector:
+                            type: object
+                            x-kubernetes-map-type: atomic
+                            properties:
+                              matchLabels:
+                                type: object
+                                description: Labels that must all be present with these values.
+                                maxProperties: 16
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                description: Label requirements that must all be met.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: object
+                                  required:
+                                    - key
+                                    - operator
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                      description: The label key.
+                                    operator:
+                                      type: string
+                                      description: How the label is compared with the values.
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                    values:
+                                      type: array
+                                      description: The values for the operators In and NotIn.
+                                      maxItems: 32
+                                      x-kubernetes-list-type: atomic
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                            description: Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.
+                          podSelector:
+                            type: object
+                            x-kubernetes-map-type: atomic
+                            properties:
+                              matchLabels:
+                                type: object
+                                description: Labels that must all be present with these values.
+                                maxProperties: 16
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                description: Label requirements that must all be met.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: object
+                                  required:
+                                    - key
+                                    - operator
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                      description: The label key.
+                                    operator:
+                                      type: string
+                                      description: How the label is compared with the values.
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                    values:
+                                      type: array
+                                      description: The values for the operators In and NotIn.
+                                      maxItems: 32
+                                      x-kubernetes-list-type: atomic
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                            description: Selects pods by label. Selects all pods if unset or {}.
+                          ipBlock:
+                            type: object
+                            description: An IP address range outside the Kubernetes cluster.
+                            required:
+                              - cidr
+                            properties:
+                              cidr:
+                                type: string
+                                description: The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.
+                                minLength: 1
+                                maxLength: 64
+                              except:
+                                type: array
+                                description: Ranges to exclude from cidr.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 64
+                        x-kubernetes-validations:
+                          - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                            message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
+                    switchover:
+                      type: integer
+                      format: int32
+                      description: To make this standby the primary, set it to status.partner.switchovers plus one. Each number acts once, so it can stay in a manifest.
                 recovery:
                   type: object
-                  description: Rebuilds a cluster from one member after a permanent loss of quorum. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.
+                  description: Rebuilds a cluster from one member after a permanent loss of quorum. On a standby, this is the failover. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.
                   required:
                     - member
                     - quorumLostAt
@@ -2195,7 +2336,7 @@ spec:
                 voters:
                   type: integer
                   format: int32
-                  description: The number of voting members.
+                  description: The number of voting members. A standby counts the members that a switchover would make voters.
                 learners:
                   type: integer
                   format: int32
@@ -2361,6 +2502,43 @@ spec:
                             type: string
                             maxLength: 4096
                             description: The URL at which it responded.
+                partner:
+                  type: object
+                  description: The state of the primary and its standby. Absent without a partner.
+                  required:
+                    - name
+                    - namespace
+                    - role
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      description: The name of the other site's EtcdCluster.
+                    namespace:
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      description: Its namespace, in its own Kubernetes.
+                    role:
+                      type: string
+                      description: The role of this site. The primary has the voters, and both sites have some while they are Switching.
+                      enum:
+                        - Primary
+                        - Standby
+                        - Switching
+                    switchovers:
+                      type: integer
+                      format: int32
+                      description: The number of switchovers so far.
+                    lagRevisions:
+                      type: integer
+                      format: int64
+                      description: How many revisions the standby's newest member was behind. Absent unless members of both sites respond.
+                    lastSyncTime:
+                      type: string
+                      format: date-time
+                      description: A member of the standby has received every write that was acknowledged before this time.
                 highestRevision:
                   type: integer
                   format: int64
@@ -2368,7 +2546,7 @@ spec:
                 quorumLostAt:
                   type: string
                   format: date-time
-                  description: When the operator detected the loss of quorum. Absent while the cluster is available.
+                  description: When the operator detected the loss of quorum, or a standby lost its primary. Absent while the cluster is available.
                 seed:
                   type: object
                   description: The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.
@@ -2543,7 +2721,7 @@ spec:
                         description: The member ID, in hex, as printed by etcdctl.
                       role:
                         type: string
-                        description: The member's role. A Learner receives data but does not vote.
+                        description: The member's role. A Learner receives data but does not vote. Neither does a Follower of a standby.
                         enum:
                           - Leader
                           - Follower
@@ -2793,6 +2971,14 @@ spec:
               message: "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter: the names of its pods and Services are derived from it, such as NAME-0 and NAME-client"
             - rule: "!(has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver) && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && (has(self.status.takeOver.tls) && has(self.status.takeOver.tls.peerURLs) ? self.spec.tls.mode != 'Disabled' && has(self.spec.tls.authoritySecretRef) : self.spec.tls.mode != 'Required'))"
               message: "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver and tls.mode, and do not set recovery. If the etcd's peers use TLS, keep tls.authoritySecretRef and do not disable TLS. Otherwise do not require TLS"
+            - rule: "!has(self.spec.partner) || self.spec.partner.name != self.metadata.name"
+              message: the two sites need different names, because their members are named after them
+            - rule: "!has(self.spec.partner) || (has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode == 'Required' && (has(self.spec.tls.authoritySecretRef) || has(self.spec.tls.secrets)))"
+              message: "both sites need TLS from one CA: set tls.mode to Required, and set tls.authoritySecretRef or tls.secrets"
+            - rule: "!(has(self.status) && has(self.status.partner) && has(self.status.clusterID)) || !has(self.spec.partner) || (self.spec.partner.name == self.status.partner.name && self.spec.partner.__namespace__ == self.status.partner.__namespace__)"
+              message: to change the partner, remove spec.partner first, and wait until status.partner is gone
+            - rule: "!(has(self.status) && has(self.status.partner) && has(self.status.clusterID)) || has(self.spec.partner) || !has(oldSelf.spec.partner) || self.status.partner.role == 'Primary'"
+              message: "a standby cannot run without its partner: switch over or fail over first, or delete this EtcdCluster"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
               message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
             - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))

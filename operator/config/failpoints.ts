@@ -32,6 +32,7 @@ export const FAILPOINTS = {
   "after-promote": "the learner is promoted, but the status is not updated",
   "after-move-leader": "leadership is transferred, and the old leader is still a member",
   "after-remove-member": "the member is removed, but its pod and PVC still exist",
+  "after-switchover": "the standby has become the primary",
   "after-reset-peer-url": "a member has its usual peer URL again, at the end of a takeover",
   "after-start-replace": "the replacement member is a learner",
   "after-finish-replace": "the replacement member votes in place of the member that lost its disk",

@@ -50,14 +50,22 @@ export function failed(kind: EtcdFailureKind, message: string): { readonly ok: f
 
 /**
  * Awaits a call and wraps its outcome in a result. RPC errors become failures, while other errors indicate bugs and are
- * rethrown. `description` is the prefix of the failure's message.
+ * rethrown. `description` is the prefix of the failure's message. `kinds` has the codes that mean something else for
+ * this call.
  */
-export async function toEtcdResult<T>(description: string, call: Promise<T>): Promise<EtcdResult<T>> {
+export async function toEtcdResult<T>(
+  description: string,
+  call: Promise<T>,
+  kinds: typeof KIND_BY_CODE = {},
+): Promise<EtcdResult<T>> {
   try {
     return succeeded(await call);
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
-    return failed(failureKind(error), `${description}: ${error.message.replace(/^etcdserver: /, "")}`);
+    return failed(
+      kinds[error.code] ?? failureKind(error),
+      `${description}: ${error.message.replace(/^etcdserver: /, "")}`,
+    );
   }
 }
 

@@ -1,11 +1,12 @@
 import type { FaultReport } from "../types/cluster/fault-report.ts";
 import { MEMBER_PROGRESS, type ProgressReport } from "../types/cluster/member-progress.ts";
 import type { HexId } from "../types/hex-id.ts";
-import type { LastEntry, MemberSpace, PeerCheck, PolicyReport } from "../types/cluster/running-member.ts";
+import type { LastEntry, MemberSpace, PeerCheck, PolicyReport, SiteReport } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { parseFaultReport } from "./parse-fault-report.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
+import { PARTNER_STATUS } from "../types/cluster-spec/partner-schema.ts";
 
 /**
  * The request timeout. It is longer than the kernel needs to detect that an address is unreachable. Otherwise the error
@@ -41,6 +42,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly dataFormat?: number;
   readonly lastEntry?: LastEntry;
   readonly space?: MemberSpace;
+  readonly site?: SiteReport;
   readonly policy?: PolicyReport;
   readonly peerChecks?: readonly PeerCheck[];
 }
@@ -150,6 +152,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
+    ...(isSiteReport(fields.site) && { site: fields.site }),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),
   };
@@ -183,6 +186,12 @@ function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, u
     ...(typeof lacksCompaction === "boolean" && { lacksCompaction }),
     ...(Array.isArray(limitNames) && { limitNames: limitNames.filter((name) => typeof name === "string") }),
   };
+}
+
+function isSiteReport(value: unknown): value is SiteReport {
+  const { role, switchovers, peerNames, autoCompaction } = (value ?? {}) as Partial<SiteReport>;
+  const hasSettings = Array.isArray(peerNames) && typeof autoCompaction === "string";
+  return isOneOf(PARTNER_STATUS.properties.role.enum, role) && Number.isSafeInteger(switchovers) && hasSettings;
 }
 
 function isPeerCheck(value: unknown): value is PeerCheck {

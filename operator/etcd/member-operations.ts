@@ -1,6 +1,7 @@
 import type { Client } from "../../server/client/client.ts";
 import { hexId, parseHexId, type HexId } from "../types/hex-id.ts";
 import { failed, toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { Code } from "../../server/rpc/status.ts";
 
 /**
  * The timeout for listing the members. It is short, because a quorum either responds quickly or is unavailable for a
@@ -163,6 +164,20 @@ export async function replaceMember(
     : undefined;
   return voter && voter.id !== oldMemberId ? succeeded({ phase: "Replaced", successor: voter.id }) : result;
 }
+
+/** Adds a member to the standby, unless it has one with this peer URL. */
+export function addStandbyMember(client: Client, peerUrl: string): Promise<EtcdResult<unknown>> {
+  const call = client.membership.addStandby({ peerUrls: [peerUrl] }, { timeoutMs: CHANGE_TIMEOUT_MS });
+  return toEtcdResult(`adding a member of the standby at ${peerUrl}`, call, STANDBY_FAILURES);
+}
+
+/** Swaps the voters and the standby, unless the switchover with this number has already begun. */
+export function switchOver(client: Client, number: number): Promise<EtcdResult<unknown>> {
+  const call = client.membership.switchover({ number }, { timeoutMs: CHANGE_TIMEOUT_MS });
+  return toEtcdResult("switching over", call, STANDBY_FAILURES);
+}
+
+const STANDBY_FAILURES = { [Code.FAILED_PRECONDITION]: "Refused" } as const;
 
 function invalidIdFailure(description: string): EtcdResult<never> {
   return failed("Unexpected", `${description}: not a hexadecimal member ID`);

@@ -12,6 +12,9 @@ export interface ClusterSample {
   readonly readyMembers?: number;
   readonly voters?: number;
   readonly learners?: number;
+  readonly standbyLagRevisions?: number;
+  /** Unix time at which the standby was last seen level with the primary. */
+  readonly standbySyncSeconds?: number;
   /** Unix time of the newest backup that has been verified. */
   readonly lastBackupSeconds?: number;
   /** Unix time at which the cluster's oldest backup schedule was created. */
@@ -113,6 +116,21 @@ export class ClusterMetrics {
       "Unix time at which the first of the cluster's certificates expires unless it is renewed.",
       (sample) => sample.certificateExpirySeconds,
     );
+    addClusterGauge(
+      "kvorum_cluster_standby_lag_revisions",
+      "Number of revisions by which the standby's newest member is behind the primary.",
+      (sample) => sample.standbyLagRevisions,
+    );
+    addClusterGauge(
+      "kvorum_cluster_standby_last_sync_timestamp_seconds",
+      "Unix time at which the standby was last seen level with the primary.",
+      (sample) => sample.standbySyncSeconds,
+    );
+    this.#addConditionGauges(registry, clusterLabels);
+    this.#addMemberGauges(registry, [...clusterLabels, "member"]);
+  }
+
+  #addConditionGauges(registry: Registry, clusterLabels: readonly string[]): void {
     registry.callbackGauge(
       "kvorum_cluster_condition",
       "Status of the cluster's conditions: 1 is True, 0 is False, -1 is Unknown.",
@@ -125,7 +143,6 @@ export class ClusterMetrics {
       () => this.#collectSeries(({ conditions }) => reasonSeries(conditions)),
       [...clusterLabels, "type", "reason"],
     );
-    this.#addMemberGauges(registry, [...clusterLabels, "member"]);
   }
 
   #addMemberGauges(registry: Registry, labelNames: readonly string[]): void {

@@ -24,6 +24,10 @@ import { adoptPods } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
 import { giveBackBeforeDeletion, noDataMessage } from "./cluster/takeover/give-back.ts";
 import { takeOver } from "./cluster/takeover/take-over.ts";
+import { dependsOnPartner } from "./cluster/partner/observed-partner.ts";
+import { followPartner, STANDBY_OVERRIDES } from "./cluster/partner/follow-partner.ts";
+import { dropStandby, leaveBeforeDeletion } from "./cluster/partner/leave-partner.ts";
+import { switchOver } from "./cluster/partner/switch-over.ts";
 
 /**
  * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
@@ -35,6 +39,7 @@ import { takeOver } from "./cluster/takeover/take-over.ts";
 export function plan(observation: Observation): Decision {
   const decision =
     giveBackBeforeDeletion(observation) ??
+    leaveBeforeDeletion(observation) ??
     planDeletion(observation, noDataMessage(observation)) ??
     pause(observation) ??
     addFinalizer(observation) ??
@@ -70,6 +75,7 @@ function planLifecycle(observation: Observation): Decision {
   return (
     blockOnClusterIdMismatch(observation) ??
     adopt(observation) ??
+    followPartner(observation) ??
     bootstrap(observation) ??
     planHibernation(observation) ??
     (hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation))
@@ -82,14 +88,26 @@ function planLifecycle(observation: Observation): Decision {
  * pod with a new node selector may be unable to reach its old volume.
  */
 function planWithQuorum(observation: QuorateObservation): Decision {
+  if (dependsOnPartner(observation)) return planStandby(observation);
   return (
     changeMembership(observation) ??
     renewVolumes(observation) ??
     planDisableAuth(observation) ??
     rollout(observation) ??
+    dropStandby(observation) ??
     planEnableAuth(observation) ??
     planSteadyState(observation)
   );
+}
+
+/** Applies the same rules to a standby, which leaves authentication to the primary. A switchover comes last. */
+function planStandby(observation: QuorateObservation): Decision {
+  const decision =
+    changeMembership(observation, STANDBY_OVERRIDES) ??
+    renewVolumes(observation) ??
+    rollout(observation) ??
+    planSteadyState(observation);
+  return decision.reason === "AsWanted" ? (switchOver(observation) ?? decision) : decision;
 }
 
 /** Reports the steady state. A cluster matches its spec only once its volumes have reached the desired size. */

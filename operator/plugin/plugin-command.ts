@@ -12,6 +12,7 @@ import { addReport } from "./commands/report.ts";
 import { addRestart } from "./commands/restart.ts";
 import { addRestore } from "./commands/restore.ts";
 import { addStatus } from "./commands/status.ts";
+import { addSwitchover } from "./commands/switchover.ts";
 import { addTop } from "./commands/top.ts";
 import { addUndo } from "./commands/undo.ts";
 import { collectRepeated } from "./flag-values.ts";
@@ -29,6 +30,7 @@ const COMMANDS = [
   addUndo,
   addImport,
   addRecover,
+  addSwitchover,
   addRestart,
   addRenew,
   addTop,

@@ -20,6 +20,7 @@ export const EVENT_REASONS = {
   ClusterCreated: { type: "Normal", meaning: "the cluster's objects were created" },
   TakeOverStarted: { type: "Normal", meaning: "a running etcd has passed the checks of a takeover" },
   TakeOverEnded: { type: "Normal", meaning: "a takeover has finished or given back" },
+  SwitchedOver: { type: "Normal", meaning: "this standby has become the primary" },
   SeedGranted: { type: "Normal", meaning: "the first pod was permitted to bootstrap the cluster" },
   ClusterFounded: { type: "Normal", meaning: "the first member is running, and the cluster ID is recorded" },
   ClusterAvailable: { type: "Normal", meaning: "the cluster serves reads and writes" },

@@ -25,7 +25,11 @@ const values = suiteCommand(
 while a background observer writes, watches and polls the members, and checks the invariants I1 to I7 at the end.
 Kubernetes is shut down afterward, unless it was already running.`,
 )
-  .option("--all", `every scenario except large-store; otherwise the main ones (${MAIN_IDS.join(", ")})`, false)
+  .option(
+    "--all",
+    `every scenario except large-store and standby; otherwise the main ones (${MAIN_IDS.join(", ")})`,
+    false,
+  )
   .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier?: string[]) => [
     ...(earlier ?? []),
     ...ids.split(","),

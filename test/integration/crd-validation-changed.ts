@@ -170,6 +170,25 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
       { takeOver: { phase: "Holding", tls: { peerURLs: ["https://a:2"] } } },
     ),
   ),
+  ...[
+    ["without its partner", { partner: null }, "a standby cannot run without its partner"],
+    ["with another partner", { partner: { namespace: "b" } }, "remove spec.partner first"],
+    ["without the shared CA", { tls: { authoritySecretRef: null } }, "both sites need TLS from one CA"],
+  ].map(([change, spec, message], index) =>
+    row(
+      `a standby ${String(change)}`,
+      cluster(
+        {
+          tls: { mode: "Required", authoritySecretRef: { name: "ca" } },
+          partner: { name: "east", namespace: "a", peers: [] },
+        },
+        `standby-${index}`,
+      ),
+      { spec },
+      message,
+      { clusterID: "1", partner: { name: "east", namespace: "a", role: "Standby" } },
+    ),
+  ),
   row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP_ERROR),
   row(
     "another bucket",

@@ -279,6 +279,16 @@ const OPERATOR: readonly Graph[] = [
     highest(operatorMetric("kvorum_cluster_ready_members"), "ready"),
     highest(operatorMetric("kvorum_cluster_learners"), "learners"),
   ),
+  graph(
+    "Standby lag",
+    "none",
+    "In revisions. A gap means that the operator cannot reach both sites.",
+    highest(operatorMetric("kvorum_cluster_standby_lag_revisions"), "revisions"),
+  ),
+  graph("Standby's age", "s", "The time since the standby was last seen level with the primary.", {
+    expr: `time() - max(${operatorMetric("kvorum_cluster_standby_last_sync_timestamp_seconds")})`,
+    legend: "age",
+  }),
   graph("Reconciles", "ops", "Of all clusters, by result.", {
     expr: "sum by (result) (rate(kvorum_operator_reconcile_total{}[$__rate_interval]))",
     legend: "{{result}}",

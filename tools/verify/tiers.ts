@@ -130,6 +130,7 @@ const verify: readonly Step[] = [
   { name: "package-libraries", command: testFiles("test/package/bundled-libraries") },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
   { name: "sim", command: suite("sim", "--seeds", "2000") },
+  { name: "sim-standby", command: suite("sim", "--standby", "--seeds", "500") },
   { name: "robustness", command: suite("robustness", "--rounds", "3") },
   { name: "crash", command: withRandomSeed(suite("crash", "--kills", "200")) },
   {
@@ -184,6 +185,7 @@ const verify: readonly Step[] = [
   { name: "scenarios", command: suite("e2e"), parts: { flag: "--scenario" } },
   { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
   { name: "large-store", command: suite("e2e", "--scenario", "large-store"), notNightly: "judges time" },
+  { name: "standby", command: suite("e2e", "--scenario", "standby") },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "image-trust", command: testFiles("test/package/image-trust") },
   { name: "release", command: testFiles("test/package/publish") },

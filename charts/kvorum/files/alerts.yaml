@@ -247,6 +247,16 @@ groups:
           description: Recent writes cannot be restored. The condition Archiving of the cluster's EtcdBackupSchedule names the cause.
           runbook_url: docs/operator/point-in-time.md#when-the-archive-is-behind
 
+      - alert: KvorumStandbyLagging
+        expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} and its partner are not in sync.
+          description: A failover could lose recent writes. The condition StandbyInSync names the cause.
+          runbook_url: docs/operator/standby.md#watch-the-lag
+
       - alert: KvorumBackupNotRestorable
         expr: min by (namespace, cluster) (kvorum_cluster_restorable) == 0
         for: 5m

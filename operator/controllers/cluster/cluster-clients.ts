@@ -24,6 +24,20 @@ export function clusterPeers(
 }
 
 /**
+ * Returns the means to call the partner's members, or undefined while the operator has no certificate. A server must
+ * prove by the cluster's CA that it is the partner, so a spec cannot point the operator at another tenant's members.
+ */
+export function partnerAccess(
+  { members, requestPeer, informers }: Pick<ControllerDependencies, "members" | "requestPeer" | "informers">,
+  cluster: EtcdCluster,
+  partnerName: string,
+): { readonly members: MemberClients; readonly requestPeer: PeerRequest } | undefined {
+  const own = operatorIdentity({ informers }, cluster);
+  const tls = own && { ...own, version: `${own.version}/${partnerName}`, serverName: clientServiceName(partnerName) };
+  return tls && { members: members.withTls(tls), requestPeer: withPeerTls(requestPeer, tls) };
+}
+
+/**
  * The operator's parsed TLS identity (its certificate, key and CA) for each version of a Secret in the informer. It is
  * cached because clients reuse the TLS state that they have built from an identity.
  */

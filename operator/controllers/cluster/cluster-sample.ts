@@ -10,12 +10,15 @@ export function clusterSample(
   schedules: readonly EtcdBackupSchedule[],
 ): ClusterSample {
   const { readyReplicas = 0, voters, learners, lastBackup, tls, conditions = [], members = [] } = status ?? {};
+  const { lagRevisions, lastSyncTime } = status?.partner ?? {};
   return {
     observedAtSeconds: observedAtMs / 1000,
     desiredMembers: spec.replicas,
     readyMembers: readyReplicas,
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),
+    ...(lagRevisions !== undefined && { standbyLagRevisions: lagRevisions }),
+    ...(lastSyncTime !== undefined && { standbySyncSeconds: Date.parse(lastSyncTime) / 1000 }),
     ...backupSample(lastBackup, schedules),
     ...(tls?.expiresAt !== undefined && { certificateExpirySeconds: Date.parse(tls.expiresAt) / 1000 }),
     conditions,

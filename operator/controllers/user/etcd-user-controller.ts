@@ -42,6 +42,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<UserReason> = new Set([
   "SecretRefused",
   "ChangeRefused",
   "Drifted",
+  "DiffersFromPrimary",
 ]);
 
 /** Reconciles EtcdUsers: creates each one's etcd user, role and certificate, and checks them periodically for drift. */
@@ -102,6 +103,10 @@ export class EtcdUserController {
     const password = storedPassword(this.#dependencies, user);
     const result = await setPassword(this.#dependencies, user, cluster, password);
     if (!result.ok) return this.#reportEtcdFailure(user, result.failure);
+    if (result.value === "Differs") {
+      const remedy = `copy the password from the primary's Secret ${user.metadata.name} into this site's`;
+      return this.#reportNotReady(user, "DiffersFromPrimary", `the user has another password: ${remedy}`);
+    }
     // The Secret may have changed meanwhile.
     if (password === storedPassword(this.#dependencies, user)) this.#markVerified(user, cluster);
     return { requeueAfterMs: 0 };
@@ -245,5 +250,11 @@ function verificationKey(
   user: EtcdUser,
   { metadata: { uid }, status }: EtcdCluster,
 ): string {
-  return [user.metadata.generation, uid, status?.clusterID, storedPassword(dependencies, user)].join(" ");
+  return [
+    user.metadata.generation,
+    uid,
+    status?.clusterID,
+    status?.partner?.role,
+    storedPassword(dependencies, user),
+  ].join(" ");
 }

@@ -9,8 +9,10 @@ import { userName, userRole } from "../../types/user/user-names.ts";
 import { clusterClients } from "../cluster/cluster-clients.ts";
 import { clusterObjects, observedPod } from "../cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
-import { clientEndpoint } from "../cluster/observe/probe-members.ts";
+import { clientEndpoint, observedMembers } from "../cluster/observe/probe-members.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { listMembers } from "../../etcd/member-operations.ts";
 
 /** Reads an EtcdUser's account, which is its user and its role, from etcd. */
 export async function observeAccount(
@@ -30,20 +32,34 @@ export function changeUser(
   changes: readonly AccountChange[],
 ): Promise<EtcdResult<void>> {
   if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
-  return withCluster(dependencies, cluster, (client) => changeAccount(client, accountNames(user), changes));
+  return withCluster(dependencies, cluster, async (client) => {
+    // The status may not show a switchover yet, and a site that is then deleted must not take the users with it.
+    const listed = cluster.spec.partner && (await listMembers(client));
+    if (listed?.ok === false) return listed;
+    if (
+      listed &&
+      !observedMembers(cluster.metadata, listed.value).some(
+        ({ ordinal, isLearner }) => ordinal !== undefined && !isLearner,
+      )
+    )
+      return failed("NotLeader", "this site has become the standby");
+    return changeAccount(client, accountNames(user), changes);
+  });
 }
 
-/** Sets the user's password in etcd. */
+/** Sets the user's password in etcd. A standby only compares it. */
 export function setPassword(
   dependencies: ControllerDependencies,
   user: EtcdUser,
   cluster: EtcdCluster,
   password: string,
-): Promise<EtcdResult<void>> {
+): Promise<EtcdResult<"Differs" | undefined>> {
   if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
   // etcd would accept an empty password, and then any client could log in.
   if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
-  return withCluster(dependencies, cluster, (client) => ensurePassword(client, userName(user), password));
+  return withCluster(dependencies, cluster, (client) =>
+    ensurePassword(client, userName(user), password, !followsPartner(cluster)),
+  );
 }
 
 function accountNames(user: EtcdUser): AccountNames {

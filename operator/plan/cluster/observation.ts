@@ -15,6 +15,7 @@ import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
+import type { Partner } from "./partner/observed-partner.ts";
 
 /**
  * The observed state of one EtcdCluster, and the only input of `plan`.
@@ -49,6 +50,7 @@ export interface Observation {
   readonly recovery?: Recovery;
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
   readonly takeOver?: TakeOver;
+  readonly partner?: Partner;
   readonly policy?: ObservedPolicy;
   readonly topology?: Topology;
 }

@@ -2,6 +2,7 @@ import type { HexId } from "../../types/hex-id.ts";
 import { isHealthy, isProbedExternal } from "./member-pod.ts";
 import type { Member, Observation } from "./observation.ts";
 import { unconfirmedQuorum } from "./unconfirmed-quorum.ts";
+import { dependsOnPartner } from "./partner/observed-partner.ts";
 
 /**
  * An observation of a cluster that has a quorum of healthy voters. The rules that change the membership take this type,
@@ -13,9 +14,11 @@ export interface QuorateObservation extends Observation {
 
 /**
  * Checks whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this
- * cluster count as healthy unless the operator has probed them, because a quorum has confirmed the list itself.
+ * cluster count as healthy unless the operator has probed them, because a quorum has confirmed the list itself. A standby
+ * needs only that list.
  */
 export function hasQuorum(observation: Observation): observation is QuorateObservation {
+  if (dependsOnPartner(observation)) return observation.members !== undefined;
   const all = voters(observation);
   const unmanaged = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
   return all.length > 0 && healthyVoters(observation).length + unmanaged.length >= majority(all.length);
@@ -55,7 +58,7 @@ export function healthyVoters(observation: Observation): readonly Member[] {
 /** Checks whether a majority of the remaining voters is healthy if the voter `removedId` is removed. */
 export function keepsQuorumWithout(observation: Observation, removedId: HexId): boolean {
   const healthy = healthyVoters(observation).filter((voter) => voter.id !== removedId);
-  return healthy.length >= majority(voters(observation).length - 1);
+  return dependsOnPartner(observation) || healthy.length >= majority(voters(observation).length - 1);
 }
 
 /**
@@ -65,5 +68,5 @@ export function keepsQuorumWithout(observation: Observation, removedId: HexId): 
  */
 export function keepsQuorumWithOneMore(observation: Observation): boolean {
   const size = voters(observation).length;
-  return size === 1 || healthyVoters(observation).length >= majority(size + 1);
+  return dependsOnPartner(observation) || size === 1 || healthyVoters(observation).length >= majority(size + 1);
 }

@@ -45,6 +45,7 @@ export type Step =
   | RemoveMember
   | StartReplace
   | FinishReplace
+  | Switchover
   | EnableAuth
   | DisableAuth
   | VerifyData
@@ -266,6 +267,12 @@ export interface MemberAtOrdinal {
 /** Call MemberRemove for a voter or a learner. */
 export interface RemoveMember extends MemberAtOrdinal {
   readonly kind: "RemoveMember";
+}
+
+/** Make this standby's members the voters. The cluster performs each number at most once. */
+export interface Switchover {
+  readonly kind: "Switchover";
+  readonly number: number;
 }
 
 /** Make the first call of kvorum.v1.Membership/Replace, which adds a learner with the voter's peer URL. */

@@ -2,6 +2,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { isUserRecorded } from "./user-step.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
 
 /** The next action for an EtcdUser that is being deleted. */
 export type UserDeletionStep =
@@ -24,6 +25,8 @@ export function userDeletionStep(
 ): UserDeletionStep {
   if (!cluster || cluster.metadata.deletionTimestamp !== undefined || !isUserRecorded(user, cluster))
     return { kind: "Release" };
+  // The user belongs to the primary.
+  if (followsPartner(cluster)) return { kind: "Release" };
   const { name } = cluster.metadata;
   if (cluster.spec.paused)
     return { kind: "Wait", message: `cannot delete the user while EtcdCluster ${name} is paused` };

@@ -5,6 +5,7 @@ import type { AccountChange, UserAccount } from "../../types/user/user-account.t
 import { USER_ROLE_PREFIX, userName } from "../../types/user/user-names.ts";
 import type { UserReason } from "../../types/user/user-reason.ts";
 import { accountChanges, type DesiredAccount } from "./account-changes.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
 
 /** The observed state of an EtcdUser, and the only input of `userStep`. */
 export interface UserObservation {
@@ -117,6 +118,10 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
     return wait("UserExists", `user ${name} already exists in etcd and was not created by an EtcdUser: ${remedy}`);
   }
   const changes = accountChanges(desired, account);
+  if (changes.length > 0 && followsPartner(cluster)) {
+    const message = `user ${name} is missing or differs, and a standby changes no users: apply the same EtcdUser to the primary`;
+    return hasSecret ? wait("DiffersFromPrimary", message) : { kind: "WriteSecret", isLastStep: false };
+  }
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
     return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isLastStep: false };

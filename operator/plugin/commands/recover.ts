@@ -9,6 +9,8 @@ import { clusterProgress, requireActive, rereadCluster, canceledProgress, type P
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { relativeTime } from "../output.ts";
 
 interface Flags extends ChangeFlags {
   readonly member?: string;
@@ -19,7 +21,9 @@ interface Flags extends ChangeFlags {
 export function addRecover(program: Command, open: OpenSession): void {
   const command = program
     .command("recover")
-    .description("rebuild a cluster that has lost its quorum for good, from one surviving member")
+    .description(
+      "rebuild a cluster that has lost its quorum for good, from one surviving member; or fail over to a standby",
+    )
     .argument("<cluster>")
     .option("--member <pod>", "the survivor whose data is kept (default: the most recent intact one)")
     .option("--store <name>", STORE_HELP);
@@ -40,10 +44,20 @@ export function addRecover(program: Command, open: OpenSession): void {
       writes: [{ kind: clusterKind, object, patch: { spec: { recovery } } }],
       dataLossWarning:
         `This rebuilds ${name} from one member, and deletes the other members' volumes after a backup to ${store}.\n` +
-        `${description}.\nAcknowledged writes can be among them. Continue only if the other members cannot return.`,
+        `${description}.\nAcknowledged writes can be among them. ${precondition(cluster)}`,
       progress: async () => recoveryProgress(cluster, await rereadCluster(session, cluster), recovery),
     });
   });
+}
+
+function precondition(cluster: EtcdCluster): string {
+  if (!followsPartner(cluster)) return "Continue only if the other members cannot return.";
+  const { name, lastSyncTime } = cluster.status?.partner ?? {};
+  const age = lastSyncTime === undefined ? "at an unknown time" : relativeTime(lastSyncTime, Date.now());
+  return (
+    `This is a failover, and the standby was last level ${age}.\n` +
+    `${String(name)} may only be cut off, and still accept writes. Fence it first: see docs/runbooks/partner-unreachable.md.`
+  );
 }
 
 interface Survivor {

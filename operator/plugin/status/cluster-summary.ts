@@ -49,6 +49,7 @@ export interface ClusterSummary {
   /** The number of voters, as the operator last saw it. */
   readonly voters: number | undefined;
   readonly leader: string | undefined;
+  readonly partner: EtcdClusterStatus["partner"];
   readonly version: string | undefined;
   readonly etcdVersion: string | undefined;
   readonly endpoint: string | undefined;
@@ -91,6 +92,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     // The voters of the etcd that is being taken over have no rows, and neither have those of a hibernated cluster.
     voters: isTakingOver(status) || spec.replicas === 0 ? undefined : status.voters,
     leader: isLeaderKnownNow ? members.find(({ role }) => role === "Leader")?.name : recordedLeader,
+    partner: status.partner,
     version: status.version,
     etcdVersion: status.etcdVersion,
     endpoint: status.endpoints?.client,

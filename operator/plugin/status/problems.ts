@@ -25,6 +25,8 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["RecoveryPossible", "Unknown"],
   ["Degraded", "True"],
   ["Progressing", "False"],
+  ["StandbyInSync", "False"],
+  ["StandbyInSync", "Unknown"],
   ["SpaceLow", "True"],
   ["PolicyApplied", "False"],
   ["BackupReady", "False"],

@@ -38,6 +38,7 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
   return [
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
+    ...partnerRows(summary, nowMs),
     ["Members:", membersText(summary)],
     ...summary.members.flatMap((member) => progressRows(member, nowMs)),
     ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
@@ -51,7 +52,7 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
 }
 
 /** Counts voters and learners apart, because only the voters decide how many failures the cluster survives. */
-function membersText({ members, replicas, voters = replicas, stale, leader }: ClusterSummary): string {
+function membersText({ members, replicas, voters = replicas, stale, leader, partner }: ClusterSummary): string {
   const learners = members.filter(({ role }) => role === "Learner").length;
   const unknown = members.filter(({ healthUnknown }) => healthUnknown).length;
   const healthy = members.filter((member) => member.healthy && member.role !== "Learner").length;
@@ -62,8 +63,20 @@ function membersText({ members, replicas, voters = replicas, stale, leader }: Cl
     ...(isKnown && unknown > 0 ? [`${String(unknown)} unknown`] : []),
     ...(learners > 0 ? [`${String(learners)} ${learners === 1 ? "learner" : "learners"}`] : []),
     ...(voters === replicas ? [] : [`${String(replicas)} desired`]),
-    `leader ${leader ?? (stale || unknown > 0 ? "unknown" : "none")}`,
+    partner?.role === "Standby"
+      ? `voters in ${partner.name}`
+      : `leader ${leader ?? (stale || unknown > 0 ? "unknown" : "none")}`,
   ].join(", ");
+}
+
+function partnerRows({ partner }: ClusterSummary, nowMs: number): readonly (readonly string[])[] {
+  if (!partner) return [];
+  const { role, namespace, name, lagRevisions, lastSyncTime } = partner;
+  const lag = lagRevisions === undefined ? "unknown" : `${String(lagRevisions)} revisions`;
+  return [
+    ["Role:", `${role}, with the partner ${namespace}/${name}`],
+    ["Standby lag:", lastSyncTime === undefined ? lag : `${lag}, last seen level ${relativeTime(lastSyncTime, nowMs)}`],
+  ];
 }
 
 function progressRows({ name, progress }: MemberSummary, nowMs: number): readonly (readonly string[])[] {

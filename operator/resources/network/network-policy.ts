@@ -64,7 +64,7 @@ export interface PolicyState {
  * Builds the members' NetworkPolicy, or returns undefined if the cluster should have none. The policy allows:
  * - the members on the peer port,
  * - all pods of the namespace on the peer port, while the cluster takes over from a running etcd,
- * - the operator's namespace and backup Jobs on the client and peer ports,
+ * - the operator's namespace, backup Jobs and the partner's site on the client and peer ports,
  * - clients on the client port,
  * - monitoring on the metrics port,
  * - all sources on the health port.
@@ -92,6 +92,7 @@ export function networkPolicy(
       ingress: [
         { from: [members, ...(isTakingOver(cluster.status) ? [{ podSelector: {} }] : [])], ports: [tcp(PORTS.peer)] },
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
+        ...rulesFor(spec.partner?.peers ?? [], [tcp(PORTS.client), tcp(PORTS.peer)]),
         ...clientRules(spec),
         ...metricsRules(spec, staysOpen),
         { ports: [tcp(PORTS.health)] },

@@ -15,7 +15,7 @@ import { DATA_FOLDER } from "../jobs/backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume, memberCertificatesVolume } from "../tls/certificate-volume.ts";
 import { releaseArguments, type EtcdRelease } from "./etcd-release.ts";
 import { tlsArguments } from "../tls/tls-mode.ts";
-import { allowedPeerNames } from "../tls/cluster-certificates.ts";
+import { allowedPeerNames, memberCommonName } from "../tls/cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "../kubernetes-objects.ts";
 import { DATA_VOLUME } from "../storage/member-claim.ts";
 import { hasHealthPort, memberImage } from "./member-image.ts";
@@ -29,6 +29,7 @@ import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
 import { valueFilesEnvironment } from "./value-files.ts";
+import { admittedPartner } from "../../types/cluster/partner-state.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
 
@@ -141,6 +142,8 @@ function memberCommand(
 ): readonly string[] {
   const { metadata, spec } = cluster;
   const peerNames = new Set([...allowedPeerNames(metadata.name), ...sourcePeerNames(cluster)]);
+  const partner = admittedPartner(cluster);
+  if (partner) peerNames.add(memberCommonName(partner.name));
   return [
     "/kvorum/dist/bin/kvorum",
     "member",

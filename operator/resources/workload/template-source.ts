@@ -84,5 +84,16 @@ export function matchesTemplateSource(cluster: EtcdCluster, source: string, tlsM
 function hashedFields(spec: EtcdClusterSpec): Record<Exclude<keyof EtcdClusterSpec, UnhashedField>, unknown> {
   const { image, version, server, resources, scheduling, podMetadata, podSecurityContext, env } = spec;
   const serviceAccount = spec.serviceAccount?.name;
-  return { image, version, server, resources, scheduling, podMetadata, podSecurityContext, env, serviceAccount };
+  return {
+    image,
+    version,
+    server,
+    resources,
+    scheduling,
+    podMetadata,
+    podSecurityContext,
+    env,
+    serviceAccount,
+    partner: spec.partner && { partner: spec.partner.name },
+  };
 }

@@ -16,6 +16,7 @@ import { TAKE_OVER } from "../cluster-spec/takeover-schema.ts";
 import { ENV } from "../cluster-spec/env-schema.ts";
 import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
 import { MEMBER_SERVICE_ACCOUNT, POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
+import { PARTNER } from "../cluster-spec/partner-schema.ts";
 
 /**
  * The maximum number of members in a cluster. Every write waits for a majority, so more members would only slow down
@@ -109,7 +110,7 @@ const BOOTSTRAP = {
 const RECOVERY = {
   type: "object",
   description:
-    "Rebuilds a cluster from one member after a permanent loss of quorum. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.",
+    "Rebuilds a cluster from one member after a permanent loss of quorum. On a standby, this is the failover. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.",
   required: ["member", "quorumLostAt", "storeRef"],
   properties: {
     member: { type: "string", description: "The pod whose data the cluster keeps.", minLength: 1, maxLength: 63 },
@@ -232,6 +233,7 @@ export const ETCD_CLUSTER_SPEC = {
   properties: {
     ...ETCD_CLUSTER_TEMPLATE.properties,
     bootstrap: BOOTSTRAP,
+    partner: PARTNER,
     recovery: RECOVERY,
     paused: {
       type: "boolean",

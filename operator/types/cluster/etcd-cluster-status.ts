@@ -7,6 +7,7 @@ import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
 import { IMPAIRMENTS } from "./fault-report.ts";
 import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
+import { PARTNER_STATUS } from "../cluster-spec/partner-schema.ts";
 
 const OPERATION = {
   type: "object",
@@ -93,7 +94,8 @@ const MEMBER = {
     id: text("The member ID, in hex, as printed by etcdctl."),
     role: {
       type: "string",
-      description: "The member's role. A Learner receives data but does not vote.",
+      description:
+        "The member's role. A Learner receives data but does not vote. Neither does a Follower of a standby.",
       enum: ["Leader", "Follower", "Learner"],
     },
     phase: {
@@ -170,7 +172,7 @@ export const ETCD_CLUSTER_STATUS = {
     replicas: int32("The number of pods."),
     readyReplicas: int32("The number of pods that serve clients."),
     selector: text("The label selector of the pods, for the scale subresource."),
-    voters: int32("The number of voting members."),
+    voters: int32("The number of voting members. A standby counts the members that a switchover would make voters."),
     learners: int32("The number of learners."),
     volumeSize: {
       type: "string",
@@ -187,10 +189,13 @@ export const ETCD_CLUSTER_STATUS = {
     ),
     restoring: RESTORING,
     takeOver: TAKE_OVER_STATUS,
+    partner: PARTNER_STATUS,
     highestRevision: int64(
       "The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.",
     ),
-    quorumLostAt: time("When the operator detected the loss of quorum. Absent while the cluster is available."),
+    quorumLostAt: time(
+      "When the operator detected the loss of quorum, or a standby lost its primary. Absent while the cluster is available.",
+    ),
     seed: {
       type: "object",
       description:

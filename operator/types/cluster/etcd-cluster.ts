@@ -11,6 +11,7 @@ import { STORAGE_DOWNGRADE_RULE } from "../cluster-spec/server-schema.ts";
 import type { Rule } from "../schema/schema.ts";
 import { DATA_FITS_RULE, NO_VOLUME_SHRINK_RULE } from "../cluster-spec/storage-schema.ts";
 import { TAKE_OVER_IN_PROGRESS_RULE } from "../cluster-spec/takeover-schema.ts";
+import { PARTNER_RULES } from "../cluster-spec/partner-schema.ts";
 
 /**
  * The maximum length of a cluster's name. The StatefulSet controller labels pods with the cluster's name, a dash and a
@@ -50,6 +51,9 @@ export const CLUSTER_CONDITIONS = {
   DataDamaged: "A member has found damage in its data. Present only while it is True.",
   MajorityColocated:
     "One node, or one zone of several, runs a majority of the voters. Other clusters lack this condition.",
+  StandbyInSync:
+    "A member of the standby has every acknowledged write. A cluster without a partner lacks this condition.",
+  SwitchoverPossible: "This standby can become the primary. The message shows the value to set, or the obstacle.",
   Hibernated: "The cluster is scaled to 0, and its data is kept.",
   Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
 } as const;
@@ -75,6 +79,7 @@ export const ETCD_CLUSTER: KindDefinition = {
         "the names of its pods and Services are derived from it, such as NAME-0 and NAME-client",
       ),
       TAKE_OVER_IN_PROGRESS_RULE,
+      ...PARTNER_RULES,
       RESERVED_NAME_RULE,
       NO_VOLUME_SHRINK_RULE,
       DATA_FITS_RULE,

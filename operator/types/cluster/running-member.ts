@@ -1,6 +1,7 @@
 import type { HexId } from "../hex-id.ts";
 import type { FaultReport } from "./fault-report.ts";
 import type { ProgressReport } from "./member-progress.ts";
+import type { SiteRole } from "../cluster-spec/partner-schema.ts";
 
 /**
  * The state that a responding member reports. The member may have been removed from its cluster, or may belong to a
@@ -33,6 +34,8 @@ export interface RunningMember extends FaultReport, ProgressReport {
   readonly dataFormat?: number;
   /** Absent if the member's release cannot enforce a policy. */
   readonly policy?: PolicyReport;
+  /** Absent if the member's release cannot have a standby. */
+  readonly site?: SiteReport;
   readonly revision: number;
   readonly raftTerm: number;
   /** The commit index. */
@@ -77,6 +80,17 @@ export interface MemberSpace {
   readonly hasDefragmentationFailed: boolean;
   /** Absent if the member's release does not report it. */
   readonly volumeFreeBytes?: number;
+}
+
+/** What a member reports about the primary or the standby that it belongs to. */
+export interface SiteReport {
+  /** As the member has applied it, which may be out of date. */
+  readonly role: SiteRole;
+  readonly switchovers: number;
+  /** The common names that its peer port admits. */
+  readonly peerNames: readonly string[];
+  /** Equal on members that would compact alike as the leader. */
+  readonly autoCompaction: string;
 }
 
 /** The state of a member's policy file. It has no fields if the member runs without one. */

@@ -7,7 +7,7 @@ export function requestedTakeOver({ spec, status }: EtcdCluster): TakeOverSpec |
   // An in-place restore removes the cluster ID temporarily.
   const hasOwnData =
     status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
-  const canBegin = !hasOwnData && spec.bootstrap?.adopt === undefined;
+  const canBegin = !hasOwnData && spec.bootstrap?.adopt === undefined && spec.partner === undefined;
   return isTakingOver(status) || canBegin ? spec.bootstrap?.takeOver : undefined;
 }
 

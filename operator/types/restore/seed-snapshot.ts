@@ -1,4 +1,5 @@
 import type { EtcdCluster } from "../cluster/etcd-cluster.ts";
+import { isAwaitingPartner } from "../cluster/partner-state.ts";
 
 /** A reference to a snapshot in a store, as it appears in a spec or a status. */
 export interface SeedSnapshot {
@@ -10,10 +11,12 @@ export interface SeedSnapshot {
 
 /**
  * Returns the snapshot that the seed (a cluster's first member) starts from. Returns undefined if the seed starts
- * empty, if it starts on a volume that is adopted from a deleted cluster, or once the cluster has an ID.
+ * empty, if it starts on a volume that is adopted from a deleted cluster, or once the cluster has an ID. A new
+ * standby has no seed.
  */
-export function seedSnapshot({ spec, status }: EtcdCluster): SeedSnapshot | undefined {
-  if (status?.clusterID !== undefined) return undefined;
+export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
+  const { spec, status } = cluster;
+  if (status?.clusterID !== undefined || isAwaitingPartner(cluster)) return undefined;
   // A restored cluster that is re-created from its YAML still names the snapshot, but the volumes that it adopts are
   // newer.
   return status?.restoring ?? (spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined);

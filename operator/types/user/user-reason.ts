@@ -18,6 +18,7 @@ export const USER_REASONS = {
   ClusterUnavailable: "no member of the cluster responds",
   ChangeRefused: "etcd rejects a change to the user or its role; the operator retries",
   Drifted: "the user or its role was changed in etcd, and spec.drift is Report",
+  DiffersFromPrimary: "the cluster is a standby, and the primary has not given the user this spec and password",
   Deleting: "the user is being deleted",
 } as const;
 

@@ -115,6 +115,23 @@ export class OperatorDeployment {
   }
 }
 
+/** Installs another operator, which runs in the one namespace that it watches. Returns a function that uninstalls it. */
+export async function installOwnOperator(namespace: string, image: string): Promise<() => Promise<void>> {
+  const run = async (...args: readonly string[]): Promise<void> => {
+    const options = { env: { ...process.env, KUBECONFIG: kubeconfigPath }, timeout: HELM_TIMEOUT_MS };
+    await execFileAsync(helmPath, [...args, `--namespace=${namespace}`, "--wait"], options);
+  };
+  const [repository, tag] = image.split(/:(?=[^:]+$)/);
+  const values = `image.repository=${repository},image.tag=${tag},crds.install=false,guardNamespaces=false`;
+  await run(
+    "install",
+    namespace,
+    join(repositoryRoot, "charts/kvorum"),
+    `--set=${values},watchNamespaces={${namespace}}`,
+  );
+  return () => run("uninstall", namespace);
+}
+
 function upgradeChart(root: string, ...args: readonly string[]): Promise<void> {
   return helm("upgrade", "--install", RELEASE, join(root, "charts/kvorum"), ...args);
 }

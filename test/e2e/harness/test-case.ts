@@ -40,6 +40,11 @@ export class TestCase {
     this.objects = new NamespaceObjects(environment.reader, namespace);
   }
 
+  /** Returns a test case for a second namespace, which shares this one's checks. */
+  inNamespace(namespace: string): TestCase {
+    return new TestCase(this.#environment, namespace, this.#verdicts);
+  }
+
   /** The image of the code under test. */
   get image(): string {
     return this.#environment.image;

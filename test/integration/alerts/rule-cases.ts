@@ -40,6 +40,7 @@ const fsyncSeries = (pod: string, le: string): string =>
 const tenantSeries = (metric: string, pod: string, prefix: string, limit?: string): string =>
   podSeries(`kvorum_tenant_${metric}`, pod, `,prefix="${prefix}"${limit === undefined ? "" : `,limit="${limit}"`}`);
 const POLICY_APPLIED = clusterSeries("condition", ',type="PolicyApplied"');
+const STANDBY_IN_SYNC = clusterSeries("condition", ',type="StandbyInSync"');
 const eachPod = (series: (pod: string) => Series): Series => Object.assign({}, ...PODS.map(series)) as Series;
 const without = (series: Series): Series => Object.fromEntries(Object.keys(series).map((name) => [name, undefined]));
 
@@ -78,6 +79,7 @@ const OPERATOR_SERIES: Series = {
   [clusterSeries("last_rehearsal_timestamp_seconds")]: constant(-31 * DAY),
   [clusterSeries("certificate_expiry_timestamp_seconds")]: constant(29 * DAY),
   [POLICY_APPLIED]: constant(1),
+  [STANDBY_IN_SYNC]: constant(1),
   [reasonSeries("Degraded", "AllMembersHealthy")]: constant(1),
 };
 
@@ -327,6 +329,11 @@ export const CASES: readonly RuleCase[] = [
     series: { [clusterSeries("archive_lag_seconds")]: constant(301) },
     firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
   },
+  ...[0, -1].map((value) => ({
+    name: `the condition StandbyInSync is ${String(value)}`,
+    series: { [STANDBY_IN_SYNC]: constant(value) },
+    firing: [{ alert: "KvorumStandbyLagging", summary: "EtcdCluster db and its partner are not in sync." }],
+  })),
   {
     name: "a rehearsal (a test restore of a backup) has failed",
     series: { [clusterSeries("restorable")]: constant(0) },

@@ -128,6 +128,8 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "ResetPeerUrl":
     case "EndTakeOver":
       throw new Error("takeovers are simulated in controllers/takeover.test.ts");
+    case "Switchover":
+      throw new Error("standbys are simulated in controllers/standby.test.ts");
     case "ApplyObject":
       return [(world) => applyObject(world, step, cached.recorded.incarnation)];
     case "ScaleStatefulSet":

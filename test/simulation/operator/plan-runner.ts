@@ -89,6 +89,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "BeginTakeOver":
     case "ResetPeerUrl":
     case "EndTakeOver":
+    case "Switchover":
       return `${step.kind} ${reason}`;
     case "ScaleStatefulSet":
       return `${step.kind} ${step.replicas}`;

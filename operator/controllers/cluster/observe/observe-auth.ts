@@ -10,6 +10,7 @@ import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
+import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
 /** How long a result that agrees with the spec is cached. Each query adds an entry to the members' Raft log. */
 export const AUTH_CACHE_TTL_MS = 60_000;
@@ -43,7 +44,9 @@ export async function observeAuth(
   const desiredMode = desiredTls(cluster, objects);
   const isDisablingTls = desiredMode === "Disabled" && acceptsCertificates;
   const lacksTls = desired === true && desiredMode !== "Required";
-  const isNeeded = acceptsCertificates ? desired !== undefined || isDisablingTls : desired === true;
+  const isNeeded = acceptsCertificates
+    ? desired !== undefined || isDisablingTls || followsPartner(cluster)
+    : desired === true;
   if (!isNeeded) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
@@ -51,10 +54,10 @@ export async function observeAuth(
   const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
   // Disabling TLS requires a fresh result that shows authentication as disabled. A cached "enabled" is sufficient to
   // keep TLS. The operator does not enable authentication unless TLS is required, so a cached result is sufficient in
-  // that case too.
+  // that case too, as it is for a standby, which never changes authentication.
   const canUseCache = isDisablingTls
     ? cachedIsEnabled === true && desired !== false
-    : lacksTls || cachedIsEnabled === desired;
+    : lacksTls || followsPartner(cluster) || cachedIsEnabled === desired;
   const isEnabled =
     cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, probes);
   if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)

@@ -53,6 +53,7 @@ import type { ProgressTracker } from "../progress-tracker.ts";
 import type { RefusalTracker } from "../refusal-tracker.ts";
 import type { UnresponsiveTracker } from "../unresponsive-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
+import { observePartner } from "./observe-partner.ts";
 
 /** An observation, together with the Kubernetes objects that it was built from. */
 export interface Observed {
@@ -62,7 +63,7 @@ export interface Observed {
   readonly desiredResources: readonly DesiredObject[];
   /**
    * During a takeover of an existing etcd, returns a client for a member of that etcd, if changes should be sent there
-   * instead of to this cluster's pods.
+   * instead of to this cluster's pods. For a standby, returns a client of the primary.
    */
   readonly preferredClient?: () => ReturnType<MemberClients["clientFor"]> | undefined;
 }
@@ -91,10 +92,12 @@ export async function observeCluster(
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
   const clients = clusterClients(dependencies, cluster);
+  const probedMs = dependencies.clock.unixMs();
   const probes = await probePods(dependencies, cluster, objects, { members: clients, prober });
-  const ownMemberList = await readMembers(clients, cluster.metadata, probes, recorded.clusterId);
-  const observedTakeover = await observeTakeOver(dependencies, cluster, objects, ownMemberList);
-  const members = observedTakeover ? observedTakeover.members : ownMemberList;
+  const own = { probes, probedMs, members: await readMembers(clients, cluster.metadata, probes, recorded.clusterId) };
+  const observedTakeover = await observeTakeOver(dependencies, cluster, objects, own.members);
+  const observedPartner = await observePartner({ ...dependencies, prober }, cluster, own);
+  const { members } = observedTakeover ?? observedPartner ?? own;
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
@@ -136,6 +139,7 @@ export async function observeCluster(
     ...(inPlaceRestore && { inPlaceRestore }),
     ...(recovery && { recovery }),
     ...(observedTakeover && { takeOver: observedTakeover.takeOver }),
+    ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),
     objects: objectStates,
     orphanedObjects: orphanedObjects(dependencies, cluster).map(({ label }) => label),
@@ -144,8 +148,9 @@ export async function observeCluster(
   };
   const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
   const checked = await withDryRuns(dependencies.client, cluster, objects, located);
-  const preferredClient = observedTakeover && (() => sourceClient(observedTakeover, pods));
-  return { observation: checked, objects, desiredResources, ...(preferredClient && { preferredClient }) };
+  const preferredClient = () =>
+    observedTakeover ? sourceClient(observedTakeover, pods) : observedPartner?.primaryClient;
+  return { observation: checked, objects, desiredResources, preferredClient };
 }
 
 function probePods(

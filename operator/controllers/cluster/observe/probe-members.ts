@@ -40,10 +40,8 @@ export interface ProbeDependencies extends Pick<ControllerDependencies, "request
  * Probes the process in a pod: fetches its identity from the peer port and, if it is running, checks its health. A
  * response from another pod that has taken over the address counts as Unreachable.
  */
-export async function probePod(
-  { members, requestPeer, podVersions, prober }: ProbeDependencies,
-  pod: StoredPod,
-): Promise<Process> {
+export async function probePod(dependencies: ProbeDependencies, pod: StoredPod): Promise<Process> {
+  const { requestPeer, prober } = dependencies;
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
   if (peer === undefined || client === undefined) return { kind: "Unreachable" };
@@ -52,20 +50,29 @@ export async function probePod(
   if (result.kind !== "Identity") return result;
   if (result.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };
-  const { phase, volume, memberId, message, task, peerChecks } = result.identity;
+  return probeProcess(dependencies, result.identity, { peer, client });
+}
+
+/** Completes the probe of a process that has reported its identity at these URLs. */
+export async function probeProcess(
+  { members, requestPeer, podVersions }: ProbeDependencies,
+  identity: Identity,
+  { peer, client }: { readonly peer: string; readonly client: string },
+): Promise<Process> {
+  const { podUid: uid, phase, volume, memberId, message, task, peerChecks } = identity;
   const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
-  const faults = faultReport(result.identity);
+  const faults = faultReport(identity);
   switch (phase) {
     case "Waiting":
       return {
         kind: "Waiting",
         volume,
         ...reported,
-        ...formerOwner(result.identity),
+        ...formerOwner(identity),
         ...(peerChecks && { peerChecks }),
       };
     case "Starting":
-      return { kind: "Starting", ...reported, ...faults, ...(task && { task }), ...counters(result.identity) };
+      return { kind: "Starting", ...reported, ...faults, ...(task && { task }), ...counters(identity) };
     case "Running": {
       const cachedVersion = podVersions.get(uid);
       const health = await memberHealth({
@@ -79,8 +86,8 @@ export async function probePod(
         podVersions.set(uid, health.version);
       // The counters of any other member grow with the clients' writes, and would hide a stall.
       const isBehind = health.kind === "Running" && (health.isLearner || (!health.healthy && !faults.impairment));
-      const progress = { ...(task && { task }), ...(isBehind && counters(result.identity)) };
-      return { ...runningProcess(result.identity, health), ...faults, ...progress };
+      const progress = { ...(task && { task }), ...(isBehind && counters(identity)) };
+      return { ...runningProcess(identity, health), ...faults, ...progress };
     }
   }
 }
@@ -111,13 +118,14 @@ function formerOwner({
 
 /** Classifies a process whose peer port reports that it is running. */
 function runningProcess(identity: Identity, health: MemberHealth): Process {
-  const { memberId, etcdClusterId, plainConnections, space, dataFormat, lastEntry, policy } = identity;
+  const { memberId, etcdClusterId, plainConnections, space, dataFormat, lastEntry, policy, site } = identity;
   if (health.kind === "Running")
     return {
       ...health,
       ...(plainConnections !== undefined && { plainConnections }),
       ...(space && { space }),
       ...(policy && { policy }),
+      ...(site && { site }),
       ...(lastEntry && { lastEntry }),
       ...(dataFormat !== undefined && { dataFormat }),
     };

@@ -98,6 +98,7 @@ const FAILPOINT_BY_STEP = {
   ResetPeerUrl: "after-reset-peer-url",
   StartReplace: "after-start-replace",
   FinishReplace: "after-finish-replace",
+  Switchover: "after-switchover",
   EnableAuth: "after-enable-auth",
   DisableAuth: "after-disable-auth",
   Defragment: "after-defragment",
@@ -132,9 +133,9 @@ async function permitJoin(
   step: GrantJoin,
   { observation, objects }: Observed,
 ): Promise<StepOutcome> {
-  const { members = [], recorded } = observation;
+  const { members = [], recorded, partner } = observation;
   if (recorded.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
-  await grantJoin(dependencies, cluster, step, { objects, members, clusterId: recorded.clusterId });
+  await grantJoin(dependencies, cluster, step, { objects, members, partner, clusterId: recorded.clusterId });
   await failpoint("after-grant-join");
   return DONE;
 }

@@ -8,12 +8,13 @@ import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { joiningPeerUrl } from "../../../types/cluster/takeover-state.ts";
-import { ordinalOfPod, podName } from "../../../types/names.ts";
+import { ordinalOfPod, peerUrl, podName } from "../../../types/names.ts";
 import { clusterPeers } from "../cluster-clients.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { peerEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
+import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
 
 /**
  * Sends the permit that lets a pod become the seed: the first member, which bootstraps a one-member cluster from an
@@ -63,8 +64,14 @@ export async function grantJoin(
   {
     objects,
     members,
+    partner,
     clusterId,
-  }: { readonly objects: ClusterObjects; readonly members: readonly Member[]; readonly clusterId: HexId },
+  }: {
+    readonly objects: ClusterObjects;
+    readonly members: readonly Member[];
+    readonly partner: Partner | undefined;
+    readonly clusterId: HexId;
+  },
 ): Promise<void> {
   // A learner that replaces a voter has the same ordinal as that voter, so the two share one entry.
   const ordinals = new Set(members.flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
@@ -78,9 +85,16 @@ export async function grantJoin(
       ...members
         .filter(isProbedExternal)
         .map(({ id, name, peerUrls = [] }) => ({ name: name === "" ? id : name, peerUrls })),
+      ...(partner?.role === "Standby" ? primaryMembers(partner) : []),
     ],
   };
   await send(dependencies, cluster, permit, objects);
+}
+
+/** A joining member asks these for the member list. */
+function primaryMembers(partner: Partner): Permit["initialCluster"] {
+  const serving = partner.pods.filter(({ running }) => running?.healthy);
+  return serving.map(({ name, ordinal }) => ({ name, peerUrls: [peerUrl(partner, ordinal)] }));
 }
 
 function permitBase(

@@ -4,10 +4,12 @@ import type { EtcdFailureKind, EtcdResult } from "../../../etcd/etcd-failure.ts"
 import { disarmNoSpace, startDefragmentation } from "../../../etcd/maintenance.ts";
 import {
   addLearner,
+  addStandbyMember,
   moveLeader,
   promoteLearner,
   removeMember,
   replaceMember,
+  switchOver,
   updatePeerUrl,
 } from "../../../etcd/member-operations.ts";
 import type {
@@ -22,6 +24,7 @@ import type {
   RemoveMember,
   ResetPeerUrl,
   StartReplace,
+  Switchover,
 } from "../../../plan/cluster/step.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { joiningPeerUrl } from "../../../types/cluster/takeover-state.ts";
@@ -31,6 +34,7 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { clientEndpoint } from "../observe/probe-members.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";
+import { dependsOnPartner } from "../../../plan/cluster/partner/observed-partner.ts";
 
 /** A step that calls the etcd API to change the membership, the leader or authentication, or to free space. */
 export type MemberStep =
@@ -41,6 +45,7 @@ export type MemberStep =
   | ResetPeerUrl
   | StartReplace
   | FinishReplace
+  | Switchover
   | EnableAuth
   | DisableAuth
   | Defragment
@@ -66,6 +71,8 @@ export async function changeMembers(
   const leader = (): Client => clients.clientFor(leaderEndpoint(observed));
   switch (step.kind) {
     case "AddLearner":
+      if (dependsOnPartner(observed.observation))
+        return toOutcome(await addStandbyMember(anyVoter(), peerUrl(cluster.metadata, step.ordinal)));
       return toOutcome(await addLearner(anyVoter(), joiningPeerUrl(cluster, step.ordinal)));
     case "Promote":
       return toOutcome(await promoteLearner(anyVoter(), step.memberId), (promotion) => promotion === "Promoted");
@@ -86,6 +93,8 @@ export async function changeMembers(
       const replaced = await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal));
       return toOutcome(replaced, ({ phase }) => phase === "Replaced");
     }
+    case "Switchover":
+      return toOutcome(await switchOver(anyVoter(), step.number));
     case "EnableAuth":
       return toOutcome(await enableAuth(anyVoter()));
     case "DisableAuth":

@@ -8,6 +8,7 @@ import { stalledForMs } from "../member-progress.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
 import { type Survivor, isAhead, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** How long a starting member may make no progress. One that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
@@ -22,9 +23,16 @@ const STARTING_LIMIT_MS = 120_000;
  */
 export function recover(observation: Observation, decision: Decision): Decision {
   const { recovery, cluster } = observation;
-  const isStuck = decision.step.kind === "Wait" && (decision.reason === "QuorumLost" || decision.reason === "Resuming");
+  const isStuck =
+    decision.step.kind === "Wait" && ["QuorumLost", "Resuming", "PartnerUnreachable"].includes(decision.reason);
   if (recovery?.isCurrent !== true || !isStuck || mayHaveQuorum(observation)) return decision;
   if (cluster.desired === 0) return blocked(observation, "spec.replicas is 0");
+  const serving = observation.partner?.pods.find(({ running }) => running?.healthy);
+  if (serving && dependsOnPartner(observation))
+    return blocked(
+      observation,
+      `${serving.name} serves clients, so there would be two primaries: stop that site first`,
+    );
   if (majoritySurvives(observation))
     return blocked(
       observation,

@@ -9,6 +9,7 @@ import { plannedStop } from "../planned-stop.ts";
 import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -46,7 +47,7 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
   const sentences = [
     ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
-    `If the other members cannot return, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
+    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
@@ -120,6 +121,8 @@ function describeSurvivor(observation: Observation, { name, ordinal, process }: 
   const log =
     laterEntries > 0 ? ` and ${String(laterEntries)} later log ${laterEntries === 1 ? "entry" : "entries"}` : "";
   const contact = members.find((memberStatus) => memberStatus.name === name)?.lastContactTime ?? lostAt;
+  const syncTime = dependsOnPartner(observation) ? observation.partner?.lastSyncTime : undefined;
+  const sync = syncTime === undefined ? "" : `; the standby was last level with the primary at ${syncTime}`;
   const damage = memberDamage(observation, ordinal) ? "; its data is damaged, so it may need a salvage instead" : "";
-  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${damage}`;
+  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${sync}${damage}`;
 }

@@ -8,6 +8,7 @@ import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
 const JOB_DELETION_LIMIT_MS = 60_000;
@@ -50,6 +51,8 @@ export function replaceData(
 
 /** An operator that is cut off could stop the pods, but could not give the restored member its permit to start. */
 function obstaclesToBegin(observation: Observation): readonly string[] {
+  if (dependsOnPartner(observation))
+    return ["a standby with other data would be a second primary: restore the primary, or fail over first"];
   const onNodes = obstaclesBeforeStop(observation);
   const unconfirmed = hasQuorum(observation) ? undefined : unconfirmedQuorum(observation);
   return unconfirmed?.reason === "MembersUnreachable" ? [unconfirmed.message] : onNodes;

@@ -13,6 +13,7 @@ import { leave } from "./leave.ts";
 import { leadFromIntact } from "./move-leader.ts";
 import { repair } from "./repair.ts";
 import { grow, shrink } from "./replicas.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** A planning rule. It returns a decision, or undefined if it does not apply. */
 type Rule = (observation: QuorateObservation) => Decision | undefined;
@@ -49,6 +50,7 @@ export function changeMembership(observation: QuorateObservation, overrides: Rul
 function blockWithoutSnapshot(observation: QuorateObservation, { step }: Decision): Decision | undefined {
   if (step.kind !== "AddLearner" && step.kind !== "StartReplace") return undefined;
   if (
+    dependsOnPartner(observation) ||
     damagedVoters(observation).length === 0 ||
     healthyVoters(observation).some((voter) => canSendSnapshot(observation, voter))
   )

@@ -9,6 +9,7 @@ import type { Member } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type QuorateObservation, healthyVoters } from "../quorum.ts";
 import type { MemberAtOrdinal } from "../step.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /**
  * Transfers leadership away from a member that is about to be restarted or removed. Without a transfer, the cluster
@@ -22,7 +23,7 @@ export function moveLeader(
 ): Decision | undefined {
   const healthy = healthyVoters(observation);
   const outgoing = healthy.find((voter) => voter.id === from);
-  if (!outgoing) return undefined;
+  if (!outgoing || dependsOnPartner(observation)) return undefined;
   const leader = currentLeader(observation);
   if (!leader) return wait(reason, "waiting for a leader to be elected", RETRY_MS.memberProcess, inFlight);
   if (leader.id !== from) return undefined;

@@ -8,6 +8,8 @@ import { plannedStop } from "../planned-stop.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { partnerProblem } from "../partner/site-members.ts";
 
 /** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
@@ -71,6 +73,8 @@ function waitForQuorum(observation: Observation): Decision {
   const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
   if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
   const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;
+  if (dependsOnPartner(observation) && !isResuming)
+    return wait("PartnerUnreachable", partnerProblem(observation), RETRY_MS.pod, inFlight);
   return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }
 

@@ -80,3 +80,18 @@ function replaceLostVoter(observation: QuorateObservation): Decision | undefined
   }
   return undefined;
 }
+
+/**
+ * Removes a voter that has lost its disk, so that its pod can join again. It serves where the usual replacement in one
+ * joint configuration change is not possible: beside etcd members, and in a standby.
+ */
+export function removeLostVoter(observation: QuorateObservation): Decision | undefined {
+  for (const { id, ordinal } of voters(observation)) {
+    const pod = podAt(observation, ordinal);
+    if (!pod || pod.terminating || !hasFreshVolume(pod)) continue;
+    const step = { kind: "RemoveMember", memberId: id, ordinal: pod.ordinal } as const;
+    const leaving = { ...operationFor(observation, "ScaleDown", pod.name), memberId: id };
+    return act(step, "ReplacingMember", `${pod.name} lost its disk: removing member ${id}`, leaving);
+  }
+  return undefined;
+}

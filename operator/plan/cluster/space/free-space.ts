@@ -2,6 +2,7 @@ import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { hasNoSpaceAlarm, LOW_SPACE_SHARE, shareInUse, sizedVoters, type SizedVoter } from "./member-space.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** The minimum share of the database that a routine defragmentation must be able to free. */
 const MIN_RECLAIMABLE_SHARE = 0.2;
@@ -27,7 +28,7 @@ export function freeSpace(observation: QuorateObservation, decision: Decision): 
 
   const hasFreeSpace = members.every((member) => member.dbSize < DISARM_SHARE * member.dbSizeQuota);
   const isMemoryFull = members.some(({ space }) => space?.isMemoryFull === true);
-  return areWritesBlocked && hasFreeSpace && !isMemoryFull
+  return areWritesBlocked && hasFreeSpace && !isMemoryFull && !dependsOnPartner(observation)
     ? { ...decision, step: { kind: "DisarmNoSpace" } }
     : decision;
 }

@@ -25,6 +25,8 @@ import { noSpaceText } from "../space/no-space-text.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { damageCondition, damagedMembersText } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { partnerProblem } from "../partner/site-members.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
@@ -40,6 +42,9 @@ export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "TakeOverBlocked",
+  "StandbyBlocked",
+  "SwitchoverBlocked",
+  "PartnerUnreachable",
   "RestoreBlocked",
   "RestoreFailed",
   "RolloutStalled",
@@ -58,6 +63,7 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "TakeOverBlocked",
+  "StandbyBlocked",
   "RestoreFailed",
   "RolloutStalled",
   "RenewalBlocked",
@@ -124,7 +130,7 @@ function available(observation: Observation): Update {
   }
   const quorum = quorumHealthy(observation);
   if (quorum.status === "False" || quorum.reason === "MembersUnreachable") return { ...quorum, type };
-  const reason = currentLeader(observation) ? "MemberUnhealthy" : "NoLeader";
+  const reason = currentLeader(observation) || dependsOnPartner(observation) ? "MemberUnhealthy" : "NoLeader";
   return { type, status: "False", reason, message: "no member serves linearizable reads" };
 }
 
@@ -160,7 +166,8 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const isActive = !isHibernated(observation) && observation.recorded.clusterId !== undefined;
   if (DEGRADED_REASONS.has(reason)) return { type, status: "True", reason, message };
   const quorum = quorumHealthy(observation);
-  const isQuorumInDoubt = quorum.reason === "QuorumLost" || quorum.status === "Unknown";
+  const isQuorumInDoubt =
+    quorum.reason === "QuorumLost" || quorum.reason === "PartnerUnreachable" || quorum.status === "Unknown";
   if (isActive && isQuorumInDoubt) return { ...quorum, type, status: "True" };
   const lockedOut = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (lockedOut) return { type, status: "True", reason: lockedOut.reason, message: lockedOut.message };
@@ -215,7 +222,8 @@ function quorumHealthy(observation: Observation): Update {
   if (planned) return { type, status: "False", ...planned };
   const unconfirmed = unconfirmedQuorum(observation);
   if (!unconfirmed) {
-    const reason = isResuming(observation) ? "Resuming" : "QuorumLost";
+    const loss = dependsOnPartner(observation) ? "PartnerUnreachable" : "QuorumLost";
+    const reason = isResuming(observation) ? "Resuming" : loss;
     return { type, status: "False", reason, message: quorumText(observation) };
   }
   if (!observation.members) return { type, status: "Unknown", ...unconfirmed };
@@ -230,6 +238,8 @@ function notBootstrappedMessage({ inPlaceRestore }: Observation): string {
 }
 
 function quorumText(observation: Observation): string {
+  if (dependsOnPartner(observation))
+    return observation.members ? "the primary has a quorum" : partnerProblem(observation);
   const all = voters(observation);
   if (all.length > 0) return `${String(healthyVoters(observation).length)} of ${String(all.length)} voters are healthy`;
   const notRunning = observation.pods.filter(({ process }) => process.kind !== "Running").map(({ ordinal }) => ordinal);

@@ -161,6 +161,7 @@ function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClust
       // Report QuorumRestored only if the quorum was lost, not when it first forms.
       return type === "QuorumHealthy" && previous?.reason !== "QuorumLost" ? [] : [[whenTrue, current.message]];
     }
+    if (current.reason === "PartnerUnreachable") return [];
     return !previous || PLANNED_STOP_REASONS.includes(current.reason) ? [] : [[whenFalse, current.message]];
   });
 }

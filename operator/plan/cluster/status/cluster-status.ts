@@ -20,9 +20,16 @@ import { spaceCondition } from "../space/space-condition.ts";
 import { placementCondition } from "./placement-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
+import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
 
 /** The conditions that a cluster has only while they apply to it. */
-const OPTIONAL_CONDITIONS: readonly string[] = ["PolicyApplied", "MajorityColocated", "DataDamaged"];
+const OPTIONAL_CONDITIONS: readonly string[] = [
+  "PolicyApplied",
+  "MajorityColocated",
+  "DataDamaged",
+  "StandbyInSync",
+  "SwitchoverPossible",
+];
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
@@ -49,6 +56,7 @@ export function clusterStatus(
     quorumLostAt: _lost,
     volumeSize: _size,
     auth: previousAuth,
+    partner: previousPartner,
     ...preserved
   } = previousStatus;
   const isAuthOn = desired.auth && (desired.auth.isEnabled ?? previousAuth?.enabled);
@@ -60,6 +68,7 @@ export function clusterStatus(
   const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation, decision);
+  const partner = partnerStatus(observation, previousPartner, shouldRefreshStats);
   return {
     ...preserved,
     observedGeneration: desired.generation,
@@ -76,6 +85,7 @@ export function clusterStatus(
     }),
     ...(previousStatus.takeOver &&
       decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
+    ...(partner && { partner }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
@@ -108,6 +118,7 @@ function updatedConditions(
     ...policyCondition(observation, previous),
     ...placementCondition(observation, previous),
     ...damageCondition(observation),
+    ...partnerConditions(observation, decision),
   ];
   const isObsolete = ({ type }: Condition): boolean =>
     OPTIONAL_CONDITIONS.includes(type) && !optional.some((update) => update.type === type);

@@ -15,6 +15,7 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   GrantJoin: "JoinGranted",
   MoveLeader: "LeaderMoved",
   StartReplace: "ReplaceStarted",
+  Switchover: "SwitchedOver",
   EnableAuth: "AuthenticationEnabled",
   DisableAuth: "AuthenticationDisabled",
   VerifyData: "VerificationStarted",

@@ -3,12 +3,12 @@ import type { Decision } from "../decision.ts";
 import { adopt } from "../lifecycle/adopt.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, hasFreshVolume, currentLeader, memberName, podAt } from "../member-pod.ts";
+import { claimAt, currentLeader, memberName } from "../member-pod.ts";
 import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
 import { blockOnClusterIdMismatch } from "../membership/cluster-identity.ts";
 import { join } from "../membership/join.ts";
 import { holdsRemovedData } from "../membership/recycle.ts";
-import { repair } from "../membership/repair.ts";
+import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
 import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
@@ -158,21 +158,6 @@ function blockOnExternalRemoval(observation: QuorateObservation): Decision | und
   const remedy = `turn that off (preUpgradeJob.enabled=false), and then delete the PVC ${claimName(cluster.name, pod.ordinal)}`;
   const message = `something else has removed ${pod.name} from the cluster, as the Bitnami chart does in an upgrade: ${remedy}`;
   return wait("TakeOverBlocked", message, RETRY_MS.pod, recorded.operation);
-}
-
-/**
- * Removes a voter that has lost its disk, so that its pod can join again. The usual replacement in one joint
- * configuration change is not possible, because etcd does not support it.
- */
-function removeLostVoter(observation: QuorateObservation): Decision | undefined {
-  for (const { id, ordinal } of voters(observation)) {
-    const pod = podAt(observation, ordinal);
-    if (!pod || pod.terminating || !hasFreshVolume(pod)) continue;
-    const step = { kind: "RemoveMember", memberId: id, ordinal: pod.ordinal } as const;
-    const leaving = { ...operationFor(observation, "ScaleDown", pod.name), memberId: id };
-    return act(step, "ReplacingMember", `${pod.name} lost its disk: removing member ${id}`, leaving);
-  }
-  return undefined;
 }
 
 function takeLeadership(observation: QuorateObservation): Decision | undefined {

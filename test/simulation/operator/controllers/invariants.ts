@@ -29,10 +29,14 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
     if (!raft || allPodsMayBeDown || incarnationOf(cluster) === lostIncarnation) continue;
+    // The voters are the partner's, and its own turn checks them.
+    if (status?.partner && status.partner.role !== "Primary") continue;
     const aliveMemberIds = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
     for (const { id } of members.source.values()) aliveMemberIds.add(id);
     const isSourceDown = [...members.source.values()].some(({ isUp }) => !isUp);
-    const changingMembers = raft.members.filter(({ id, isLearner }) => isLearner || !aliveMemberIds.has(id));
+    const changingMembers = raft.members.filter(
+      ({ id, isLearner, isStandby }) => !isStandby && (isLearner || !aliveMemberIds.has(id)),
+    );
     const ordinals = new Set(
       changingMembers.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
     );
@@ -40,7 +44,7 @@ export function checkMembershipInvariants({ objects, members, disturb, lostIncar
       throw new InvariantViolation("a second learner was requested while one is still joining");
     if (ordinals.size > 1 && !disturb)
       throw new InvariantViolation(`two changes are in flight, at ${[...ordinals].join(" and ")}`);
-    if (!raft.isQuorate && raft.voters.length > 2 && !isSourceDown)
+    if (!raft.isQuorate && raft.voters.length > 2 && !isSourceDown && !raft.isSwitching)
       throw new InvariantViolation("the quorum is lost although the test did not break it");
   }
 }

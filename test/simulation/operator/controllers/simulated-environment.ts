@@ -290,6 +290,10 @@ export class SimulatedEnvironment {
       disk,
       release,
       quotaBytes,
+      site: {
+        peerNames: flagValue(containers[0]?.command, "peer-cert-allowed-cn").split(","),
+        autoCompaction: flagValue(containers[0]?.command, "auto-compaction-retention"),
+      },
       policy,
     });
     this.#objects.setStatus("pods", name, {

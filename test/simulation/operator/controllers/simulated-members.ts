@@ -53,6 +53,7 @@ export interface PodProcess {
   readonly disk: Disk;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
+  readonly site: { readonly peerNames: readonly string[]; readonly autoCompaction: string };
   /** The mounted policy file, if there is one. Undefined if the image cannot enforce a policy. */
   readonly policy?: { file: string | undefined; error?: string | undefined; limitNames?: readonly string[] };
 }
@@ -100,7 +101,9 @@ export class SimulatedMembers {
     const process = this.processOf(podUid);
     const raft = process && this.rafts.get(process.clusterUid);
     const member = process?.disk.memberId === undefined ? undefined : raft?.find(process.disk.memberId);
-    return member?.isLearner === false && raft?.isServing === true && this.faults.isReady(process);
+    return (
+      member !== undefined && !raft.isPlainLearner(member.id) && raft.serves(member.id) && this.faults.isReady(process)
+    );
   }
 
   /** Executes the members' next background event, and returns its description. */
@@ -133,7 +136,7 @@ export class SimulatedMembers {
     const { hostname, pathname } = new URL(url);
     if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
     if (this.sourceTls && this.#sourceAt(hostname)) return this.#handshakeWithSource(tls, inspectServer);
-    const process = this.processes.get(hostname);
+    const process = this.#processAt(hostname);
     this.calls.push(pathname.split("/").at(-1) ?? "");
     if (!process || this.hiddenFromOperator.has(process.podName))
       throw Object.assign(new Error(`connect ECONNREFUSED ${hostname}`), { code: "ECONNREFUSED" });
@@ -160,6 +163,13 @@ export class SimulatedMembers {
     return json(200, {});
   }
 
+  /** Only the operator of the other site calls a pod by its name. */
+  #processAt(hostname: string): PodProcess | undefined {
+    if (this.processes.has(hostname) || this.rafts.values().some(({ isCut }) => isCut))
+      return this.processes.get(hostname);
+    return this.processes.values().find(({ podName, cluster }) => hostname === `${podName}.${cluster}-peers.ns.svc`);
+  }
+
   #sourceAt(hostname: string) {
     return [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`))?.[1];
   }
@@ -181,6 +191,7 @@ export class SimulatedMembers {
         volume: "Owned",
         ...ids,
         ...(isMember && this.faults.report(process)),
+        site: { ...process.site, ...raft?.siteOf(memberId) },
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: { index: APPLIED_INDEX + (disk.unappliedEntries ?? 0), term: 2 },
         space: this.space.report(memberId),
@@ -251,14 +262,16 @@ export class SimulatedMembers {
   #usePermit({ podUid, podName: name, cluster, clusterUid, disk }: PodProcess): boolean {
     const { permit, memberId } = disk;
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
-    const raft = this.rafts.get(clusterUid);
+    const raft =
+      this.rafts.get(clusterUid) ?? this.rafts.values().find(({ clusterId }) => clusterId === permit.etcdClusterId);
     if (permit.mode !== "Join") {
       if (raft) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
       disk.memberId = this.#bootstrap(clusterUid, peerUrl({ name: cluster, namespace: NAMESPACE }, 0));
       return true;
     }
     const member = permit.memberId === undefined ? undefined : raft?.find(permit.memberId);
-    if (!member) return false;
+    if (!member || (member.isStandby && raft.isCut)) return false;
+    this.rafts.set(clusterUid, raft);
     if (!member.isLearner || member.hasRun)
       throw new InvariantViolation(`${name} gets the ID of a member that has run`);
     member.hasRun = true;
@@ -302,6 +315,7 @@ export class SimulatedMembers {
         this.calls.push(name);
         const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint, hasCertificate) ?? [])[0];
         if (!member) throw new RpcError(Code.UNAVAILABLE, `no connection to ${endpoints.join(", ")}`);
+        if (name !== "status" && member.raft.isServing && !member.raft.serves(member.id)) throw noLeader();
         // As in etcd, a read needs a leader before its credentials are checked.
         if (isRoot || !member.raft.isAuthEnabled) return handle(member, request);
         if (name === "range") requireLeader(member.raft, () => {});
@@ -352,6 +366,12 @@ export class SimulatedMembers {
         },
       ),
       membership: {
+        addStandby: rpcMethod("addStandby", ({ raft }, { peerUrls: [url] }) =>
+          requireLeader(raft, () => raft.addStandby(url)),
+        ),
+        switchover: rpcMethod("switchover", ({ raft }, { number }) =>
+          requireLeader(raft, () => raft.switchOver(number)),
+        ),
         replace: rpcMethod(
           "replace",
           ({ raft }, request: { readonly memberId: bigint; readonly peerUrls: readonly string[] }) =>
@@ -369,7 +389,7 @@ export class SimulatedMembers {
     const sourceMember = this.#sourceAt(hostname);
     if (sourceMember && this.sourceTls && !hasCertificate) return undefined;
     if (sourceMember) return { ...sourceMember, release: "v3.6", quotaBytes: 2 ** 31 };
-    const process = this.processes.get(hostname);
+    const process = this.#processAt(hostname);
     const raft = process && this.rafts.get(process.clusterUid);
     const id = process?.disk.memberId;
     return raft && id !== undefined && raft.find(id)
@@ -392,16 +412,20 @@ interface TargetMember {
   readonly quotaBytes: number;
 }
 
+function noLeader(): RpcError {
+  return new RpcError(Code.UNAVAILABLE, "etcdserver: no leader");
+}
+
 function requireLeader<T>(raft: SimulatedRaft, handle: () => T): T {
-  if (!raft.isServing) throw new RpcError(Code.UNAVAILABLE, "etcdserver: no leader");
+  if (!raft.isServing) throw noLeader();
   return handle();
 }
 
 function statusResponse({ raft, id, release }: TargetMember): object {
   return {
     header: { memberId: parseHexId(id), clusterId: parseHexId(raft.clusterId) },
-    leader: raft.isServing ? (parseHexId(raft.leader ?? "") ?? 0n) : 0n,
-    isLearner: raft.find(id)?.isLearner ?? false,
+    leader: raft.serves(id) ? (parseHexId(raft.leader ?? "") ?? 0n) : 0n,
+    isLearner: raft.isPlainLearner(id),
     version: `${release.slice(1)}.0`,
     raftTerm: BigInt(raft.term),
     raftIndex: BigInt(APPLIED_INDEX),

@@ -15,6 +15,7 @@ export interface RaftMember {
   readonly id: HexId;
   readonly peerUrl: string;
   isLearner: boolean;
+  isStandby?: boolean;
   isCaughtUp: boolean;
   /** Whether the member has ever run. Until then it has no name. */
   hasRun: boolean;
@@ -25,12 +26,15 @@ export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }
 
-/** The committed membership of one cluster. Each change is atomic. */
+/** The committed membership of one cluster. Each change is atomic, except for a switchover. */
 export class SimulatedRaft {
   readonly clusterId: HexId;
   members: RaftMember[] = [];
   leader: HexId | undefined;
   term = 1;
+  switchovers = 0;
+  /** Whether the link between the voters and the standby is cut. */
+  isCut = false;
   readonly users = new AuthStore(new WriteBuffer());
   /** The number of members created so far. Tests use it to detect a change that is made twice. */
   membersCreated = 0;
@@ -68,7 +72,43 @@ export class SimulatedRaft {
   }
 
   get isQuorate(): boolean {
-    return this.#aliveVoters().length > this.voters.length / 2;
+    if (this.isSwitching && this.isCut) return false;
+    const sites = Map.groupBy(this.voters, ({ isStandby }) => isStandby === true).values();
+    return sites.every((site) => site.filter(({ id }) => this.#isAlive(id)).length > site.length / 2);
+  }
+
+  get isSwitching(): boolean {
+    return this.voters.some(({ isStandby }) => isStandby);
+  }
+
+  /** Checks whether this member hears from a leader. */
+  serves(id: HexId): boolean {
+    return this.isServing && !(this.isCut && this.find(id)?.isStandby);
+  }
+
+  /** Checks whether a member refuses clients. */
+  isPlainLearner(id: HexId): boolean {
+    return this.find(id)?.isLearner === true && !this.find(id).isStandby;
+  }
+
+  /** Returns the part of a member's identity that comes from the membership. */
+  siteOf(id: HexId): object {
+    const role = this.isSwitching ? "Switching" : this.find(id)?.isStandby ? "Standby" : "Primary";
+    return { role, switchovers: this.switchovers };
+  }
+
+  addStandby(peerUrl: string): void {
+    if (!this.members.some((member) => member.peerUrl === peerUrl)) this.#add(peerUrl).isStandby = true;
+  }
+
+  /** Enters the joint configuration. A later step leaves it. */
+  switchOver(number: number): void {
+    if (number <= this.switchovers) return;
+    const isLevel = this.members.every(({ id }) => this.#isAlive(id) && this.serves(id) && !this.isPlainLearner(id));
+    if (number > this.switchovers + 1 || this.isSwitching || !isLevel)
+      throw new RpcError(Code.FAILED_PRECONDITION, "kvorum: the change to the standby is refused");
+    this.switchovers++;
+    for (const member of this.members) Object.assign(member, { isStandby: !member.isStandby, isLearner: false });
   }
 
   /** Whether the cluster can serve requests, which requires a quorum and a running leader. */
@@ -85,6 +125,10 @@ export class SimulatedRaft {
     if (this.leader !== undefined && !(this.#isAlive(this.leader) && this.#isVoter(this.leader))) {
       this.leader = undefined;
       return "the leader is gone";
+    }
+    if (this.isSwitching && this.isServing) {
+      for (const member of this.members) member.isLearner = member.isStandby;
+      return "the switchover ends";
     }
     const [candidate] = this.#aliveVoters();
     if (this.leader === undefined && this.isQuorate && candidate) {
@@ -110,6 +154,7 @@ export class SimulatedRaft {
     if (!member) throw new RpcError(Code.NOT_FOUND, "etcdserver: member not found");
     if (!member.isLearner)
       throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: can only promote a learner member");
+    if (member.isStandby) throw new InvariantViolation("a member of the standby is promoted");
     this.#requireInSync(member);
     this.#requireStableConnections();
     member.isLearner = false;
@@ -162,7 +207,7 @@ export class SimulatedRaft {
   }
 
   #requireCanAddLearner(): void {
-    if (this.members.some(({ isLearner }) => isLearner)) {
+    if (this.members.some(({ id }) => this.isPlainLearner(id))) {
       this.secondLearnerRequests++;
       throw new RpcError(Code.FAILED_PRECONDITION, "etcdserver: too many learner members in cluster");
     }

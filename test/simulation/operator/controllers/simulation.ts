@@ -66,6 +66,7 @@ export class Simulation {
    * next in-place restore.
    */
   lostIncarnation: string | undefined;
+  readonly #siteContents = new Map<string, string>();
   readonly #statusChecker = new StatusChecker();
   readonly #killAt: KillPoint | undefined;
   /** The metrics of the first operator. */
@@ -81,6 +82,16 @@ export class Simulation {
     this.clock.nowMs = START_MS;
     this.kube.store.onChange(({ resource, type, object, version }) => {
       if (resource === EVENTS) return;
+      // A site refreshes the time of its last sync for ever.
+      const content =
+        object.status?.partner &&
+        JSON.stringify({
+          ...object,
+          metadata: object.metadata.generation,
+          status: { ...object.status, partner: object.status.partner.role },
+        });
+      if (content && this.#siteContents.get(object.metadata.uid) === content) return;
+      if (content) this.#siteContents.set(object.metadata.uid, content);
       this.#lastChangeVersion = version;
       this.objectNamesByUid.set(object.metadata.uid, `${object.kind} ${object.metadata.name}`);
       this.trace.push(`${type.toLowerCase()} ${object.kind} ${object.metadata.name}`);

@@ -44,12 +44,21 @@ function findMismatch({ objects, members }: Simulation, { metadata, spec, status
   // An in-place restore starts a new incarnation of the cluster's data. The members of the previous incarnation keep
   // serving until the restore stops them.
   const isServing = [...members.rafts].some(
-    ([incarnation, raft]) => incarnation.startsWith(metadata.uid) && raft.isQuorate,
+    ([incarnation, raft]) => incarnation.startsWith(metadata.uid) && raft.isQuorate && (!status.partner || ready > 0),
   );
   // Until one of its own members has joined, a cluster that takes over an etcd has no endpoint that serves.
   const isBeforeJoin = members.source.size > 0 && ready === 0;
   if (isTrue(conditions, "Available") !== isServing && !isBeforeJoin)
     return `Available, while the members ${isServing ? "" : "do not "}serve`;
+  const sites = members.processes
+    .values()
+    .filter(({ cluster }) => cluster === metadata.name)
+    .flatMap(({ clusterUid, disk }) => {
+      const raft = members.rafts.get(clusterUid);
+      return raft?.find(disk.memberId) ? [raft.siteOf(disk.memberId)] : [];
+    });
+  if (status.partner && sites.some(({ role }) => role !== status.partner.role))
+    return `the role ${status.partner.role}`;
   const isReportedDone = findCondition(conditions, "Progressing")?.reason === "AsWanted";
   const claims = objects.list("claims").filter(({ metadata: { labels, deletionTimestamp } }) => {
     return labels?.[LABELS.clusterUid] === metadata.uid && deletionTimestamp === undefined;

@@ -1,0 +1,57 @@
+import type { Decision } from "../decision.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
+import type { RuleOverrides } from "../membership/change-membership.ts";
+import { removeLostVoter, repair } from "../membership/repair.ts";
+import { grow } from "../membership/replicas.ts";
+import type { Observation } from "../observation.ts";
+import { dependsOnPartner, type Partner } from "./observed-partner.ts";
+import { partnerProblem, partnerRunning, quotaProblem } from "./site-members.ts";
+
+/** How a standby differs from the ordinary membership rules. Its members have no vote that a replacement must keep. */
+export const STANDBY_OVERRIDES: RuleOverrides = {
+  repair: (observation) => removeLostVoter(observation) ?? repair(observation),
+};
+
+/** Applies the rules that precede the ordinary lifecycle of a site with a partner. */
+export function followPartner(observation: Observation): Decision | undefined {
+  const { partner, members, cluster, recorded } = observation;
+  if (!partner) return undefined;
+  if (partner.isAwaited) return cluster.desired > 0 ? joinPartner(observation, partner) : undefined;
+  if (!members) return undefined;
+  if (partner.role === "Switching")
+    return wait("SwitchingOver", "waiting for the switchover to end", RETRY_MS.memberProcess, recorded.operation);
+  if (partner.misplaced) {
+    const { id: memberId, ordinal } = partner.misplaced;
+    const message = `removing member ${memberId}, which was added before the last switchover`;
+    return act({ kind: "RemoveMember", memberId, ordinal }, "ReplacingMember", message);
+  }
+  // A primary that has dropped its standby removes the members. They must neither rejoin nor lose their volumes.
+  const problem = dependsOnPartner(observation) && cluster.desired > 0 && admissionProblem(observation, partner);
+  return problem ? blocked(observation, problem) : undefined;
+}
+
+/** Records the partner's cluster ID. The pods come first, because a cluster with an ID gets no defaults of a new one. */
+function joinPartner(observation: Observation, partner: Partner): Decision {
+  const primary = partnerRunning(observation).find(({ healthy }) => healthy);
+  if (!primary || !observation.members || partner.role !== "Standby") {
+    const remedy = "if this is the first site, remove spec.partner until the cluster is ready";
+    return blocked(observation, `a new cluster joins its partner, but ${partnerProblem(observation)}; ${remedy}`);
+  }
+  const problem = admissionProblem(observation, partner) ?? quotaProblem(observation);
+  if (problem !== undefined) return blocked(observation, problem);
+  const message = `joining ${partner.name} as its standby`;
+  if (!observation.statefulSet)
+    return grow({ ...observation, members: [] }) ?? wait("JoiningPartner", message, RETRY_MS.pod);
+  return act({ kind: "LatchCluster", clusterId: primary.clusterId }, "JoiningPartner", message);
+}
+
+function admissionProblem({ cluster }: Observation, { name, pods }: Partner): string | undefined {
+  const pod = pods.find(({ running, admitsMembers }) => running && !admitsMembers);
+  if (!pod) return undefined;
+  if (!pod.running?.site) return `${pod.name} runs a release without standbys: upgrade ${name}`;
+  return `${pod.name} does not admit these members: name ${cluster.name} in spec.partner of ${name}, and wait for its rollout`;
+}
+
+function blocked({ recorded }: Observation, message: string): Decision {
+  return wait("StandbyBlocked", message, RETRY_MS.pod, recorded.operation);
+}

@@ -1,0 +1,48 @@
+import type { SiteRole } from "../../../types/cluster-spec/partner-schema.ts";
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import type { HexId } from "../../../types/hex-id.ts";
+import type { ClusterAddress } from "../../../types/names.ts";
+
+/**
+ * The other site of a primary and its standby. Its members are left out of `Observation.members`, and a standby's own
+ * members appear there as voters once they have joined. The ordinary rules can therefore run each site.
+ */
+export interface Partner extends ClusterAddress {
+  /** The role of this site, not of the partner. It is certain only while the member list is known. */
+  readonly role: SiteRole;
+  /** False once the spec has lost the partner, whose members then have to be removed. */
+  readonly isRequested: boolean;
+  /** Whether this site has no data yet, and must not bootstrap any. */
+  readonly isAwaited: boolean;
+  /** `spec.partner.switchover`. */
+  readonly requestedSwitchover: number;
+  /** The quota of this site's running members, or else of its spec. */
+  readonly quotaBytes: number;
+  /** The partner's members. If none is known, these are its first pods. */
+  readonly pods: readonly PartnerPod[];
+  /** An own member that was added for the other role, by a request that a switchover has overtaken. */
+  readonly misplaced: { readonly id: HexId; readonly ordinal: number | undefined } | undefined;
+  /** The time before the first member was probed. */
+  readonly probedMs: number;
+  /** `status.partner.lastSyncTime`. */
+  readonly lastSyncTime: string | undefined;
+}
+
+/** One pod of the other site. */
+export interface PartnerPod {
+  readonly ordinal: number;
+  readonly name: string;
+  /** Undefined unless the member list has the pod. */
+  readonly memberId: HexId | undefined;
+  /** Undefined unless a member responds there. It may belong to another cluster. */
+  readonly running: RunningMember | undefined;
+  /** Whether its peer port admits this site's members. */
+  readonly admitsMembers: boolean;
+  /** Why no member responds. */
+  readonly problem: string;
+}
+
+/** Checks whether the partner has voters, so that this site's members cannot form a quorum by themselves. */
+export function dependsOnPartner({ partner }: { readonly partner?: Partner }): boolean {
+  return partner !== undefined && partner.role !== "Primary";
+}

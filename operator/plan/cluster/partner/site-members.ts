@@ -1,0 +1,45 @@
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import { formatBytes } from "../../../types/format-bytes.ts";
+import type { Observation } from "../observation.ts";
+import type { PartnerPod } from "./observed-partner.ts";
+
+/** Returns the running members of this site. */
+export function ownRunning({ pods }: Observation): readonly RunningMember[] {
+  return pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
+}
+
+/** Returns the running members of the other site, except those of another cluster. */
+export function partnerRunning({ partner, recorded: { clusterId } }: Observation): readonly RunningMember[] {
+  const running = partner?.pods.flatMap((pod) => pod.running ?? []) ?? [];
+  return running.filter((member) => member.clusterId === (clusterId ?? member.clusterId));
+}
+
+/** Finds a pod of the other site that runs a member of another cluster. */
+export function divergedPod({ partner, recorded: { clusterId } }: Observation): PartnerPod | undefined {
+  return partner?.pods.find(({ running }) => running && clusterId !== undefined && running.clusterId !== clusterId);
+}
+
+/** Returns the number of switchovers so far, or undefined if no member responds. */
+export function switchoverCount(observation: Observation): number | undefined {
+  const counts = [...ownRunning(observation), ...partnerRunning(observation)].flatMap(
+    ({ site }) => site?.switchovers ?? [],
+  );
+  return counts.length > 0 ? Math.max(...counts) : undefined;
+}
+
+/** Describes why no member of the other site serves. */
+export function partnerProblem(observation: Observation): string {
+  const { name = "", pods = [] } = observation.partner ?? {};
+  if (divergedPod(observation)) return `${name} has another cluster ID, so the sites exchange no data`;
+  if (partnerRunning(observation).length > 0) return `${name} responds, but has no quorum`;
+  return `the operator reaches no member of ${name} (${pods[0]?.problem ?? "it has none"})`;
+}
+
+/** Describes a standby that could not hold all the data that its primary accepts. */
+export function quotaProblem(observation: Observation): string | undefined {
+  const own = observation.partner?.quotaBytes ?? Infinity;
+  const needed = Math.max(0, ...partnerRunning(observation).map(({ dbSizeQuota = 0 }) => dbSizeQuota));
+  if (own >= needed) return undefined;
+  const remedy = `set spec.server.quotaBackendBytes to ${String(needed)}, with a spec.storage.size of twice that`;
+  return `the quota of ${formatBytes(own)} is below the primary's ${formatBytes(needed)}: ${remedy}`;
+}

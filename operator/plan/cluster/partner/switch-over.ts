@@ -1,0 +1,47 @@
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import type { Decision } from "../decision.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
+import { damagedVoters } from "../known-damage.ts";
+import { memberName } from "../member-pod.ts";
+import type { Observation } from "../observation.ts";
+import { ownRunning, partnerRunning, quotaProblem, switchoverCount } from "./site-members.ts";
+
+/** The settings that would change for the clients if they differed between the sites. */
+const SHARED_SETTINGS: Readonly<Record<string, (member: RunningMember) => unknown>> = {
+  "spec.server.autoCompaction": ({ site }) => site?.autoCompaction,
+  "spec.limits and spec.audit": ({ policy }) => policy?.checksum,
+};
+
+/** Plans the requested switchover of a standby that otherwise matches its spec. The members check that they are level. */
+export function switchOver(observation: Observation): Decision | undefined {
+  const number = observation.partner?.requestedSwitchover ?? 0;
+  const next = (switchoverCount(observation) ?? Infinity) + 1;
+  if (number < next) return undefined;
+  const obstacle = number > next ? `spec.partner.switchover must be ${String(next)}` : switchoverObstacle(observation);
+  if (obstacle !== undefined) return wait("SwitchoverBlocked", `cannot switch over: ${obstacle}`, RETRY_MS.pod);
+  return act({ kind: "Switchover", number }, "SwitchingOver", `making ${observation.cluster.name} the primary`);
+}
+
+/** Describes what keeps a standby whose members are healthy from becoming the primary. */
+export function switchoverObstacle(observation: Observation): string | undefined {
+  const failing = observation.partner?.pods.find(({ running }) => !running?.healthy || running.isLearner);
+  if (failing) return `${failing.name} is not a healthy voter (${failing.running?.errors[0] ?? failing.problem})`;
+  const [damaged] = damagedVoters(observation);
+  if (damaged) return `${memberName(observation, damaged)} has damaged data: replace that member first`;
+  const own = ownRunning(observation);
+  if (own.some(({ space }) => space?.isMemoryFull))
+    return "the key index does not fit in this site's memory: raise spec.resources.limits.memory";
+  if (own.some(({ dbSize, dbSizeQuota = Infinity }) => dbSize >= dbSizeQuota))
+    return "a member of this site has reached its quota: defragment it, or raise the quota";
+  const all = [...own, ...partnerRunning(observation)];
+  const [differing] = Object.entries(SHARED_SETTINGS).find(([, read]) => new Set(all.map(read)).size > 1) ?? [];
+  if (differing !== undefined) return `the members run with different settings: give both sites the same ${differing}`;
+  return quotaProblem(observation) ?? authProblem(observation);
+}
+
+/** The new primary would apply its own spec, and thereby lock clients out or let everyone in. */
+function authProblem({ cluster: { auth } }: Observation): string | undefined {
+  if (auth?.desired !== undefined && auth.desired !== auth.isEnabled)
+    return "spec.auth.enabled does not match the cluster: give both sites the same value";
+  return auth?.unreadyUser === undefined ? undefined : `EtcdUser ${auth.unreadyUser} is not ready: see its status`;
+}

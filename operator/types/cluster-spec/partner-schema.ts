@@ -1,0 +1,75 @@
+import type { FromSchema, Rule, Schema } from "../schema/schema.ts";
+import { int32, int64, time } from "../schema/status-fields.ts";
+import { ACCESS } from "./access-schema.ts";
+
+const DNS_LABEL = { type: "string", maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" } as const;
+
+const ADDRESS = {
+  name: { ...DNS_LABEL, description: "The name of the other site's EtcdCluster." },
+  namespace: { ...DNS_LABEL, description: "Its namespace, in its own Kubernetes." },
+} as const;
+
+/** `EtcdCluster.spec.partner`. The role is not in the spec, so that two manifests cannot disagree about it. */
+export const PARTNER = {
+  type: "object",
+  description:
+    "The other site of a primary and its standby. An EtcdCluster that is created with a partner joins it as the standby, and ignores bootstrap.restore and bootstrap.takeOver.",
+  required: ["name", "namespace", "peers"],
+  properties: {
+    ...ADDRESS,
+    peers: {
+      ...ACCESS.properties.clients,
+      description:
+        "NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports.",
+    },
+    switchover: int32(
+      "To make this standby the primary, set it to status.partner.switchovers plus one. Each number acts once, so it can stay in a manifest.",
+    ),
+  },
+} as const satisfies Schema;
+
+/** `EtcdCluster.status.partner`. */
+export const PARTNER_STATUS = {
+  type: "object",
+  description: "The state of the primary and its standby. Absent without a partner.",
+  required: ["name", "namespace", "role"],
+  properties: {
+    ...ADDRESS,
+    role: {
+      type: "string",
+      description:
+        "The role of this site. The primary has the voters, and both sites have some while they are Switching.",
+      enum: ["Primary", "Standby", "Switching"],
+    },
+    switchovers: int32("The number of switchovers so far."),
+    lagRevisions: int64(
+      "How many revisions the standby's newest member was behind. Absent unless members of both sites respond.",
+    ),
+    lastSyncTime: time("A member of the standby has received every write that was acknowledged before this time."),
+  },
+} as const satisfies Schema;
+
+const IS_PAIRED = "has(self.status) && has(self.status.partner) && has(self.status.clusterID)";
+
+/** The rules of the EtcdCluster that concern its partner. */
+export const PARTNER_RULES: readonly Rule[] = [
+  {
+    rule: "!has(self.spec.partner) || self.spec.partner.name != self.metadata.name",
+    message: "the two sites need different names, because their members are named after them",
+  },
+  {
+    rule: "!has(self.spec.partner) || (has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode == 'Required' && (has(self.spec.tls.authoritySecretRef) || has(self.spec.tls.secrets)))",
+    message: "both sites need TLS from one CA: set tls.mode to Required, and set tls.authoritySecretRef or tls.secrets",
+  },
+  {
+    rule: `!(${IS_PAIRED}) || !has(self.spec.partner) || (self.spec.partner.name == self.status.partner.name && self.spec.partner.__namespace__ == self.status.partner.__namespace__)`,
+    message: "to change the partner, remove spec.partner first, and wait until status.partner is gone",
+  },
+  {
+    rule: `!(${IS_PAIRED}) || has(self.spec.partner) || !has(oldSelf.spec.partner) || self.status.partner.role == 'Primary'`,
+    message: "a standby cannot run without its partner: switch over or fail over first, or delete this EtcdCluster",
+  },
+];
+
+export type PartnerStatus = FromSchema<typeof PARTNER_STATUS>;
+export type SiteRole = PartnerStatus["role"];

@@ -1,0 +1,103 @@
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { kubectl } from "../../../../tools/kubernetes/cluster.ts";
+import { addresses, firstNode, linkName } from "../../../../tools/kubernetes/layout.ts";
+import { runInMachine } from "../../../../tools/kubernetes/machine.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
+
+export const ONE_WAY_MS = 20;
+/** The addresses of the load balancers, on the host's link to the node. */
+const BALANCERS = `${addresses.rangePrefix}0.128/28`;
+
+/** Listens at `listen`, and forwards each connection to `target` with a delay in each direction. Returns its port. */
+export async function startRelay(cleanUp, listen, target, delayMs) {
+  const sockets = new Set();
+  const later = (action) => (delayMs > 0 ? setTimeout(action, delayMs) : action());
+  const forward = (from, to) => {
+    sockets.add(from.setNoDelay(true));
+    from.on("data", (chunk) => later(() => to.writable && to.write(chunk)));
+    // The event "close" follows.
+    from.on("error", () => undefined);
+    from.on("close", () => {
+      sockets.delete(from);
+      later(() => to.destroySoon());
+    });
+  };
+  const server = createServer((client) => {
+    const upstream = connect(target);
+    forward(client, upstream);
+    forward(upstream, client);
+  });
+  await once(server.listen(listen), "listening");
+  cleanUp.defer(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  return server.address().port;
+}
+
+export const serviceAddress = (site, name) =>
+  site.kubectl("get", "service", name, "--output=jsonpath={.spec.clusterIP}");
+
+/** Acts as the cloud: gives each of the manual's LoadBalancer Services a relay, once that Service exists. */
+export async function provideLoadBalancers(cleanUp, sites) {
+  const services = [0, 1, 2].flatMap((ordinal) =>
+    Object.entries(sites).map(([name, site]) => [site, `${name}-${ordinal}-link`]),
+  );
+  for (const [index, [site, service]] of services.entries()) {
+    const host = await waitUntil(`${service} exists`, () => serviceAddress(site, service), {
+      timeoutMs: 60_000,
+      everyMs: 500,
+    });
+    const ip = `${addresses.rangePrefix}0.${129 + index}`;
+    execFileSync("ip", ["address", "replace", `${ip}/32`, "dev", linkName]);
+    for (const port of [2379, 2380]) await startRelay(cleanUp, { host: ip, port }, { host, port }, ONE_WAY_MS);
+    // In any other mode, kube-proxy would bypass the relay.
+    const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip, ipMode: "Proxy" }] } } });
+    await site.kubectl("patch", "service", service, "--subresource=status", `--patch=${patch}`);
+  }
+}
+
+/** Drops all packets between the sites while `action` runs. */
+export async function withCutLink(action) {
+  runInMachine(firstNode, "ip", "route", "add", "blackhole", BALANCERS);
+  try {
+    return await action();
+  } finally {
+    runInMachine(firstNode, "ip", "route", "delete", "blackhole", BALANCERS);
+  }
+}
+
+/**
+ * Makes each site resolve its partner's pods through its own Service of that name, as it would in its own Kubernetes. A
+ * pod's first query has its namespace appended, which tells the sites apart.
+ */
+export async function splitDns(cleanUp, { east, west }) {
+  const original = await kubectl(
+    "get",
+    "configmap/coredns",
+    "--namespace=kube-system",
+    "--output=jsonpath={.data.Corefile}",
+  );
+  const rules = [
+    ["east", east, west],
+    ["west", west, east],
+  ].map(([name, site, asker]) => {
+    const local = `${asker.namespace}.svc.cluster.local.`;
+    return `  rewrite stop name suffix .${name}-peers.${site.namespace}.svc.${local} .${name}-peers.${local} answer auto\n`;
+  });
+  await setCorefile(original.replace("\n", `\n${rules.join("")}`));
+  cleanUp.defer(() => setCorefile(original));
+}
+
+async function setCorefile(Corefile) {
+  await kubectl(
+    "patch",
+    "configmap/coredns",
+    "--namespace=kube-system",
+    `--patch=${JSON.stringify({ data: { Corefile } })}`,
+  );
+  for (const verb of ["restart", "status"])
+    await kubectl("rollout", verb, "deployment/coredns", "--namespace=kube-system");
+}

@@ -1,0 +1,123 @@
+import { execFile } from "node:child_process";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { parse } from "yaml";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { Client } from "../../../../server/client/client.ts";
+import { kubectlPath } from "../../../../tools/kubernetes/kubectl.ts";
+import { kubeconfigPath } from "../../../../tools/kubernetes/layout.ts";
+import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { RUNBOOK_COMMANDS } from "../../../support/docs/runbook-pages.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
+import { collectDiagnostics } from "../collect-diagnostics.ts";
+import { installOwnOperator } from "../operator-deployment.ts";
+import { provideLoadBalancers, serviceAddress, splitDns } from "./site-link.ts";
+
+const PAGE = readFileSync(join(repositoryRoot, "docs/operator/standby.md"), "utf8");
+const WAIT = { timeoutMs: 240_000, everyMs: 500 };
+
+/** The manual's sites `east` and `west`, as two namespaces with an operator and a kubectl context each. */
+export class TwoSites {
+  constructor(test, cleanUp) {
+    this.test = test;
+    this.cleanUp = cleanUp;
+    this.sites = { east: test.inNamespace(`${test.namespace}-east`), west: test };
+    this.folder = cleanUp.use(mkdtempDisposableSync(join(tmpdir(), "kvorum-standby-"))).path;
+    const config = parse(readFileSync(kubeconfigPath, "utf8"));
+    const contexts = Object.entries(this.sites).map(([name, { namespace }]) => ({
+      name,
+      context: { ...config.contexts[0].context, namespace },
+    }));
+    writeFileSync(join(this.folder, "kubeconfig"), JSON.stringify({ ...config, contexts, "current-context": "west" }));
+  }
+
+  /** Follows the manual until the standby has its users. */
+  async setUp() {
+    const { test, cleanUp, sites } = this;
+    await sites.east.open();
+    cleanUp.defer(() => sites.east.remove());
+    await test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=0");
+    cleanUp.defer(() => test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=1"));
+    // A primary that still has its standby would hold up the deletion of its namespace.
+    const withdraw = (name) =>
+      sites[name].refusal("patch", "etcdcluster", name, "--type=merge", '--patch={"spec":{"partner":null}}');
+    cleanUp.defer(() => Promise.all(Object.keys(sites).map(withdraw)));
+    const install = async ({ namespace }) => cleanUp.defer(await installOwnOperator(namespace, test.image));
+    await Promise.all([...Object.values(sites).map(install), splitDns(cleanUp, sites)]);
+    await this.follow("Start with the primary");
+    await this.follow("Share the CA");
+    await Promise.all([this.follow("Connect the sites"), provideLoadBalancers(cleanUp, sites)]);
+    await this.follow("Create the standby");
+    await this.follow("Copy the users");
+  }
+
+  /** Runs the commands under a heading of the manual, or at a link into the runbooks. Returns what they print. */
+  async follow(section, edit = (commands) => commands) {
+    const typed = RUNBOOK_COMMANDS.get(section) ?? /```sh\n([^]*?)```/.exec(PAGE.split(`## ${section}\n`)[1])[1];
+    const commands = edit(typed).replaceAll(
+      /(east|west), namespace: shop/g,
+      (_, name) => `${name}, namespace: ${this.sites[name].namespace}`,
+    );
+    const env = {
+      HOME: this.folder,
+      PATH: [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":"),
+      KUBECONFIG: join(this.folder, "kubeconfig"),
+      NAME: "west",
+      STORE: "s3",
+      OLD: "east",
+      OLD_CONTEXT: "east",
+      MANIFEST: "east.json",
+    };
+    const startMs = Date.now();
+    const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 360_000 });
+    running.child.stdin.end("y\n");
+    const { stdout, stderr } = await running;
+    this.test.check(true, `"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);
+    return stderr + stdout;
+  }
+
+  switchTo(name) {
+    return this.follow("Switch over", (commands) => commands.replaceAll("west", name));
+  }
+
+  cluster(name) {
+    return this.sites[name].objects.cluster(name);
+  }
+
+  async waitForReason(name, type, reason) {
+    const find = async () => {
+      const { metadata, status } = await this.cluster(name);
+      const condition = findCondition(status.conditions, type);
+      return condition?.reason === reason && status.observedGeneration === metadata.generation ? condition : undefined;
+    };
+    const { status, message } = await waitUntil(`${type} of ${name} is ${reason}`, find, WAIT);
+    this.test.check(true, `${type} of ${name} is ${status} (${reason}): ${message}`);
+  }
+
+  /** Returns a client in a site, which logs in with the password of that site's Secret `app`. */
+  async client(name, service = `${name}-client`) {
+    const site = this.sites[name];
+    const password = atob((await site.objects.secret("app")).data.password);
+    const endpoints = [`https://${await serviceAddress(site, service)}:2379`];
+    const client = new Client({
+      endpoints,
+      tls: await site.certificate("app", `${name}-client`),
+      user: { name: "app", password },
+      ignoresProxy: true,
+    });
+    this.cleanUp.defer(() => client.close());
+    return client;
+  }
+
+  async printDiagnostics() {
+    for (const site of Object.values(this.sites)) {
+      const logTail = (lines) =>
+        site
+          .kubectl("logs", `--selector=app.kubernetes.io/instance=${site.namespace}`, `--tail=${lines}`)
+          .catch(String);
+      console.log(await collectDiagnostics(site.namespace, { logTail }));
+    }
+  }
+}

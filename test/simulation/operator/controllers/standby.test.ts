@@ -1,0 +1,208 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { seededRandom } from "../../../../server/base/prng.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { etcdUser } from "../../../support/operator/operator-objects.ts";
+import { isClusterHealthy } from "./scenarios.ts";
+import { Simulation } from "./simulation.ts";
+import {
+  addStandby,
+  createFirstSite,
+  createSite,
+  deleteSite,
+  partnerOf,
+  requestSwitchover,
+  rolesOf,
+  waitForRoles,
+} from "./two-sites.ts";
+
+const ONE = { replicas: 1 };
+let simulation;
+let raft;
+beforeEach(async () => {
+  simulation = await Simulation.start();
+});
+afterEach(() => simulation.stop());
+
+const condition = (name, type) => findCondition(simulation.cluster(name).status?.conditions, type);
+const patch = (name, spec) => simulation.objects.patch("clusters", name, { spec });
+const podsOf = (members) =>
+  members
+    .map(({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0])
+    .toSorted()
+    .join();
+const waitForMessage = (name, type, text) =>
+  simulation.runUntil(`${type} of ${name} says "${text}"`, () => condition(name, type)?.message.includes(text));
+const waitForReason = (name, type, reason) =>
+  simulation.runUntil(`${type} of ${name} is ${reason}`, () => condition(name, type)?.reason === reason);
+const waitUntilHealthy = (name) => simulation.runUntil(`${name} is healthy`, () => isClusterHealthy(simulation, name));
+
+async function createSites(spec = {}) {
+  await createFirstSite(simulation, spec);
+  await addStandby(simulation, spec);
+  [raft] = simulation.members.rafts.values();
+}
+
+function loseDisk(pod) {
+  simulation.objects.delete("claims", `data-${pod}`);
+  simulation.objects.delete("pods", pod);
+}
+
+async function failOver(name) {
+  await waitForReason(name, "RecoveryPossible", "SurvivorFound");
+  const { quorumLostAt } = simulation.cluster(name).status;
+  patch(name, { recovery: { member: `${name}-0`, quorumLostAt, storeRef: { name: "s" }, attempt: 1 } });
+}
+
+test("a new site waits until its partner admits it and its quota suffices, and never bootstraps", async () => {
+  await createFirstSite(simulation, ONE);
+  const bootstrap = { restore: { storeRef: { name: "s" }, key: "old" } };
+  createSite(simulation, "y", { ...ONE, bootstrap, server: { quotaBackendBytes: "100Mi" } });
+  await waitForMessage("y", "Ready", "name y in spec.partner of x");
+  patch("x", { partner: partnerOf("x") });
+  await waitForMessage("y", "Ready", "is below the primary's");
+  expect([condition("x", "Ready").status, condition("x", "StandbyInSync").reason]).toEqual(["True", "NoStandby"]);
+  patch("y", { server: { quotaBackendBytes: null } });
+  await waitForRoles(simulation, "Primary,Standby");
+  const [x, y] = ["x", "y"].map((name) => simulation.cluster(name).status);
+  expect(y).toMatchObject({ clusterID: x.clusterID, etcdVersion: x.etcdVersion, valueFiles: true, restricted: true });
+});
+
+test("a standby repairs all its disks, scales and rolls out, and the primary repairs and scales without its link", async () => {
+  await createSites();
+  for (const pod of ["y-0", "y-1", "y-2"]) loseDisk(pod);
+  await waitForRoles(simulation, "Primary,Standby");
+  expect(raft.membersCreated).toBe(9);
+  patch("y", { replicas: 2, server: { snapshotCount: 5000 } });
+  await waitForRoles(simulation, "Primary,Standby");
+  raft.isCut = true;
+  loseDisk("x-1");
+  patch("x", { replicas: 4 });
+  await waitUntilHealthy("x");
+  expect(condition("x", "StandbyInSync")).toMatchObject({ status: "Unknown", reason: "PartnerUnreachable" });
+  expect(condition("y", "QuorumHealthy")).toMatchObject({ status: "False", reason: "PartnerUnreachable" });
+  raft.isCut = false;
+  await waitForRoles(simulation, "Primary,Standby");
+  expect([podsOf(raft.voters), podsOf(raft.members)]).toEqual(["x-0,x-1,x-2,x-3", "x-0,x-1,x-2,x-3,y-0,y-1"]);
+});
+
+test("a switchover waits for equal settings and a healthy primary, and its number acts once", async () => {
+  await createSites();
+  const server = { autoCompaction: { mode: "Revision", retention: "1000" } };
+  patch("y", { server, partner: { switchover: 1 } });
+  await waitForMessage("y", "Ready", "the same spec.server.autoCompaction");
+  patch("y", { partner: { switchover: 2 } });
+  patch("x", { server });
+  await waitForMessage("y", "Ready", "spec.partner.switchover must be 1");
+  simulation.members.faults.impaired.set("x-2", { hasProbeFailed: true });
+  requestSwitchover(simulation, "y", 1);
+  await waitForMessage("y", "SwitchoverPossible", "x-2 is not a healthy voter");
+  simulation.members.faults.impaired.clear();
+  await waitForRoles(simulation, "Standby,Primary");
+  requestSwitchover(simulation, "x", 2);
+  await waitForRoles(simulation, "Primary,Standby");
+  expect([raft.switchovers, raft.membersCreated, podsOf(raft.voters)]).toEqual([2, 6, "x-0,x-1,x-2"]);
+});
+
+test("after a failover, both sites report the other's return, and the old one rejoins from its manifest", async () => {
+  await createSites({ replicas: 2 });
+  raft.isCut = true;
+  await failOver("y");
+  expect(condition("y", "RecoveryPossible").message).toContain("last level with the primary at 2026-");
+  await waitUntilHealthy("y");
+  raft.isCut = false;
+  for (const name of ["x", "y"]) await waitForReason(name, "StandbyInSync", "PartnerDiverged");
+  await deleteSite(simulation, "x");
+  createSite(simulation, "x", ONE);
+  await waitForRoles(simulation, "Standby,Primary");
+  expect(simulation.cluster("x").status.clusterID).not.toBe(raft.clusterId);
+});
+
+test.each(["x", "y"])("%s can fail over if the link is lost for good during a switchover", async (name) => {
+  await createSites(ONE);
+  raft.switchOver(1);
+  raft.isCut = true;
+  await failOver(name);
+  expect(rolesOf(simulation)).toBe("Switching,Switching");
+  await waitUntilHealthy(name);
+  expect(simulation.cluster(name).status.partner.role).toBe("Primary");
+});
+
+test("a primary is not deleted under its standby, until a switchover makes it the standby", async () => {
+  await createSites(ONE);
+  simulation.objects.delete("clusters", "x");
+  await waitForMessage("x", "Ready", "the standby needs these members");
+  requestSwitchover(simulation, "y", 1);
+  await simulation.runUntil("x is gone", () => !simulation.objects.find("clusters", "x"));
+  patch("y", { partner: null });
+  await waitUntilHealthy("y");
+  expect([podsOf(raft.members), simulation.cluster("y").status.partner, condition("y", "StandbyInSync")]).toEqual([
+    "y-0",
+    undefined,
+    undefined,
+  ]);
+});
+
+test("a primary drops its standby, which keeps its volume and does not rejoin", async () => {
+  await createSites(ONE);
+  const { uid } = simulation.objects.get("claims", "data-y-0").metadata;
+  patch("x", { partner: null });
+  await waitUntilHealthy("x");
+  expect([podsOf(raft.members), raft.membersCreated, condition("y", "Ready").reason]).toEqual([
+    "x-0",
+    2,
+    "StandbyBlocked",
+  ]);
+  expect(simulation.objects.get("claims", "data-y-0").metadata.uid).toBe(uid);
+});
+
+test("a standby neither creates nor deletes users, and a user that differs prevents a switchover", async () => {
+  await createSites(ONE);
+  const callsOf = (call) => simulation.members.calls.filter((name) => name === call).length;
+  simulation.objects.create("users", etcdUser({ clusterRef: { name: "y" } }));
+  await waitForMessage("y", "SwitchoverPossible", "EtcdUser shop is not ready");
+  simulation.objects.delete("users", "shop");
+  await waitForReason("y", "SwitchoverPossible", "InSync");
+  expect(callsOf("userAdd")).toBe(0);
+  simulation.objects.create("users", etcdUser());
+  await simulation.settle();
+  raft.switchOver(1);
+  simulation.objects.delete("users", "shop");
+  await simulation.runUntil("the EtcdUser is gone", () => !simulation.objects.find("users", "shop"));
+  expect([callsOf("userAdd"), callsOf("userDelete")]).toEqual([1, 0]);
+});
+
+test.each([1, 2, 3])(
+  "crashes, cuts and old manifests leave one cluster with one primary, with seed %i",
+  async (seed) => {
+    await createSites({ replicas: 2 });
+    const random = seededRandom(seed);
+    const anySite = () => ["x", "y"][random.below(2)];
+    const faults = [
+      () => (raft.isCut = !raft.isCut),
+      () => simulation.objects.find("pods", "y-0") && simulation.objects.delete("pods", "y-0"),
+      () => patch(anySite(), { replicas: 1 + random.below(2) }),
+      () => requestSwitchover(simulation, anySite(), random.below(raft.switchovers + 1)),
+      () => requestSwitchover(simulation, raft.switchovers % 2 === 0 ? "y" : "x", raft.switchovers + 1),
+    ];
+    let rounds = 0;
+    simulation.disturb = () => {
+      const primary = raft.switchovers % 2 === 0 ? /^[x,\d-]+$/ : /^[y,\d-]+$/;
+      if (!raft.isSwitching && !primary.test(podsOf(raft.voters)))
+        throw new Error(`the voters are ${podsOf(raft.voters)}`);
+      if (rounds-- <= 0) raft.isCut = false;
+      else if (raft.isSwitching || random.below(3) === 0) faults[random.below(faults.length)]();
+    };
+    for (let turn = 0; turn < 4; turn++) {
+      faults.at(-1)();
+      rounds = 25;
+      await simulation.upgrade(simulation.platform.image);
+      await simulation.runUntil(
+        "both are healthy",
+        () => rounds < 0 && ["x", "y"].every((name) => isClusterHealthy(simulation, name)),
+      );
+    }
+    expect(raft.switchovers).toBeGreaterThan(0);
+    expect([...new Set(simulation.members.rafts.values())].length).toBe(1);
+    expect(rolesOf(simulation)).toBe(raft.switchovers % 2 === 0 ? "Primary,Standby" : "Standby,Primary");
+  },
+);
