@@ -15,12 +15,15 @@ import {
   type LeaseKeepAliveResponse,
   type LeaseRevokeResponse,
 } from "../proto/gen/rpc_pb.js";
-import type { Implementation, StreamCall } from "../rpc/service.ts";
+import type { CallContext, Implementation, StreamCall } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
 import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-responses.ts";
 import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
+
+/** The concurrent renewals of one stream on a standby. Each crosses the link, and a client has one stream for all leases. */
+const MAX_STANDBY_RENEWALS = 32;
 
 /** Lease IDs that the server chooses are positive int64 values. */
 const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
@@ -84,21 +87,36 @@ async function keepAlive(
   call: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
 ): Promise<void> {
   refuseOnLearner(node);
-  for await (const { ID } of call.requests) {
-    let ttl = 0;
-    // Build the header before the renewal. Otherwise the response could report a successful renewal at a revision at
-    // which the lease has already been revoked.
-    const header = headerOf(node);
-    if (access.isEnabled)
-      await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
-    try {
-      ttl = await node.leases.renew(ID, call);
-    } catch (error) {
-      if (!isUnknownLease(error)) throw error;
+  const failure = Promise.withResolvers<never>();
+  const serve = async (): Promise<void> => {
+    const pending: Promise<void>[] = [];
+    for await (const { ID } of call.requests) {
+      const sent = Promise.all([renew(node, access, call, ID), pending.at(-1)]).then(([response]) =>
+        call.send(response) ? undefined : call.drained(),
+      );
+      sent.catch(failure.reject);
+      pending.push(sent);
+      const limit = node.machine.membership.member(node.selfId)?.isStandby ? MAX_STANDBY_RENEWALS : 1;
+      while (pending.length >= limit) await pending.shift();
     }
-    const response = create(LeaseKeepAliveResponseSchema, { header, ID, TTL: BigInt(ttl) });
-    if (!call.send(response)) await call.drained();
+    await pending.at(-1);
+  };
+  await Promise.race([serve(), failure.promise]);
+}
+
+async function renew(node: Node, access: Access, call: CallContext, ID: LeaseId): Promise<LeaseKeepAliveResponse> {
+  let ttl = 0;
+  // Build the header before the renewal. Otherwise the response could report a successful renewal at a revision at
+  // which the lease has already been revoked.
+  const header = headerOf(node);
+  if (access.isEnabled)
+    await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
+  try {
+    ttl = await node.leases.renew(ID, call);
+  } catch (error) {
+    if (!isUnknownLease(error)) throw error;
   }
+  return create(LeaseKeepAliveResponseSchema, { header, ID, TTL: BigInt(ttl) });
 }
 
 /**

@@ -58,7 +58,7 @@ export const META = {
 export const CLUSTER = {
   clusterVersion: ascii("clusterVersion"),
   downgrade: ascii("downgrade"),
-  /** The number of switchovers, in decimal. Only a cluster that has had one has this row, and etcd ignores it. */
+  /** The number of the last switchover, in decimal. Only a cluster that has had one has this row, and etcd ignores it. */
   switchovers: ascii("kvorumSwitchovers"),
 } as const;
 

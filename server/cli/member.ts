@@ -31,7 +31,7 @@ import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { peerChecker } from "../main/pod/peer-checks.ts";
-import { identityResponse } from "../main/pod/phase.ts";
+import { identityResponse, type IdentityResponse } from "../main/pod/phase.ts";
 import { ServicePresence } from "../main/pod/service-presence.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
@@ -40,6 +40,7 @@ import { createTracer } from "../main/create-tracer.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { PodAddresses } from "../transport/pod-addresses.ts";
 import { siteReport } from "../main/pod/site-report.ts";
+import type { Node } from "../node/node.ts";
 
 interface MemberFlags {
   readonly clusterUid: string;
@@ -191,8 +192,7 @@ async function superviseMember(
           // Even without fields, this tells the operator that the release has policies.
           policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
-          site: run.phase.kind === "running" ? siteReport(run.phase.node, config) : undefined,
-          space: run.phase.kind === "running" ? spaceReport(run.phase.node, freeSpace()) : undefined,
+          ...(run.phase.kind === "running" && runningReports(run.phase.node, config, freeSpace())),
         }),
         isSigned: (permit) => key.hasSigned(permit),
         verify: (request) => run.verifier.request(request),
@@ -265,4 +265,12 @@ function parsePort(text: string, flag: string): number {
   const port = parseCount(text, flag);
   if (port > 0 && port <= 65_535) return port;
   throw new CommandError(`--${flag} must be a port from 1 to 65535, not ${text}`);
+}
+
+function runningReports(
+  node: Node,
+  config: Config,
+  freeBytes: number | undefined,
+): Pick<IdentityResponse, "site" | "space"> {
+  return { site: siteReport(node, config), space: spaceReport(node, freeBytes) };
 }

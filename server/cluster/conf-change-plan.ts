@@ -13,7 +13,7 @@ export type MemberStep =
   | { readonly kind: "add" | "update"; readonly member: Member }
   | { readonly kind: "promote" | "remove"; readonly id: NodeId }
   /** Promotes the standby's members, and demotes the voters. */
-  | { readonly kind: "switch" };
+  | { readonly kind: "switch"; readonly number: number };
 
 /**
  * The membership that a change is validated against. It is always the applied state, and never includes pending
@@ -54,7 +54,7 @@ export function planConfChange(
   if (context?.among && !isSameSet(context.among, votersOf(current))) throw new DomainError("members-changed");
   if (context?.switchover !== undefined) {
     checkSwitchover(current, context.switchover, singleChanges);
-    return [{ kind: "switch" }];
+    return [{ kind: "switch", number: context.switchover }];
   }
   const planner = new Planner(current, context, leaving, maxLearners, isConfChangeV2(change));
   const steps = singleChanges.map((singleChange) => planner.step(singleChange));

@@ -63,7 +63,7 @@ export class Membership implements CurrentMembers {
     return this.#downgrade;
   }
 
-  /** The number of switchovers between the voters and a standby, including one that is in progress. */
+  /** The number of the last switchover that has begun, or 0. */
   get switchovers(): number {
     return this.#switchovers;
   }
@@ -98,7 +98,7 @@ export class Membership implements CurrentMembers {
       const steps = planConfChange(this, change, this.#maxLearners);
       const isJoint = entersJoint(change);
       const applyEvents = steps.flatMap((step) => {
-        if (step.kind === "switch") return this.#startSwitchover();
+        if (step.kind === "switch") return this.#startSwitchover(step.number);
         if (isJoint && step.kind === "remove" && !this.member(step.id)?.isLearner) return this.#startLeaving(step.id);
         return [this.#applyStep(step)];
       });
@@ -156,8 +156,9 @@ export class Membership implements CurrentMembers {
     return [];
   }
 
-  #startSwitchover(): readonly MembershipEvent[] {
-    this.#buffer.put("cluster", CLUSTER.switchovers, encode(String(++this.#switchovers)));
+  #startSwitchover(number: number): readonly MembershipEvent[] {
+    this.#switchovers = number;
+    this.#buffer.put("cluster", CLUSTER.switchovers, encode(String(number)));
     for (const { isStandby, ...member } of this.members)
       this.#put(isStandby ? { ...member, isLearner: false } : { ...member, isStandby: true, isLeaving: true });
     return [];

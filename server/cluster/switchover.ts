@@ -24,7 +24,7 @@ export function switchoverChanges(members: readonly Member[]): readonly ConfChan
 }
 
 /**
- * Throws unless this is the next switchover, and it swaps exactly the current members. A request that is delayed or
+ * Throws unless the switchover has a new number, and it swaps exactly the current members. A request that is delayed or
  * repeated therefore has no effect.
  */
 export function checkSwitchover(
@@ -32,7 +32,7 @@ export function checkSwitchover(
   number: number,
   changes: readonly ConfChangeSingle[],
 ): void {
-  if (number !== switchovers + 1) throw standbyRefusal(`the next switchover has the number ${String(switchovers + 1)}`);
+  if (number <= switchovers) throw standbyRefusal(`the switchover's number must be above ${String(switchovers)}`);
   if (!members.some(({ isStandby }) => isStandby)) throw standbyRefusal("the standby has no members: add them first");
   const changing = members.find(({ isLearner, isStandby, isLeaving }) => isLeaving ?? (isLearner && !isStandby));
   if (changing) throw standbyRefusal(`member ${hexId(changing.id)} is joining or leaving: wait until it has finished`);

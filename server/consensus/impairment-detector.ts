@@ -31,7 +31,7 @@ const RESIGN_ELECTION_TIMEOUTS = 3;
 
 export interface ImpairmentDetectorOptions {
   readonly selfId: NodeId;
-  readonly raft: Pick<RawNode, "status" | "stableIndex" | "knownCommit">;
+  readonly raft: Pick<RawNode, "status" | "stableIndex" | "knownCommit" | "forgetLeader">;
   readonly leadership: Leadership;
   readonly electionTicks: number;
   /** Whether the feature gate ClientRedirect is enabled. If not, the detector only makes a leader with a stalled WAL resign. */
@@ -93,6 +93,9 @@ export class ImpairmentDetector {
     this.wal.tick();
     if (redirectsClients) this.store.tick();
     this.contact.tick(status.configuration);
+    // A voter forgets a silent leader when it campaigns, which is at the latest after this time. A learner never does.
+    if (this.contact.silentTicks === 2 * this.#options.electionTicks && status.configuration.learners.has(status.id))
+      raft.forgetLeader();
     const stall = this.#findStall();
     this.#resignIfDue(status, stall);
     if (!redirectsClients) return;

@@ -39,7 +39,7 @@ export class SnapshotDispatcher {
       this.#inFlight.delete(to);
       transfer.isSending = false;
     };
-    const snapshot = await client.offerSnapshot(() => !this.#hasCaughtUp(to));
+    const snapshot = await client.offerSnapshot(() => !this.#hasCaughtUp(to), to);
     if (!snapshot) {
       finishTransfer();
       // If the follower still needs a snapshot, Raft requests another one when the follower next responds.

@@ -139,7 +139,7 @@ function parseChangeContext({ context }: ConfChangeV2): MemberContext {
 
 function notVoterMessage(selfId: NodeId): string {
   return (
-    `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner or was removed). Use the ` +
+    `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner, or was removed or demoted). Use the ` +
     "flag on a voting member, restore a snapshot, or restore from this member's store (\"etcdutl snapshot " +
     'restore DATA-DIR --data-dir NEW")'
   );

@@ -282,7 +282,7 @@ export class NodeRuntime {
         this.#impairment.update(cause, lastedMs, movesStreams);
         this.#redirectIfImpaired();
       },
-      offerSnapshot: (isWanted) => this.#snapshotTransfer.offerSnapshot(isWanted),
+      offerSnapshot: (isWanted, to) => this.#snapshotTransfer.offerSnapshot(isWanted, to),
       receiveSnapshot: (metadata, body, onProgress) =>
         this.#snapshotTransfer.receiveSnapshot(metadata, body, onProgress),
       keepSnapshot: (index, store) => {

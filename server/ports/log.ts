@@ -155,7 +155,7 @@ export interface LogClient {
    * Takes a snapshot of the current state. Returns undefined if the snapshot is not needed anymore or could not be read
    * completely.
    */
-  offerSnapshot(isStillNeeded: () => boolean): Promise<OfferedSnapshot | undefined>;
+  offerSnapshot(isStillNeeded: () => boolean, to: NodeId): Promise<OfferedSnapshot | undefined>;
   /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
   receiveSnapshot(
     metadata: SnapshotMetadata,

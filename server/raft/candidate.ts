@@ -39,7 +39,9 @@ function followWinner(raft: RaftState, message: Message): void {
  * and it could lead that term again with other entries. A pre-candidate waits too, so that a member with a stalled disk
  * starts no election that it cannot win.
  */
-function countVote(raft: RaftState, { from, reject }: Message): void {
+function countVote(raft: RaftState, { from, reject, commit, logTerm }: Message): void {
+  // A learner has reported a commit. The votes must wait until any membership change in it is applied.
+  if (reject && raft.log.maybeCommit({ index: commit, term: logTerm })) return becomeFollower(raft, raft.term, NO_NODE);
   raft.tracker.recordVote(from, !reject);
   const result = raft.tracker.voteResult;
   if (result === "lost") becomeFollower(raft, raft.term, NO_NODE);

@@ -97,7 +97,11 @@ export function handleVoteRequest(raft: RaftState, request: Message): void {
     raft.electionElapsed = 0;
     raft.vote = from;
   } else {
-    send(raft, { type: voteResponseType(type), to: from, reject: true });
+    // A demoted member cannot campaign, but a candidate that is still in the joint configuration needs its vote. If
+    // its log is longer, only the commit of the configuration's end lets that candidate win.
+    const { committed } = raft.log;
+    const commit = raft.isLearner && { commit: committed, logTerm: raft.log.term(committed) ?? 0 };
+    send(raft, { type: voteResponseType(type), to: from, reject: true, ...commit });
   }
 }
 

@@ -114,7 +114,7 @@ export declare const AddStandbyRequestSchema: GenMessage<AddStandbyRequest>;
  */
 export declare type SwitchoverRequest = Message<"kvorum.v1.SwitchoverRequest"> & {
   /**
-   * 1 for the cluster's first switchover, 2 for its second, and so on. A number that has been used does nothing.
+   * The call does nothing unless this is above the number of the cluster's last switchover. The first is 1.
    *
    * @generated from field: uint32 number = 1;
    */

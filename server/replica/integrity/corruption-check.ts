@@ -220,7 +220,8 @@ export class CorruptionCheck {
   }
 }
 
-function hashesDiffer(local: HashKvResult, other: PeerHashKv): boolean {
+/** Checks whether two hashes cover the same revisions, and differ. */
+export function hashesDiffer(local: HashKvResult, other: PeerHashKv): boolean {
   return isComparable(local, other) && other.hash !== local.hash;
 }
 

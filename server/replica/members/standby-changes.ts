@@ -8,11 +8,12 @@ import type { Replica } from "../../data-dir/replica.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerCalls } from "../../ports/network.ts";
 import { ConfChangeType } from "../../proto/raft-message.ts";
+import { hashesDiffer } from "../integrity/corruption-check.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { MemberChanges } from "./member-changes.ts";
 
-/** A version call may have to open a connection to the other site first. */
-const VERSION_TIMEOUT_MS = 3000;
+/** A call may have to open a connection to the other site first. */
+const CALL_TIMEOUT_MS = 3000;
 
 const encoder = new TextEncoder();
 
@@ -65,7 +66,7 @@ export class StandbyChanges {
     return member;
   }
 
-  /** Performs the switchover with this number, unless it has already begun. */
+  /** Performs the switchover with this number, unless it or a later one has begun. */
   async switchOver(number: number, requestContext: RequestContext): Promise<void> {
     const { replica, changes, catchUp } = this.#options;
     await catchUp();
@@ -77,20 +78,36 @@ export class StandbyChanges {
       await Promise.all(this.#peers.map((peer) => this.#checkLevel(peer)));
     };
     const context = encoder.encode(JSON.stringify({ switchover: number }));
-    await changes.run({ requestContext, changes: swaps, context, check, isJoint: true }).catch((error: unknown) => {
-      if (!(error instanceof DomainError && error.fault === "standby-refused")) throw error;
-      // A refusal by the state machine has no detail.
-      if (!hasBegun()) throw standbyRefusal(error.detail ?? "the members have changed: try again");
-    });
+    await changes
+      .run({ requestContext, changes: swaps, context, check, prepare: () => this.#checkHashes(), isJoint: true })
+      .catch((error: unknown) => {
+        if (!(error instanceof DomainError && error.fault === "standby-refused")) throw error;
+        // A refusal by the state machine has no detail.
+        if (!hasBegun()) throw standbyRefusal(error.detail ?? "the members have changed: try again");
+      });
   }
 
   get #peers(): readonly Member[] {
     return this.#options.replica.machine.membership.members.filter(({ id }) => id !== this.#options.selfId);
   }
 
+  /** The corruption checks leave out the standby. Members keep the hash of a compaction, so comparing it costs little. */
+  async #checkHashes(): Promise<void> {
+    const { replica, calls } = this.#options;
+    const [own] = replica.machine.mvcc.cachedHashes();
+    if (!own) return;
+    const compare = async (peer: Member): Promise<void> => {
+      const other = await calls.hashKv(peer.peerUrls, own.revision, CALL_TIMEOUT_MS).catch(() => undefined);
+      if (!other || !hashesDiffer(own, other)) return;
+      const remedy = 'find the wrong member with "etcdctl endpoint hashkv", and replace it';
+      throw standbyRefusal(`${label(peer)} has other data at revision ${String(own.revision)}: ${remedy}`);
+    };
+    await Promise.all(this.#peers.map(compare));
+  }
+
   /** A release without standbys would refuse a change that the others apply. */
   async #checkRelease(member: Member, mustRespond: boolean): Promise<void> {
-    const version = await this.#options.calls.version(member.peerUrls, VERSION_TIMEOUT_MS).catch(() => undefined);
+    const version = await this.#options.calls.version(member.peerUrls, CALL_TIMEOUT_MS).catch(() => undefined);
     if (!version && mustRespond) throw standbyRefusal(`${label(member)} does not respond: repair it first`);
     if (version && !version.standby)
       throw standbyRefusal(`${label(member)} runs a release without standbys: upgrade it first`);

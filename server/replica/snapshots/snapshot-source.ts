@@ -30,6 +30,8 @@ export interface TakenSnapshot extends SnapshotBody {
   readonly position: AppliedPosition;
   /** The encoded membership at that position, for the Raft message. */
   readonly data: Uint8Array;
+  /** Stops holding up compactions. The snapshot fails if they then delete too much. */
+  readonly unpin: () => void;
 }
 
 export interface SnapshotSourceOptions {
@@ -114,6 +116,7 @@ export class SnapshotSource {
         data: v2Store.encode(),
         read: () => this.#chunks(layout, this.#readRows(scan, isWanted, { largeSliceBytes })),
         release,
+        unpin,
       };
     } catch (error) {
       await release();

@@ -15,9 +15,10 @@ import type { Compactor } from "../store/compactor.ts";
 import type { LocalSnapshotter } from "./local-snapshotter.ts";
 import type { NodeStats } from "../node-stats.ts";
 import type { SnapshotInstaller } from "./snapshot-installer.ts";
-import type { SnapshotSource } from "./snapshot-source.ts";
+import type { SnapshotSource, TakenSnapshot } from "./snapshot-source.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { Watchers } from "../store/watchers.ts";
+import type { NodeId } from "../../base/ids.ts";
 
 /**
  * How long a follower waits before it reports that it has no free space for a snapshot. This is shorter than the
@@ -26,6 +27,9 @@ import type { Watchers } from "../store/watchers.ts";
 const DISK_FULL_DELAY_MS = 10_000;
 /** The time between two attempts to take a snapshot of damaged data. */
 const UNREADABLE_DELAY_MS = 1000;
+/** From this share of the quota on, compactions take precedence over a snapshot for the standby. */
+const YIELD_QUOTA_SHARE = 0.8;
+const QUOTA_POLL_MS = 1000;
 
 /** The components that take part in a snapshot transfer, or that must pause for one. */
 export interface SnapshotComponents {
@@ -67,13 +71,14 @@ export class SnapshotTransfer implements Pick<
     this.#options = options;
   }
 
-  async offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined> {
+  async offerSnapshot(isWanted: () => boolean, to: NodeId): Promise<OfferedSnapshot | undefined> {
     try {
       const snapshot = await this.#options.state.snapshots.take(isWanted);
       const { index, term, confState } = snapshot.position;
       return {
         ...snapshot,
         read: () => this.#read(snapshot),
+        ...(this.#options.replica.machine.membership.member(to)?.isStandby && this.#yieldNearQuota(snapshot)),
         metadata: { index, term, confState: must(confState, "the applied state includes a Raft configuration") },
       };
     } catch (error) {
@@ -82,6 +87,20 @@ export class SnapshotTransfer implements Pick<
       await this.#onUnreadable();
       return undefined;
     }
+  }
+
+  /** A transfer holds up compactions, and a slow link to the standby must not make the primary reach its quota. */
+  #yieldNearQuota(snapshot: TakenSnapshot): Pick<SnapshotBody, "release"> {
+    const { clock, replica } = this.#options;
+    const timer = clock.every(QUOTA_POLL_MS, () => {
+      if (replica.machine.quota.usedShare >= YIELD_QUOTA_SHARE) snapshot.unpin();
+    });
+    return {
+      release: () => {
+        timer.cancel();
+        return snapshot.release();
+      },
+    };
   }
 
   async *#read(snapshot: SnapshotBody): AsyncGenerator<Uint8Array> {

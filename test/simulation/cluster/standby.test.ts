@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { leaseService } from "../../../server/api/lease-service.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { siteRole } from "../../../server/cluster/switchover.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
@@ -35,7 +36,7 @@ test("switchovers with crashes and cuts pass all checks, and leave one site with
 
 test("each number switches once, also after a restart, and both sites take writes", async () => {
   const cluster = await startSites();
-  await expect(switchOver(cluster, 2)).rejects.toMatchObject(refusal("has the number 1"));
+  await expect(switchOver(cluster, 0)).rejects.toMatchObject(refusal("must be above 0"));
   await switchOver(cluster, 1, 2);
   await cluster.advance(5000);
   for (const member of cluster.members) member.cutPower();
@@ -85,4 +86,58 @@ test("a standby that has reached its quota refuses only its own clients", async 
   expect(await cluster.write(put(), 2)).toBe("no-space");
   await cluster.advance(3000);
   expect(await cluster.write(put())).toBeUndefined();
+});
+
+test("the new site elects a leader although only the old one knows that the switchover has ended, and has the longer logs", async () => {
+  const cluster = await startSites();
+  const leader = cluster.members.find(({ node }) => node.leadership.isLeader).node;
+  const endIndex = leader.lastEntry.index + 2;
+  const standby = new Set(cluster.members.slice(2).map(({ id }) => id));
+  cluster.network.extraLatencyMs = 20;
+  cluster.network.isDropped = ({ type, to, commit, entries }) =>
+    type === MessageType.TimeoutNow ||
+    (standby.has(to) && (commit >= endIndex || entries.some(({ index }) => index > endIndex)));
+  leader.members.standby.switchOver(1, INTERNAL_CONTEXT).catch(() => undefined);
+  await cluster.advanceUntil(() => leader.lastEntry.index === endIndex);
+  await cluster.advance(10);
+  leader.propose(put()).catch(() => undefined);
+  await cluster.advance(500);
+  expect([roles(cluster), leader.lastEntry.index]).toEqual(["Standby,Standby,Switching,Switching", endIndex + 1]);
+  cluster.network.isDropped = () => false;
+  await cluster.advance(10_000);
+  expect([roles(cluster), await cluster.write(put())]).toEqual(["Standby,Standby,Primary,Primary", undefined]);
+});
+
+test("a member of the standby forgets a silent leader after two election timeouts, and finds it again", async () => {
+  const cluster = await startSites();
+  const hasLeaderAfter = (ms) => cluster.advance(ms).then(() => cluster.node(2).leadership.leader !== 0n);
+  cluster.network.isDropped = ({ to }) => to === cluster.members[2].id;
+  expect([await hasLeaderAfter(1700), await hasLeaderAfter(500)]).toEqual([true, false]);
+  cluster.network.isDropped = () => false;
+  expect(await hasLeaderAfter(300)).toBe(true);
+});
+
+test("a stream on a distant standby renews its leases side by side, and responds in order", async () => {
+  const cluster = await startSites();
+  const ids = Array.from({ length: 64 }, (_, index) => BigInt(index + 1));
+  for (const ID of ids) await cluster.write({ leaseGrant: { ID, TTL: 60n } });
+  cluster.network.extraLatencyMs = 20;
+  const [responses, startMs] = [[], cluster.time.nowMs];
+  const call = {
+    ...INTERNAL_CONTEXT,
+    requests: ids.map((ID) => ({ ID })),
+    send: ({ ID, TTL }) => responses.push([ID, TTL]),
+  };
+  await cluster.runToCompletion(leaseService(cluster.node(2), { isEnabled: false }).leaseKeepAlive(call));
+  expect(responses).toEqual(ids.map((id) => [id, 60n]));
+  expect(cluster.time.nowMs - startMs).toBeLessThan(500);
+});
+
+test("a standby with other data does not become the primary", async () => {
+  const cluster = await startSites();
+  await cluster.write(put());
+  await cluster.write({ compaction: { revision: 2n } });
+  await cluster.advance(2000);
+  cluster.node(3).machine.mvcc.cachedHash(2).hash++;
+  await expect(switchOver(cluster, 1)).rejects.toMatchObject(refusal("s1 has other data at revision 2"));
 });

@@ -21,7 +21,7 @@ const ABBREVIATIONS: Readonly<Record<string, string>> = {
   "canceled: rpc error: code = Unauthenticated desc = etcdserver: invalid auth token": 'no token"',
   "9 etcdserver: can only promote a learner member which is in sync with leader": "not yet",
   "3 etcdserver: given member URLs are invalid": "bad URL",
-  "9 kvorum: the change to the standby is refused: the next switchover has the number 1": "number",
+  "9 kvorum: the change to the standby is refused: the switchover's number must be above 0": "number",
   "5 etcdserver: member not found": "absent",
   "HTTP 400 CommonName of client sending a request against gateway will be ignored and not used as expected": "named",
   "12 Method Not Allowed": "405",
