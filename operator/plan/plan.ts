@@ -39,13 +39,20 @@ import { switchOver } from "./cluster/partner/switch-over.ts";
 export function plan(observation: Observation): Decision {
   const decision =
     giveBackBeforeDeletion(observation) ??
-    leaveBeforeDeletion(observation) ??
+    leaveBeforeDeletion(observation, planLiving) ??
     planDeletion(observation, noDataMessage(observation)) ??
+    planLiving(observation);
+  return waitIfBackingOff(observation, decision);
+}
+
+/** Applies the rules for a cluster that is not being deleted. */
+function planLiving(observation: Observation): Decision {
+  return (
     pause(observation) ??
     addFinalizer(observation) ??
     adoptObjects(observation) ??
-    applyObjectsFirst(observation, planPodsAndMembers(observation));
-  return waitIfBackingOff(observation, decision);
+    applyObjectsFirst(observation, planPodsAndMembers(observation))
+  );
 }
 
 /**

@@ -167,6 +167,8 @@ export const FINALIZERS = {
   user: "kvorum.io/user",
   /** Set by Kubernetes for a deletion with `--cascade=orphan`. */
   orphan: "orphan",
+  /** Set by Kubernetes for a deletion with `--cascade=foreground`. */
+  foreground: "foregroundDeletion",
 } as const;
 
 /**

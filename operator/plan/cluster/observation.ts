@@ -191,6 +191,8 @@ export interface Deletion {
   readonly startedMs: number;
   /** Whether it was deleted with `--cascade=orphan`. */
   readonly isOrphaning?: boolean;
+  /** Whether Kubernetes deletes its objects first. */
+  readonly isForeground?: boolean;
   /** The backups that were requested to compare the members' volumes. */
   readonly volumeBackups: readonly DeletionBackup[];
   /** The final backup, once it is requested. */

@@ -55,10 +55,10 @@ export function healthyVoters(observation: Observation): readonly Member[] {
   return voters(observation).filter((voter) => isHealthy(observation, voter));
 }
 
-/** Checks whether a majority of the remaining voters is healthy if the voter `removedId` is removed. */
+/** Checks whether a majority of the remaining voters is healthy without `removedId`. A standby needs one healthy copy. */
 export function keepsQuorumWithout(observation: Observation, removedId: HexId): boolean {
   const healthy = healthyVoters(observation).filter((voter) => voter.id !== removedId);
-  return dependsOnPartner(observation) || healthy.length >= majority(voters(observation).length - 1);
+  return healthy.length >= (dependsOnPartner(observation) ? 1 : majority(voters(observation).length - 1));
 }
 
 /**

@@ -41,7 +41,7 @@ export const PARTNER_STATUS = {
         "The role of this site. The primary has the voters, and both sites have some while they are Switching.",
       enum: ["Primary", "Standby", "Switching"],
     },
-    switchovers: int32("The number of switchovers so far."),
+    switchovers: int32("The highest number that a switchover has used."),
     lagRevisions: int64(
       "How many revisions the standby's newest member was behind. Absent unless members of both sites respond.",
     ),

@@ -2540,7 +2540,7 @@ spec:
                     switchovers:
                       type: integer
                       format: int32
-                      description: The number of switchovers so far.
+                      description: The highest number that a switchover has used.
                     lagRevisions:
                       type: integer
                       format: int64

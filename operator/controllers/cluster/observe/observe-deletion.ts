@@ -37,6 +37,7 @@ export async function observeClusterDeletion(
     policy: cluster.spec.deletionPolicy,
     startedMs: Date.parse(deletionTimestamp),
     isOrphaning: await isOrphaning(dependencies, cluster),
+    ...(cluster.metadata.finalizers?.includes(FINALIZERS.foreground) && { isForeground: true }),
     volumeBackups: claims.flatMap(({ ordinal }) => findBackup(comparisonBackupName(name, uid, ordinal)) ?? []),
     ...(finalBackup && { finalBackup }),
   };

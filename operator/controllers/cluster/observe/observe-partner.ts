@@ -4,6 +4,7 @@ import { listMembers } from "../../../etcd/member-operations.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import type { Partner, PartnerPod } from "../../../plan/cluster/partner/observed-partner.ts";
 import { partnerOrdinal, siteView, type ProbedProcess } from "../../../plan/cluster/partner/site-view.ts";
+import { desiredEtcdRelease } from "../../../resources/pod/etcd-release.ts";
 import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
 import { memberCommonName } from "../../../resources/tls/cluster-certificates.ts";
 import { isTakingOver } from "../../../types/cluster-spec/takeover-schema.ts";
@@ -72,6 +73,8 @@ export async function observePartner(
     isAwaited,
     requestedSwitchover: spec.partner?.switchover ?? 0,
     quotaBytes: quotas.length > 0 ? Math.min(...quotas) : quotaBytes(spec),
+    usedSwitchover: (isAwaited ? spec.partner?.switchover : status?.partner?.switchovers) ?? 0,
+    release: desiredEtcdRelease(cluster, undefined),
     pods,
     misplaced,
     probedMs: own.probedMs,

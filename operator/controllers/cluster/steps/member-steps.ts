@@ -35,6 +35,7 @@ import { clientEndpoint } from "../observe/probe-members.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";
 import { dependsOnPartner } from "../../../plan/cluster/partner/observed-partner.ts";
+import { findDifferingUser } from "../../user/find-differing-user.ts";
 
 /** A step that calls the etcd API to change the membership, the leader or authentication, or to free space. */
 export type MemberStep =
@@ -93,8 +94,11 @@ export async function changeMembers(
       const replaced = await replaceMember(leader(), step.memberId, peerUrl(cluster.metadata, step.ordinal));
       return toOutcome(replaced, ({ phase }) => phase === "Replaced");
     }
-    case "Switchover":
+    case "Switchover": {
+      const user = await findDifferingUser(dependencies, cluster);
+      if (user !== undefined) return { kind: "NotYet", cause: `give EtcdUser ${user} the primary's spec and password` };
       return toOutcome(await switchOver(anyVoter(), step.number));
+    }
     case "EnableAuth":
       return toOutcome(await enableAuth(anyVoter()));
     case "DisableAuth":

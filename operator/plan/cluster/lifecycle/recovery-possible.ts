@@ -10,6 +10,7 @@ import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { partnerRunning } from "../partner/site-members.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -39,17 +40,33 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
   const [best] = all;
   const unknown = silentMembers(observation, all.length);
   if (unknown && !majoritySurvives(observation)) return unknown;
-  if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivorMessage(observation) };
+  if (!best)
+    return {
+      type,
+      status: "False",
+      reason: "NoSurvivor",
+      message: newerPartner(observation, -1)[0] ?? noSurvivorMessage(observation),
+    };
   if (majoritySurvives(observation)) {
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
   }
   const sentences = [
     ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
+    ...newerPartner(observation, best.process.revision),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
     `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+/** Returns a sentence about the other site, if that has more data than this one. */
+function newerPartner(observation: Observation, ownRevision: number): readonly string[] {
+  const revision = Math.max(...partnerRunning(observation).map((member) => member.revision));
+  if (!observation.partner || revision <= ownRevision) return [];
+  return [
+    `The partner ${observation.partner.name} has revision ${String(revision)}, so recover or fail over there instead`,
+  ];
 }
 
 function notNeeded(observation: Observation): Update {
@@ -62,6 +79,8 @@ function notNeeded(observation: Observation): Update {
 /** Withholds the advice to recover or restore while silent members may complete the quorum, or hold the only data. */
 function silentMembers(observation: Observation, survivorCount: number): Update | undefined {
   const { pods, recorded, statefulSet } = observation;
+  // The members of a standby cannot complete a quorum.
+  if (dependsOnPartner(observation) && survivorCount > 0) return undefined;
   const silent = pods.filter(mayBeRunning);
   const size = recorded.voters ?? statefulSet?.replicas ?? pods.length;
   if (silent.length === 0 || (survivorCount > 0 && survivorCount + silent.length <= size / 2)) return undefined;
@@ -115,7 +134,11 @@ function noSurvivorMessage(observation: Observation): string {
  */
 function describeSurvivor(observation: Observation, { name, ordinal, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;
-  const known = [...members, ...runningMembers(observation).map((member) => member.process)];
+  const known = [
+    ...members,
+    ...partnerRunning(observation),
+    ...runningMembers(observation).map((member) => member.process),
+  ];
   const laterEntries = Math.max(0, (process.lastEntry?.index ?? 0) - process.raftIndex);
   const revisionsBehind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision - laterEntries;
   const log =

@@ -7,6 +7,7 @@ import { podAt } from "../member-pod.ts";
 import { moveLeader } from "./move-leader.ts";
 import type { Member } from "../observation.ts";
 import { type QuorateObservation, keepsQuorumWithout, voters } from "../quorum.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** Time for kube-proxy and load balancers to notice that a pod has left the Service, and for its requests to finish. */
 const DRAIN_MS = 5000;
@@ -31,7 +32,10 @@ export function leave(observation: QuorateObservation): Decision | undefined {
   const name = podName(observation.cluster.name, (voterToRemove ?? highest).ordinal);
   const leaving = operationFor(observation, "ScaleDown", name);
   if (!voterToRemove) {
-    const message = `cannot remove ${name} yet: without it, the healthy voters would not be a majority`;
+    const result = dependsOnPartner(observation)
+      ? "the standby would have no healthy member"
+      : "the healthy voters would not be a majority";
+    const message = `cannot remove ${name} yet: without it, ${result}`;
     return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
   }
   const obstacle = discardObstacle(observation, voterToRemove);

@@ -73,7 +73,7 @@ function waitForQuorum(observation: Observation): Decision {
   const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
   if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
   const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;
-  if (dependsOnPartner(observation) && !isResuming)
+  if (dependsOnPartner(observation) && (!isResuming || pods.some(({ process }) => process.kind === "Running")))
     return wait("PartnerUnreachable", partnerProblem(observation), RETRY_MS.pod, inFlight);
   return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
 }

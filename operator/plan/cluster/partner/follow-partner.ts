@@ -5,7 +5,7 @@ import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner, type Partner } from "./observed-partner.ts";
-import { partnerProblem, partnerRunning, quotaProblem } from "./site-members.ts";
+import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
 
 /** How a standby differs from the ordinary membership rules. Its members have no vote that a replacement must keep. */
 export const STANDBY_OVERRIDES: RuleOverrides = {
@@ -34,10 +34,13 @@ export function followPartner(observation: Observation): Decision | undefined {
 function joinPartner(observation: Observation, partner: Partner): Decision {
   const primary = partnerRunning(observation).find(({ healthy }) => healthy);
   if (!primary || !observation.members || partner.role !== "Standby") {
-    const remedy = "if this is the first site, remove spec.partner until the cluster is ready";
+    const remedy =
+      partnerRunning(observation).length > 0
+        ? `${partner.name} has the data, so recover or fail over there`
+        : "only if neither site has ever had data, remove spec.partner until this one is ready";
     return blocked(observation, `a new cluster joins its partner, but ${partnerProblem(observation)}; ${remedy}`);
   }
-  const problem = admissionProblem(observation, partner) ?? quotaProblem(observation);
+  const problem = admissionProblem(observation, partner) ?? fitProblem(observation);
   if (problem !== undefined) return blocked(observation, problem);
   const message = `joining ${partner.name} as its standby`;
   if (!observation.statefulSet)

@@ -6,23 +6,34 @@ import { divergedPod } from "./site-members.ts";
 /** How long a deleted standby waits for a quorum that can remove its members. */
 const LEAVE_LIMIT_MS = 60_000;
 
-/** Removes a standby's members before its deletion, and holds up the deletion of a primary that has a standby. */
-export function leaveBeforeDeletion(observation: Observation): Decision | undefined {
-  const { partner, members, cluster, nowMs, recorded } = observation;
-  if (!partner || !cluster.deletion || cluster.deletion.isOrphaning === true) return undefined;
+/**
+ * Removes a standby's members before its deletion, and holds up the deletion of a primary that has a standby. Such a
+ * primary still serves, so `planLiving` keeps repairing it.
+ */
+export function leaveBeforeDeletion(
+  observation: Observation,
+  planLiving: (observation: Observation) => Decision,
+): Decision | undefined {
+  const { partner, members, nowMs, recorded, statefulSet } = observation;
+  const { deletion, ...cluster } = observation.cluster;
+  if (!partner || !deletion || deletion.isOrphaning === true) return undefined;
   const hasBegun = recorded.operation?.type === "Delete";
   if (hasBegun || recorded.clusterId === undefined || divergedPod(observation)) return undefined;
   if (partner.role === "Standby") {
-    const member = members?.find(({ ordinal }) => ordinal !== undefined);
+    const [member] = members ?? [];
     const message = `leaving the cluster of ${partner.name}`;
     if (member) return act({ kind: "RemoveMember", memberId: member.id, ordinal: member.ordinal }, "Deleting", message);
-    const isWaiting = !members && nowMs - cluster.deletion.startedMs < LEAVE_LIMIT_MS;
+    const isWaiting = !members && nowMs - deletion.startedMs < LEAVE_LIMIT_MS;
     return isWaiting ? wait("Deleting", message, RETRY_MS.pod) : undefined;
   }
-  if (!partner.isRequested || (members && partner.pods.every(({ memberId }) => memberId === undefined)))
-    return undefined;
-  const remedy = `switch over to ${partner.name}, delete it, or remove spec.partner`;
-  return wait("StandbyBlocked", `the deletion waits, because the standby needs these members: ${remedy}`, RETRY_MS.pod);
+  const hasStandby = partner.pods.some(({ memberId, running }) => memberId !== undefined || running !== undefined);
+  // Kubernetes stops the pods anyway in a foreground deletion, and with the namespace.
+  if (!hasStandby || !partner.isRequested || !statefulSet || deletion.isForeground) return undefined;
+  const decision = planLiving({ ...observation, cluster });
+  if (decision.step.kind !== "None" && decision.step.kind !== "Wait") return decision;
+  const remedy = `switch over to ${partner.name}, or remove spec.partner`;
+  const message = `the deletion waits, because the standby needs these members: ${remedy}; ${decision.message}`;
+  return { ...decision, reason: "StandbyBlocked", message };
 }
 
 /** Removes the members of a standby that the spec has lost. The rollout comes first, so that they cannot rejoin. */

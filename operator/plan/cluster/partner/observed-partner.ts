@@ -16,6 +16,10 @@ export interface Partner extends ClusterAddress {
   readonly isAwaited: boolean;
   /** `spec.partner.switchover`. */
   readonly requestedSwitchover: number;
+  /** The highest number that the status knows, or that a new site's manifest brings along. A restore lowers the members'. */
+  readonly usedSwitchover: number;
+  /** The etcd release that this site's members are compatible with, such as `v3.7`. */
+  readonly release: string;
   /** The quota of this site's running members, or else of its spec. */
   readonly quotaBytes: number;
   /** The partner's members. If none is known, these are its first pods. */

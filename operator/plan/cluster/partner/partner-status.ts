@@ -29,12 +29,11 @@ export function partnerStatus(
   const lastSyncTime = isRefreshed ? timestamp(probedMs) : recordedTime;
   const previousLag = isRefreshed || shouldRefreshStats ? undefined : previous?.lagRevisions;
   const lagRevisions = previousLag ?? Math.max(0, newestRevision(primary) - newestRevision(standby));
-  const switchovers = switchoverCount(observation) ?? previous?.switchovers;
   return {
     name,
     namespace,
     role,
-    ...(switchovers !== undefined && { switchovers }),
+    switchovers: switchoverCount(observation),
     ...(primary.length > 0 && standby.length > 0 && { lagRevisions }),
     ...(lastSyncTime !== undefined && { lastSyncTime }),
   };
@@ -74,7 +73,7 @@ function switchoverPossible(observation: Observation, { reason, message }: Decis
   const type = "SwitchoverPossible";
   const obstacle = SETTLED_REASONS.has(reason) ? switchoverObstacle(observation) : message;
   if (obstacle !== undefined) return { type, status: "False", reason: "SwitchoverBlocked", message: obstacle };
-  const next = String((switchoverCount(observation) ?? 0) + 1);
+  const next = String(switchoverCount(observation) + 1);
   return { type, status: "True", reason: "InSync", message: `to switch over, set spec.partner.switchover to ${next}` };
 }
 

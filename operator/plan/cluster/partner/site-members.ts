@@ -19,12 +19,12 @@ export function divergedPod({ partner, recorded: { clusterId } }: Observation): 
   return partner?.pods.find(({ running }) => running && clusterId !== undefined && running.clusterId !== clusterId);
 }
 
-/** Returns the number of switchovers so far, or undefined if no member responds. */
-export function switchoverCount(observation: Observation): number | undefined {
+/** Returns the highest number that a switchover has used. */
+export function switchoverCount(observation: Observation): number {
   const counts = [...ownRunning(observation), ...partnerRunning(observation)].flatMap(
     ({ site }) => site?.switchovers ?? [],
   );
-  return counts.length > 0 ? Math.max(...counts) : undefined;
+  return Math.max(observation.partner?.usedSwitchover ?? 0, ...counts);
 }
 
 /** Describes why no member of the other site serves. */
@@ -35,8 +35,11 @@ export function partnerProblem(observation: Observation): string {
   return `the operator reaches no member of ${name} (${pods[0]?.problem ?? "it has none"})`;
 }
 
-/** Describes a standby that could not hold all the data that its primary accepts. */
-export function quotaProblem(observation: Observation): string | undefined {
+/** Describes a standby that would upgrade its primary's data, or could not hold all of it. */
+export function fitProblem(observation: Observation): string | undefined {
+  const releases = partnerRunning(observation).map(({ etcdVersion }) => `v${etcdVersion.split(".", 2).join(".")}`);
+  const release = releases.find((other) => other !== observation.partner?.release);
+  if (release !== undefined) return `the primary runs as etcd ${release}: set spec.server.compatibility to ${release}`;
   const own = observation.partner?.quotaBytes ?? Infinity;
   const needed = Math.max(0, ...partnerRunning(observation).map(({ dbSizeQuota = 0 }) => dbSizeQuota));
   if (own >= needed) return undefined;

@@ -4,7 +4,7 @@ import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { damagedVoters } from "../known-damage.ts";
 import { memberName } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { ownRunning, partnerRunning, quotaProblem, switchoverCount } from "./site-members.ts";
+import { ownRunning, partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
 
 /** The settings that would change for the clients if they differed between the sites. */
 const SHARED_SETTINGS: Readonly<Record<string, (member: RunningMember) => unknown>> = {
@@ -15,7 +15,7 @@ const SHARED_SETTINGS: Readonly<Record<string, (member: RunningMember) => unknow
 /** Plans the requested switchover of a standby that otherwise matches its spec. The members check that they are level. */
 export function switchOver(observation: Observation): Decision | undefined {
   const number = observation.partner?.requestedSwitchover ?? 0;
-  const next = (switchoverCount(observation) ?? Infinity) + 1;
+  const next = switchoverCount(observation) + 1;
   if (number < next) return undefined;
   const obstacle = number > next ? `spec.partner.switchover must be ${String(next)}` : switchoverObstacle(observation);
   if (obstacle !== undefined) return wait("SwitchoverBlocked", `cannot switch over: ${obstacle}`, RETRY_MS.pod);
@@ -36,7 +36,7 @@ export function switchoverObstacle(observation: Observation): string | undefined
   const all = [...own, ...partnerRunning(observation)];
   const [differing] = Object.entries(SHARED_SETTINGS).find(([, read]) => new Set(all.map(read)).size > 1) ?? [];
   if (differing !== undefined) return `the members run with different settings: give both sites the same ${differing}`;
-  return quotaProblem(observation) ?? authProblem(observation);
+  return fitProblem(observation) ?? authProblem(observation);
 }
 
 /** The new primary would apply its own spec, and thereby lock clients out or let everyone in. */

@@ -40,10 +40,6 @@ export class TwoSites {
     cleanUp.defer(() => sites.east.remove());
     await test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=0");
     cleanUp.defer(() => test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=1"));
-    // A primary that still has its standby would hold up the deletion of its namespace.
-    const withdraw = (name) =>
-      sites[name].refusal("patch", "etcdcluster", name, "--type=merge", '--patch={"spec":{"partner":null}}');
-    cleanUp.defer(() => Promise.all(Object.keys(sites).map(withdraw)));
     const install = async ({ namespace }) => cleanUp.defer(await installOwnOperator(namespace, test.image));
     await Promise.all([...Object.values(sites).map(install), splitDns(cleanUp, sites)]);
     await this.follow("Start with the primary");

@@ -105,9 +105,9 @@ export class SimulatedRaft {
   switchOver(number: number): void {
     if (number <= this.switchovers) return;
     const isLevel = this.members.every(({ id }) => this.#isAlive(id) && this.serves(id) && !this.isPlainLearner(id));
-    if (number > this.switchovers + 1 || this.isSwitching || !isLevel)
+    if (this.isSwitching || !isLevel)
       throw new RpcError(Code.FAILED_PRECONDITION, "kvorum: the change to the standby is refused");
-    this.switchovers++;
+    this.switchovers = number;
     for (const member of this.members) Object.assign(member, { isStandby: !member.isStandby, isLearner: false });
   }
 

@@ -61,7 +61,9 @@ test("a new site waits until its partner admits it and its quota suffices, and n
   patch("x", { partner: partnerOf("x") });
   await waitForMessage("y", "Ready", "is below the primary's");
   expect([condition("x", "Ready").status, condition("x", "StandbyInSync").reason]).toEqual(["True", "NoStandby"]);
-  patch("y", { server: { quotaBackendBytes: null } });
+  patch("y", { server: { quotaBackendBytes: null, compatibility: "v3.6" } });
+  await waitForMessage("y", "Ready", "set spec.server.compatibility to v3.7");
+  patch("y", { server: { compatibility: null } });
   await waitForRoles(simulation, "Primary,Standby");
   const [x, y] = ["x", "y"].map((name) => simulation.cluster(name).status);
   expect(y).toMatchObject({ clusterID: x.clusterID, etcdVersion: x.etcdVersion, valueFiles: true, restricted: true });
@@ -112,9 +114,12 @@ test("after a failover, both sites report the other's return, and the old one re
   raft.isCut = false;
   for (const name of ["x", "y"]) await waitForReason(name, "StandbyInSync", "PartnerDiverged");
   await deleteSite(simulation, "x");
-  createSite(simulation, "x", ONE);
+  // The new cluster has had no switchover, as after the restore of an old backup.
+  createSite(simulation, "x", { ...ONE, partner: { ...partnerOf("x"), switchover: 1 } });
   await waitForRoles(simulation, "Standby,Primary");
   expect(simulation.cluster("x").status.clusterID).not.toBe(raft.clusterId);
+  requestSwitchover(simulation, "x", 2);
+  await waitForRoles(simulation, "Primary,Standby");
 });
 
 test.each(["x", "y"])("%s can fail over if the link is lost for good during a switchover", async (name) => {
@@ -127,10 +132,50 @@ test.each(["x", "y"])("%s can fail over if the link is lost for good during a sw
   expect(simulation.cluster(name).status.partner.role).toBe("Primary");
 });
 
+test("a primary that has lost its data points to the standby, which fails over although one of its pods is silent", async () => {
+  await createSites({ replicas: 2 });
+  simulation.disturb = () => undefined;
+  for (const pod of ["x-0", "x-1"]) loseDisk(pod);
+  await waitForMessage("x", "RecoveryPossible", "fail over there instead");
+  simulation.members.hiddenFromOperator.add("y-1");
+  await waitForReason("y", "RecoveryPossible", "SurvivorFound");
+  expect(condition("y", "RecoveryPossible").message).toContain("member: y-0");
+});
+
+test("a standby keeps its last healthy member, and can fail over as soon as it has left hibernation", async () => {
+  await createSites({ replicas: 2 });
+  simulation.members.faults.impaired.set("y-0", { hasProbeFailed: true });
+  patch("y", ONE);
+  await waitForMessage("y", "Ready", "the standby would have no healthy member");
+  simulation.members.faults.impaired.clear();
+  patch("y", { replicas: 0 });
+  await waitForReason("y", "Ready", "Hibernated");
+  raft.isCut = true;
+  const startMs = simulation.clock.nowMs;
+  patch("y", ONE);
+  await waitForReason("y", "RecoveryPossible", "SurvivorFound");
+  expect(simulation.clock.nowMs - startMs).toBeLessThan(60_000);
+});
+
+test("a switchover does not bring back a user that the primary has just deleted", async () => {
+  await createSites(ONE);
+  simulation.objects.create("users", etcdUser());
+  await simulation.settle();
+  // Both sites share a namespace here, so the user moves, and leaves its account behind.
+  simulation.objects.patch("users", "shop", { spec: { clusterRef: { name: "y" } } });
+  await waitForReason("y", "SwitchoverPossible", "InSync");
+  raft.users.deleteUser("shop");
+  requestSwitchover(simulation, "y", 1);
+  await waitForMessage("y", "Ready", "give EtcdUser shop the primary's spec");
+  expect(raft.switchovers).toBe(0);
+});
+
 test("a primary is not deleted under its standby, until a switchover makes it the standby", async () => {
   await createSites(ONE);
   simulation.objects.delete("clusters", "x");
   await waitForMessage("x", "Ready", "the standby needs these members");
+  patch("x", { replicas: 2 });
+  await simulation.runUntil("it is still maintained", () => raft.voters.length === 2);
   requestSwitchover(simulation, "y", 1);
   await simulation.runUntil("x is gone", () => !simulation.objects.find("clusters", "x"));
   patch("y", { partner: null });
@@ -202,7 +247,7 @@ test.each([1, 2, 3])(
       );
     }
     expect(raft.switchovers).toBeGreaterThan(0);
-    expect([...new Set(simulation.members.rafts.values())].length).toBe(1);
+    expect(new Set(simulation.members.rafts.values()).size).toBe(1);
     expect(rolesOf(simulation)).toBe(raft.switchovers % 2 === 0 ? "Primary,Standby" : "Standby,Primary");
   },
 );

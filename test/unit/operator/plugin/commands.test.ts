@@ -435,6 +435,20 @@ function plannedStatus() {
   return clusterStatus(observation, plan(observation), objects.get("clusters", "x"), options);
 }
 
+describe("switchover", () => {
+  test.each([
+    ["Primary", "False", "run this command for y", []],
+    ["Standby", "False", "cannot switch over to x: y-0 is down", []],
+    ["Standby", "True", "", [{ spec: { partner: { switchover: 5 } } }]],
+  ])("on a %s whose condition is %s", async (role, status, error, bodies) => {
+    objects.patch("clusters", "x", { spec: { partner: { name: "y" } } });
+    const conditions = [{ type: "SwitchoverPossible", status, message: "y-0 is down" }];
+    objects.setStatus("clusters", "x", { partner: { role, switchovers: 4 }, conditions });
+    expect((await run("switchover x --no-wait")).stderr).toContain(error);
+    expect(writes().map(({ body }) => body)).toEqual(bodies);
+  });
+});
+
 describe("recover", () => {
   const message =
     "x-2 has revision 9, term 2; later revisions would be lost. x-1 has revision 8, term 2. If the other members cannot return";
