@@ -54,6 +54,17 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
     timeoutMs,
   });
   const leadership = new Leadership(pauses, confirmation);
+  const readBarrier = new ReadBarrier({
+    requestReadIndex: (context) => {
+      log().readIndex(context);
+    },
+    applied,
+    stats: stats.consensus,
+    clock,
+    nextId,
+    timeoutMs,
+  });
+  const catchUp = (): Promise<void> => readBarrier.wait();
   return {
     leadership,
     nextId,
@@ -76,16 +87,7 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
       },
       timeoutFault: () => (leadership.leaderlessSinceMs === undefined ? "timeout" : "timeout-leader-fail"),
     }),
-    readBarrier: new ReadBarrier({
-      requestReadIndex: (context) => {
-        log().readIndex(context);
-      },
-      applied,
-      stats: stats.consensus,
-      clock,
-      nextId,
-      timeoutMs,
-    }),
-    logins: new Logins({ clock, applied, ttlMs: config.simpleTokenTtlMs, timeoutMs }),
+    readBarrier,
+    logins: new Logins({ clock, applied, catchUp, ttlMs: config.simpleTokenTtlMs, timeoutMs }),
   };
 }

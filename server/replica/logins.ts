@@ -11,6 +11,8 @@ const MAX_WAITING_CALLS = 1000;
 export interface LoginsOptions {
   readonly clock: Clock;
   readonly applied: AppliedIndex;
+  /** Resolves when this member has applied every entry that was committed before the call. */
+  readonly catchUp: () => Promise<void>;
   readonly ttlMs: number;
   /** How long a call may wait for this member to catch up with the member that issued its token. */
   readonly timeoutMs: number;
@@ -73,13 +75,12 @@ export class Logins {
 
   async #lookUpWhenApplied(token: string, index: number): Promise<string | undefined> {
     if (this.#waitingCalls >= MAX_WAITING_CALLS) return undefined;
-    const { applied, clock, timeoutMs } = this.#options;
+    const { applied, clock, timeoutMs, catchUp } = this.#options;
     this.#waitingCalls++;
-    try {
-      const isApplied = await applied.waitForWithTimeout(index, timeoutMs, clock);
-      return isApplied ? this.#tokens.use(token, this.#nowMs()) : undefined;
-    } finally {
-      this.#waitingCalls--;
-    }
+    const waiting = applied.waitForWithTimeout(index, timeoutMs, clock).finally(() => this.#waitingCalls--);
+    // A restore starts a new log, so an older token names an index that is far ahead. A client with a short deadline
+    // logs in again only if the member rejects that token in time.
+    await Promise.race([waiting, catchUp().catch(() => waiting)]);
+    return this.#tokens.use(token, this.#nowMs());
   }
 }

@@ -67,14 +67,17 @@ async function followThroughCut(two) {
     await two.waitForReason("west", "Available", "PartnerUnreachable");
     await two.waitForReason("east", "Ready", "ClusterAvailable");
   };
-  const cut = await writeDuring(put(primary), async () => {
-    await withCutLink(() => Promise.all([sleep(CUT_MS), reportCut()]));
-    await two.waitForReason("west", "Ready", "ClusterAvailable");
-  });
-  test.check(cut.errors.length + linked.errors.length === 0, `during and after the cut, ${cut.summary}`);
+  // The two medians come from periods of the same length, in which the test runs no kubectl.
+  const [idle, cut] = await withCutLink(async () => [
+    await writeDuring(put(primary), () => sleep(STEADY_MS)),
+    await writeDuring(put(primary), () => Promise.all([sleep(CUT_MS - STEADY_MS), reportCut()])),
+  ]);
+  const healed = await writeDuring(put(primary), () => two.waitForReason("west", "Ready", "ClusterAvailable"));
+  for (const [phase, { errors, summary }] of Object.entries({ linked, idle, cut, healed }))
+    test.check(errors.length === 0, `${phase}: ${summary}`);
   test.check((await receivedSnapshots(two)) === snapshots, "the standby has caught up from the log");
-  const medians = `${linked.medianMs.toFixed(2)} ms, and ${cut.medianMs.toFixed(2)} ms while the standby was idle`;
-  test.checkFigure(linked.medianMs <= 1.1 * cut.medianMs, `the primary's median write took ${medians}`);
+  const medians = `${linked.medianMs.toFixed(2)} ms, and ${idle.medianMs.toFixed(2)} ms while the standby was idle`;
+  test.checkFigure(linked.medianMs <= 1.1 * idle.medianMs, `the primary's median write took ${medians}`);
 }
 
 /** Returns the counters of the standby's pods as text. A restart would reset them, so it is counted too. */

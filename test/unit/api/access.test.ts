@@ -24,7 +24,13 @@ let proposed: Command[];
 beforeEach(() => {
   member = new TestMachine();
   proposed = [];
-  logins = new Logins({ clock: new ManualClock(), applied: new AppliedIndex(100), ttlMs: 300_000, timeoutMs: 7000 });
+  logins = new Logins({
+    clock: new ManualClock(),
+    applied: new AppliedIndex(100),
+    catchUp: () => new Promise(() => undefined),
+    ttlMs: 300_000,
+    timeoutMs: 7000,
+  });
   for (const request of [
     { authUserAdd: { name: "root" } },
     { authUserGrantRole: { user: "root", role: "root" } },

@@ -6,10 +6,10 @@ import { ManualClock } from "../../support/time/manual-clock.ts";
 const TTL_MS = 300_000;
 const TIMEOUT_MS = 7000;
 
-function setUp() {
+function setUp(catchUp = () => Promise.reject(new Error("no leader"))) {
   const clock = new ManualClock();
   const applied = new AppliedIndex(5);
-  return { clock, applied, logins: new Logins({ clock, applied, ttlMs: TTL_MS, timeoutMs: TIMEOUT_MS }) };
+  return { clock, applied, logins: new Logins({ clock, applied, catchUp, ttlMs: TTL_MS, timeoutMs: TIMEOUT_MS }) };
 }
 
 test("resolves a token immediately once its login is applied, until it has been unused for its TTL", () => {
@@ -35,6 +35,17 @@ test("finds no user for a token whose login entry never arrives", async () => {
   clock.advance(TIMEOUT_MS);
   expect(await user).toBe(undefined);
   applied.advanceTo(999);
+});
+
+test("rejects a token from before a restore as soon as the member has caught up", async () => {
+  const barrier = Promise.withResolvers();
+  const { applied, logins } = setUp(() => barrier.promise);
+  const users = [logins.userOf("new.8"), logins.userOf("old.999")];
+  await Promise.resolve();
+  logins.add("u", "new.8");
+  applied.advanceTo(8);
+  barrier.resolve();
+  expect(await Promise.all(users)).toEqual(["u", undefined]);
 });
 
 test("limits the number of waiting token lookups", async () => {

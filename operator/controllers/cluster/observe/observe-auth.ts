@@ -58,8 +58,12 @@ export async function observeAuth(
   const canUseCache = isDisablingTls
     ? cachedIsEnabled === true && desired !== false
     : lacksTls || followsPartner(cluster) || cachedIsEnabled === desired;
+  // A standby that is cut off cannot answer, and each query would delay its failover by a timeout.
+  const asked = probes.filter(
+    ({ process }) => !followsPartner(cluster) || (process.kind === "Running" && process.healthy),
+  );
   const isEnabled =
-    cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, probes);
+    cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, asked);
   if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)
     cache.set(metadata.uid, { isEnabled, clusterId: status?.clusterID }, nowMs);
   const users = informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster));

@@ -88,10 +88,11 @@ function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterSta
 
 function memberEvents(status: EtcdClusterStatus, currentMembers: readonly MemberStatus[]): readonly EventEntry[] {
   const { members: previousMembers = [], operation } = status;
+  const outcome = status.partner?.role === "Standby" ? "joined the standby" : "became a voter";
   const joined = currentMembers.flatMap((member): readonly EventEntry[] => {
     const previousMember = previousMembers.find(({ name }) => name === member.name);
     if (!isVoter(member) || !isNewVoter(status, member, previousMember)) return [];
-    const promotionNote = `${member.name}: member ${member.id ?? ""} became a voter`;
+    const promotionNote = `${member.name}: member ${member.id ?? ""} ${outcome}`;
     if (previousMember?.id !== undefined && previousMember.id !== member.id && isVoter(previousMember))
       return [["MemberReplaced", `${promotionNote}, replacing ${previousMember.id}`]];
     // While the replacement is still a learner, `status.members` already shows it instead of the member that it
