@@ -1,8 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { Command } from "commander";
 import { Verdicts } from "../support/harness/verdicts.ts";
-import { cold } from "./cold/cold.ts";
-import { coldCommand } from "./cold/options.ts";
 import { faults } from "./faults/faults.ts";
 import { faultsCommand } from "./faults/options.ts";
 import { large } from "./large/large.ts";
@@ -25,7 +23,6 @@ const DEFAULT_COMMAND = productionCommand();
 const BENCHMARKS = [
   [DEFAULT_COMMAND, production],
   [steadyCommand(), steady],
-  [coldCommand(), cold],
   [largeCommand(), large],
   [tenantsCommand(), tenants],
   [replicatedCommand(), replicated],

@@ -1,5 +1,4 @@
 import { expect, test, vi } from "vitest";
-import { COLD_LAYOUT, FILL, LIST, RANDOM_GET } from "../../bench/cold/layout.ts";
 import { pooledPercentile, type Histogram } from "../../bench/shared/histogram.ts";
 import { checkMeasured, summarizeFigure, type Sample } from "../../bench/shared/summary.ts";
 import { comparisonTable } from "../../bench/shared/comparison-table.ts";
@@ -75,24 +74,5 @@ test("a step fails its check if it has no figures, or one that is not a number",
     [true, "step"],
     [false, "step"],
     [false, "step, with no value for b"],
-  ]);
-});
-
-test("the cold table has a target for each rate", () => {
-  const rates = [
-    [FILL, "megabytesPerSecond"],
-    [RANDOM_GET, "perSecond"],
-    [LIST, "perSecond"],
-  ] as const;
-  const samples = rates.flatMap(([step, figure]) => [
-    { round: 1, server: "etcd", step, figures: { [figure]: 10 } },
-    { round: 1, server: "Kvorum", step, figures: { [figure]: 15 } },
-  ]);
-  expect(
-    comparisonTable(samples, SERVERS, COLD_LAYOUT, { check: vi.fn(), checkFigure: vi.fn() }).split("\n").slice(2),
-  ).toEqual([
-    `| ${FILL} | MB of values per second | 10 | 15 | 1.50 | at least 1.0 |`,
-    `| ${RANDOM_GET} | per second | 10 | 15 | 1.50 | at least 1.2 |`,
-    `| ${LIST} | per second | 10 | 15 | 1.50 **missed** | at least 2.0 |`,
   ]);
 });

@@ -47,7 +47,6 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 
 // localSteps use none of the store's connections.
 var localSteps = map[string]func(*store) error{
-	"flush": (*store).flush,
 	"evict": (*store).evict,
 	"relay": (*store).relay,
 
