@@ -1,7 +1,6 @@
-import type { Client } from "../../server/client/client.ts";
+import { Code, type Client } from "../../server/client/client.ts";
 import { hexId, parseHexId, type HexId } from "../types/hex-id.ts";
 import { failed, toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
-import { Code } from "../../server/rpc/status.ts";
 
 /**
  * The timeout for listing the members. It is short, because a quorum either responds quickly or is unavailable for a

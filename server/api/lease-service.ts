@@ -21,6 +21,7 @@ import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./le
 import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
+import { Fifo } from "../base/fifo.ts";
 
 /** The concurrent renewals of one stream on a standby. Each crosses the link, and a client has one stream for all leases. */
 const MAX_STANDBY_RENEWALS = 32;
@@ -89,17 +90,18 @@ async function keepAlive(
   refuseOnLearner(node);
   const failure = Promise.withResolvers<never>();
   const serve = async (): Promise<void> => {
-    const pending: Promise<void>[] = [];
+    const pending = new Fifo<Promise<void>>();
+    let sent: Promise<void> | undefined;
     for await (const { ID } of call.requests) {
-      const sent = Promise.all([renew(node, access, call, ID), pending.at(-1)]).then(([response]) =>
+      sent = Promise.all([renew(node, access, call, ID), sent]).then(([response]) =>
         call.send(response) ? undefined : call.drained(),
       );
       sent.catch(failure.reject);
       pending.push(sent);
       const limit = node.machine.membership.member(node.selfId)?.isStandby ? MAX_STANDBY_RENEWALS : 1;
-      while (pending.length >= limit) await pending.shift();
+      while (pending.length >= limit) await pending.take();
     }
-    await pending.at(-1);
+    await sent;
   };
   await Promise.race([serve(), failure.promise]);
 }

@@ -170,13 +170,15 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
       { takeOver: { phase: "Holding", tls: { peerURLs: ["https://a:2"] } } },
     ),
   ),
-  ...[
-    ["without its partner", { partner: null }, "a standby cannot run without its partner"],
-    ["with another partner", { partner: { namespace: "b" } }, "remove spec.partner first"],
-    ["without the shared CA", { tls: { authoritySecretRef: null } }, "both sites need TLS from one CA"],
-  ].map(([change, spec, message], index) =>
+  ...(
+    [
+      ["without its partner", { partner: null }, "a standby cannot run without its partner"],
+      ["with another partner", { partner: { namespace: "b" } }, "remove spec.partner first"],
+      ["without the shared CA", { tls: { authoritySecretRef: null } }, "both sites need TLS from one CA"],
+    ] as const
+  ).map(([change, spec, message], index) =>
     row(
-      `a standby ${String(change)}`,
+      `a standby ${change}`,
       cluster(
         {
           tls: { mode: "Required", authoritySecretRef: { name: "ca" } },

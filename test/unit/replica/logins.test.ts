@@ -45,7 +45,7 @@ test("rejects a token from before a restore as soon as the member has caught up"
   logins.add("u", "new.8");
   applied.advanceTo(8);
   barrier.resolve();
-  expect(await Promise.all(users)).toEqual(["u", undefined]);
+  expect([await users[0], await users[1]]).toEqual(["u", undefined]);
 });
 
 test("limits the number of waiting token lookups", async () => {

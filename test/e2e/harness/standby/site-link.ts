@@ -13,7 +13,7 @@ const BALANCERS = `${addresses.rangePrefix}0.128/28`;
 /** Listens at `listen`, and forwards each connection to `target` with a delay in each direction. Returns its port. */
 export async function startRelay(cleanUp, listen, target, delayMs) {
   const sockets = new Set();
-  const later = (action) => (delayMs > 0 ? setTimeout(action, delayMs) : action());
+  const later = (action: () => void) => (delayMs > 0 ? setTimeout(action, delayMs) : action());
   const forward = (from, to) => {
     sockets.add(from.setNoDelay(true));
     from.on("data", (chunk) => later(() => to.writable && to.write(chunk)));
@@ -43,7 +43,7 @@ export const serviceAddress = (site, name) =>
 /** Acts as the cloud: gives each of the manual's LoadBalancer Services a relay, once that Service exists. */
 export async function provideLoadBalancers(cleanUp, sites) {
   const services = [0, 1, 2].flatMap((ordinal) =>
-    Object.entries(sites).map(([name, site]) => [site, `${name}-${ordinal}-link`]),
+    Object.entries(sites).map(([name, site]) => [site, `${name}-${ordinal}-link`] as const),
   );
   for (const [index, [site, service]] of services.entries()) {
     const host = await waitUntil(`${service} exists`, () => serviceAddress(site, service), {
@@ -83,8 +83,8 @@ export async function splitDns(cleanUp, { east, west }) {
   const rules = [
     ["east", east, west],
     ["west", west, east],
-  ].map(([name, site, asker]) => {
-    const local = `${asker.namespace}.svc.cluster.local.`;
+  ].map(([name, site, caller]) => {
+    const local = `${caller.namespace}.svc.cluster.local.`;
     return `  rewrite stop name suffix .${name}-peers.${site.namespace}.svc.${local} .${name}-peers.${local} answer auto\n`;
   });
   await setCorefile(original.replace("\n", `\n${rules.join("")}`));

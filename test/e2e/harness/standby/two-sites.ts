@@ -70,7 +70,7 @@ export class TwoSites {
     const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 360_000 });
     running.child.stdin.end("y\n");
     const { stdout, stderr } = await running;
-    this.test.check(true, `"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);
+    this.test.report(`"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);
     return stderr + stdout;
   }
 
@@ -89,7 +89,7 @@ export class TwoSites {
       return condition?.reason === reason && status.observedGeneration === metadata.generation ? condition : undefined;
     };
     const { status, message } = await waitUntil(`${type} of ${name} is ${reason}`, find, WAIT);
-    this.test.check(true, `${type} of ${name} is ${status} (${reason}): ${message}`);
+    this.test.report(`${type} of ${name} is ${status} (${reason}): ${message}`);
   }
 
   /** Returns a client in a site, which logs in with the password of that site's Secret `app`. */
