@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,6 +12,8 @@ import { writeDuring } from "../harness/standby/write-during.ts";
 const key = Buffer.from("/app/counter");
 const STEADY_MS = 30_000;
 const CUT_MS = 300_000;
+/** Members keep no log on disk for a store below 32 MiB, because its snapshot is cheap. */
+const STORE_MIB = 64;
 const WAIT = { timeoutMs: 300_000, everyMs: 500 };
 
 const put = (client) => (number) => client.kv.put({ key, value: Buffer.from(String(number)) }, { timeoutMs: 5000 });
@@ -51,7 +54,10 @@ async function switchBackAndForth(two) {
 async function followThroughCut(two) {
   const { test } = two;
   const [primary, standby] = [await two.client("east", "east-0-link"), await two.client("west")];
-  await Promise.all([read(primary), read(standby)]);
+  for (let number = 0; number < STORE_MIB; number++) {
+    await primary.kv.put({ key: Buffer.from(`/app/fill/${number}`), value: randomBytes(1024 ** 2) });
+    await standby.kv.range({ key });
+  }
   // A linearizable read ends when the member has every earlier write, so its time exceeds the lag.
   const [, reads] = await Promise.all(
     [put(primary), () => read(standby)].map((call) => writeDuring(call, () => sleep(STEADY_MS))),

@@ -52,7 +52,9 @@ export async function provideLoadBalancers(cleanUp, sites) {
     });
     const ip = `${addresses.rangePrefix}0.${129 + index}`;
     execFileSync("ip", ["address", "replace", `${ip}/32`, "dev", linkName]);
-    for (const port of [2379, 2380]) await startRelay(cleanUp, { host: ip, port }, { host, port }, ONE_WAY_MS);
+    // The relay also connects from its own address, so that a cut drops what the target sends too.
+    for (const port of [2379, 2380])
+      await startRelay(cleanUp, { host: ip, port }, { host, port, localAddress: ip }, ONE_WAY_MS);
     // In any other mode, kube-proxy would bypass the relay.
     const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip, ipMode: "Proxy" }] } } });
     await site.kubectl("patch", "service", service, "--subresource=status", `--patch=${patch}`);
