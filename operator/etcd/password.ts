@@ -5,30 +5,40 @@ import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
+/** How a password compares with the one that etcd has. */
+export type PasswordMatch = "Matches" | "Differs" | "Unknown";
+
 /** Generates a password of 192 random bits, in hex so that it needs no escaping in any configuration file. */
 export function newPassword(): string {
   return randomBytes(24).toString("hex");
 }
 
-/**
- * Sets a user's password unless the user already has it, because a change invalidates the user's tokens. While
- * authentication is disabled, the password cannot be checked and there are no tokens, so it is always set. Without
- * `mayChange`, it only reports whether the password is known to differ.
- */
-export async function ensurePassword(
+/** Compares a password with the user's by logging in. The result is Unknown while authentication is disabled. */
+export async function comparePassword(
   { auth }: Client,
   name: string,
   password: string,
-  mayChange = true,
-): Promise<EtcdResult<"Differs" | undefined>> {
+): Promise<EtcdResult<PasswordMatch>> {
   const login = await toEtcdResult(`logging in as ${name}`, auth.authenticate({ name, password }, OPTIONS));
-  if (login.ok) return succeeded(undefined);
-  if (!/invalid user ID or password|authentication is not enabled/.test(login.failure.message)) return login;
-  if (!mayChange)
-    return succeeded(login.failure.message.includes("invalid user ID or password") ? "Differs" : undefined);
+  if (login.ok) return succeeded("Matches");
+  if (login.failure.message.includes("invalid user ID or password")) return succeeded("Differs");
+  return login.failure.message.includes("authentication is not enabled") ? succeeded("Unknown") : login;
+}
+
+/**
+ * Sets a user's password unless the user already has it, because a change invalidates the user's tokens. While
+ * authentication is disabled, there are no tokens, so it is always set.
+ */
+export async function ensurePassword(
+  client: Client,
+  name: string,
+  password: string,
+): Promise<EtcdResult<PasswordMatch>> {
+  const compared = await comparePassword(client, name, password);
+  if (!compared.ok || compared.value === "Matches") return compared;
   const changed = await toEtcdResult(
     `setting the password of ${name}`,
-    auth.userChangePassword({ name, password }, OPTIONS),
+    client.auth.userChangePassword({ name, password }, OPTIONS),
   );
-  return changed.ok ? succeeded(undefined) : changed;
+  return changed.ok ? succeeded("Matches") : changed;
 }

@@ -98,7 +98,7 @@ async function keepAlive(
       );
       sent.catch(failure.reject);
       pending.push(sent);
-      const limit = node.machine.membership.member(node.selfId)?.isStandby ? MAX_STANDBY_RENEWALS : 1;
+      const limit = node.machine.membership.isStandby(node.selfId) ? MAX_STANDBY_RENEWALS : 1;
       while (pending.length >= limit) await pending.take();
     }
     await sent;

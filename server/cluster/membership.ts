@@ -45,6 +45,10 @@ export class Membership implements CurrentMembers {
     return this.#members.get(id);
   }
 
+  isStandby(id: NodeId): boolean {
+    return this.#members.get(id)?.isStandby === true;
+  }
+
   /** Checks whether an ID was removed. A removed ID can never be reused. */
   isRemoved(id: NodeId): boolean {
     return this.#removed.has(id);

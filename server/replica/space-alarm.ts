@@ -81,7 +81,7 @@ export class SpaceAlarm {
 
   /** A standby that is too small must not stop the primary's writers, so it refuses only its own. */
   get #isStandby(): boolean {
-    return this.#options.replica.machine.membership.member(this.#options.selfId)?.isStandby === true;
+    return this.#options.replica.machine.membership.isStandby(this.#options.selfId);
   }
 
   #joinCheck(costBytes: number): Promise<void> {

@@ -1,7 +1,7 @@
 import { changeAccount, readAccount, type AccountNames } from "../../etcd/accounts.ts";
 import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import type { MemberClients } from "../../etcd/endpoint-clients.ts";
-import { ensurePassword } from "../../etcd/password.ts";
+import { comparePassword, ensurePassword, type PasswordMatch } from "../../etcd/password.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
@@ -53,13 +53,12 @@ export function setPassword(
   user: EtcdUser,
   cluster: EtcdCluster,
   password: string,
-): Promise<EtcdResult<"Differs" | undefined>> {
+): Promise<EtcdResult<PasswordMatch>> {
   if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
   // etcd would accept an empty password, and then any client could log in.
   if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
-  return withCluster(dependencies, cluster, (client) =>
-    ensurePassword(client, userName(user), password, !followsPartner(cluster)),
-  );
+  const request = followsPartner(cluster) ? comparePassword : ensurePassword;
+  return withCluster(dependencies, cluster, (client) => request(client, userName(user), password));
 }
 
 function accountNames(user: EtcdUser): AccountNames {

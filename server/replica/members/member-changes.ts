@@ -14,10 +14,10 @@ import {
   type ConfChangeV2,
 } from "../../proto/raft-message.ts";
 import type { Leadership } from "../../consensus/leadership.ts";
-import { memberId } from "../../data-dir/bootstrap/member-id.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Replica } from "../../data-dir/replica.ts";
+import { memberAddition } from "./member-addition.ts";
 
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;
@@ -101,12 +101,10 @@ export class MemberChanges {
     replaces?: NodeId,
   ): Promise<Member> {
     const { replica, clock, strictReconfigCheck } = this.#options;
-    const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
-    const member: Member = { id, peerUrls: peerUrls.toSorted(), isLearner, name: "", clientUrls: [], replaces };
+    const { member, ...addition } = memberAddition(clock, { peerUrls, isLearner, replaces });
     await this.run({
+      ...addition,
       requestContext: context,
-      changes: [{ type: isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, nodeId: id }],
-      context: encoder.encode(memberJson(member)),
       check: async () => {
         if (!strictReconfigCheck) return;
         const progress = await this.#waitForVoterContact();
@@ -115,7 +113,7 @@ export class MemberChanges {
         else this.#checkQuorum(progress);
       },
     });
-    return must(replica.machine.membership.member(id), "an added member is in the membership");
+    return must(replica.machine.membership.member(member.id), "an added member is in the membership");
   }
 
   async remove(id: NodeId, context: RequestContext): Promise<void> {

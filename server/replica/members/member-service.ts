@@ -58,7 +58,7 @@ export class MemberService {
   /** Promotes a learner to a voter. Works on any member, because a follower forwards the request to the leader. */
   async promote(id: NodeId, context: RequestContext): Promise<void> {
     const { leadership, replica, calls, clock, requestTimeoutMs } = this.#options;
-    if (replica.machine.membership.member(id)?.isStandby)
+    if (replica.machine.membership.isStandby(id))
       throw standbyRefusal("only a switchover promotes a member of the standby");
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {

@@ -1,15 +1,13 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { hexId, type NodeId } from "../../base/ids.ts";
-import { memberJson } from "../../cluster/member-json.ts";
 import type { Member } from "../../cluster/member.ts";
 import { checkSwitchover, standbyRefusal, switchoverChanges } from "../../cluster/switchover.ts";
-import { memberId } from "../../data-dir/bootstrap/member-id.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerCalls } from "../../ports/network.ts";
-import { ConfChangeType } from "../../proto/raft-message.ts";
 import { hashesDiffer } from "../integrity/corruption-check.ts";
 import type { RequestContext } from "../proposals.ts";
+import { memberAddition } from "./member-addition.ts";
 import type { MemberChanges } from "./member-changes.ts";
 
 /** A call may have to open a connection to the other site first. */
@@ -44,25 +42,16 @@ export class StandbyChanges {
     const { members } = replica.machine.membership;
     const existing = members.find((member) => member.isStandby && member.peerUrls.join() === peerUrls.join());
     if (existing) return existing;
-    const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
-    const member: Member = {
-      id,
+    const { member, ...addition } = memberAddition(clock, {
       peerUrls,
       isLearner: true,
       isStandby: true,
-      name: "",
-      clientUrls: [],
       replaces: undefined,
-    };
+    });
     // Once a standby exists, a member that is down must not prevent its repair.
     const mustRespond = !members.some(({ isStandby }) => isStandby);
     await Promise.all(this.#peers.map((peer) => this.#checkRelease(peer, mustRespond)));
-    await changes.run({
-      requestContext,
-      changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: id }],
-      context: encoder.encode(memberJson(member)),
-      check: () => Promise.resolve(),
-    });
+    await changes.run({ ...addition, requestContext, check: () => Promise.resolve() });
     return member;
   }
 

@@ -78,7 +78,7 @@ export class SnapshotTransfer implements Pick<
       return {
         ...snapshot,
         read: () => this.#read(snapshot),
-        ...(this.#options.replica.machine.membership.member(to)?.isStandby && this.#yieldNearQuota(snapshot)),
+        ...(this.#options.replica.machine.membership.isStandby(to) && this.#yieldNearQuota(snapshot)),
         metadata: { index, term, confState: must(confState, "the applied state includes a Raft configuration") },
       };
     } catch (error) {

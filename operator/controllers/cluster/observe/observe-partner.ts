@@ -16,6 +16,7 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import { observedMembers, probeProcess, type ProbeDependencies } from "./probe-members.ts";
+import { runningProcesses } from "../../../plan/cluster/running-processes.ts";
 
 /** Every quorum includes one of these pods. */
 const FIRST_ORDINALS = Array.from({ length: Math.ceil(MAX_REPLICAS / 2) }, (_, ordinal) => ordinal);
@@ -64,7 +65,7 @@ export async function observePartner(
   const pods = probed.map((pod) => {
     return { ...pod, memberId: listed?.find((member) => partnerOrdinal(address, member) === pod.ordinal)?.id };
   });
-  const quotas = own.probes.flatMap(({ process }) => (process.kind === "Running" ? (process.dbSizeQuota ?? []) : []));
+  const quotas = runningProcesses(own.probes).flatMap(({ dbSizeQuota }) => dbSizeQuota ?? []);
   const partner: Partner = {
     name: address.name,
     namespace: address.namespace,

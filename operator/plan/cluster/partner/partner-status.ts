@@ -5,8 +5,9 @@ import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner, type Partner } from "./observed-partner.ts";
-import { divergedPod, ownRunning, partnerProblem, partnerRunning, switchoverCount } from "./site-members.ts";
+import { divergedPod, partnerProblem, partnerRunning, switchoverCount } from "./site-members.ts";
 import { switchoverObstacle } from "./switch-over.ts";
+import { runningProcesses } from "../running-processes.ts";
 
 type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible"> & { readonly reason: ClusterReason };
 
@@ -78,7 +79,7 @@ function switchoverPossible(observation: Observation, { reason, message }: Decis
 }
 
 function membersByRole(observation: Observation): Record<"primary" | "standby", readonly RunningMember[]> {
-  const [own, other] = [ownRunning(observation), partnerRunning(observation)];
+  const [own, other] = [runningProcesses(observation.pods), partnerRunning(observation)];
   return dependsOnPartner(observation) ? { primary: other, standby: own } : { primary: own, standby: other };
 }
 

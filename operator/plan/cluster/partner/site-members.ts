@@ -2,11 +2,7 @@ import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { formatBytes } from "../../../types/format-bytes.ts";
 import type { Observation } from "../observation.ts";
 import type { PartnerPod } from "./observed-partner.ts";
-
-/** Returns the running members of this site. */
-export function ownRunning({ pods }: Observation): readonly RunningMember[] {
-  return pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
-}
+import { runningProcesses } from "../running-processes.ts";
 
 /** Returns the running members of the other site, except those of another cluster. */
 export function partnerRunning({ partner, recorded: { clusterId } }: Observation): readonly RunningMember[] {
@@ -21,7 +17,7 @@ export function divergedPod({ partner, recorded: { clusterId } }: Observation): 
 
 /** Returns the highest number that a switchover has used. */
 export function switchoverCount(observation: Observation): number {
-  const counts = [...ownRunning(observation), ...partnerRunning(observation)].flatMap(
+  const counts = [...runningProcesses(observation.pods), ...partnerRunning(observation)].flatMap(
     ({ site }) => site?.switchovers ?? [],
   );
   return Math.max(observation.partner?.usedSwitchover ?? 0, ...counts);

@@ -4,6 +4,7 @@ import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { ordinalOfPeerUrl, type ClusterAddress } from "../../../types/names.ts";
 import type { Member, Pod } from "../observation.ts";
+import { runningProcesses } from "../running-processes.ts";
 
 export type ProbedProcess = Pick<Pod, "process">;
 
@@ -26,7 +27,7 @@ export function siteView(
   probes: readonly ProbedProcess[],
   listed: readonly Member[] | undefined,
 ): SiteView {
-  const running = probes.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
+  const running = runningProcesses(probes);
   if (!listed) {
     const [newest] = running.toSorted((a, b) => b.raftIndex - a.raftIndex);
     const role =

@@ -4,7 +4,8 @@ import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { damagedVoters } from "../known-damage.ts";
 import { memberName } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { ownRunning, partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
+import { partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
+import { runningProcesses } from "../running-processes.ts";
 
 /** The settings that would change for the clients if they differed between the sites. */
 const SHARED_SETTINGS: Readonly<Record<string, (member: RunningMember) => unknown>> = {
@@ -28,7 +29,7 @@ export function switchoverObstacle(observation: Observation): string | undefined
   if (failing) return `${failing.name} is not a healthy voter (${failing.running?.errors[0] ?? failing.problem})`;
   const [damaged] = damagedVoters(observation);
   if (damaged) return `${memberName(observation, damaged)} has damaged data: replace that member first`;
-  const own = ownRunning(observation);
+  const own = runningProcesses(observation.pods);
   if (own.some(({ space }) => space?.isMemoryFull))
     return "the key index does not fit in this site's memory: raise spec.resources.limits.memory";
   if (own.some(({ dbSize, dbSizeQuota = Infinity }) => dbSize >= dbSizeQuota))

@@ -21,6 +21,7 @@ import { placementCondition } from "./placement-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
 import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
+import { runningProcesses } from "../running-processes.ts";
 
 /** The conditions that a cluster has only while they apply to it. */
 const OPTIONAL_CONDITIONS: readonly string[] = [
@@ -137,7 +138,7 @@ function updatedConditions(
 
 /** Returns the oldest Kvorum and etcd versions of the running members, and their newest storage version. */
 function runningVersions({ pods }: Observation): Pick<EtcdClusterStatus, "version" | "etcdVersion" | "storageVersion"> {
-  const runningMembers = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
+  const runningMembers = runningProcesses(pods);
   const [version] = sortVersions(runningMembers.map((item) => item.version).filter((item) => item !== ""));
   const [etcdVersion] = sortVersions(runningMembers.map((member) => member.etcdVersion));
   const storageVersion = sortVersions(runningMembers.flatMap((member) => member.storageVersion ?? [])).at(-1);

@@ -1,0 +1,20 @@
+import { memberJson } from "../../cluster/member-json.ts";
+import type { Member } from "../../cluster/member.ts";
+import { memberId } from "../../data-dir/bootstrap/member-id.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { ConfChangeType, type ConfChangeSingle } from "../../proto/raft-message.ts";
+
+/** A new member, and the parts of the change that adds it. */
+export interface MemberAddition {
+  readonly member: Member;
+  readonly changes: readonly ConfChangeSingle[];
+  readonly context: Uint8Array;
+}
+
+/** Describes a member that joins a running cluster. Its ID depends on the time, as in etcd. */
+export function memberAddition(clock: Clock, fields: Omit<Member, "id" | "name" | "clientUrls">): MemberAddition {
+  const id = memberId(fields.peerUrls, "", Math.floor(clock.unixMs() / 1000));
+  const member = { ...fields, id, peerUrls: fields.peerUrls.toSorted(), name: "", clientUrls: [] };
+  const type = member.isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
+  return { member, changes: [{ type, nodeId: id }], context: new TextEncoder().encode(memberJson(member)) };
+}
