@@ -2847,7 +2847,7 @@ spec:
                       dataFormat:
                         type: integer
                         format: int64
-                        description: "The format of the running member's data directory: 2 with value files, and 1 without them. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1."
+                        description: "The format of the running member's data directory: 1 without value files, 2 with them, and 3 once the cluster has had a standby. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1."
                       dbSizeBytes:
                         type: integer
                         format: int64

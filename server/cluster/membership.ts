@@ -29,6 +29,7 @@ export class Membership implements CurrentMembers {
   readonly #removed = new Set<NodeId>();
   #clusterVersion: string | undefined;
   #switchovers = 0;
+  #hasSeenStandby = false;
   #downgrade: DowngradeInfo = { isEnabled: false, targetVersion: "" };
 
   constructor(buffer: WriteBuffer, maxLearners: number) {
@@ -72,13 +73,16 @@ export class Membership implements CurrentMembers {
     return this.#switchovers;
   }
 
+  /** Whether a member of a standby was loaded or added, even if it has been removed since. */
+  get hasSeenStandby(): boolean {
+    return this.#hasSeenStandby;
+  }
+
   /** Loads a row of the `members`, `members_removed` or `cluster` bucket. */
   load(bucket: "members" | "members_removed" | "cluster", key: Uint8Array, value: Uint8Array): void {
     const [name, text] = [decode(key), decode(value)];
-    if (bucket === "members") {
-      const { member } = parseMemberContext(text);
-      this.#members.set(member.id, member);
-    } else if (bucket === "members_removed") this.#removed.add(BigInt(`0x${name}`));
+    if (bucket === "members") this.#set(parseMemberContext(text).member);
+    else if (bucket === "members_removed") this.#removed.add(BigInt(`0x${name}`));
     else if (name === decode(CLUSTER.clusterVersion)) this.#clusterVersion = text;
     else if (name === decode(CLUSTER.downgrade)) this.#downgrade = parseDowngrade(text);
     else if (name === decode(CLUSTER.switchovers)) this.#switchovers = Number(text);
@@ -176,7 +180,12 @@ export class Membership implements CurrentMembers {
 
   #put(member: Member): void {
     this.#buffer.put("members", encode(hexId(member.id)), encode(memberJson(member)));
+    this.#set(member);
+  }
+
+  #set(member: Member): void {
     this.#members.set(member.id, member);
+    if (member.isStandby) this.#hasSeenStandby = true;
   }
 
   #remove(id: NodeId): MembershipEvent {

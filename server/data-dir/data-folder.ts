@@ -14,6 +14,8 @@ export const DataFormat = {
   inline: 1,
   /** Large records are in value files, and LevelDB holds pointers to them. */
   valueFiles: 2,
+  /** Like format 2, and the log and the store may hold a standby's members and switchovers. */
+  standby: 3,
 } as const;
 
 /** One of the versions in `DataFormat`. */
@@ -179,13 +181,13 @@ export async function readFormat(disk: Disk, folder: DataFolder): Promise<DataFo
   const path = formatFile(folder);
   const version = Number.parseInt((await readSmallFile(disk, path)) ?? "", 10);
   if (version <= DataFormat.inline) return DataFormat.inline;
-  if (version === DataFormat.valueFiles) return version;
+  if (version === DataFormat.valueFiles || version === DataFormat.standby) return version;
   if (Number.isNaN(version))
     throw new DataFolderError(
       `data directory ${folder.root}: ${path} does not contain a format version: remove it, and the next start re-creates it`,
     );
   throw new NewerFormatError(
     `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
-      `release supports formats up to ${String(DataFormat.valueFiles)}: start the newer release again`,
+      `release supports formats up to ${String(DataFormat.standby)}: start the newer release again`,
   );
 }

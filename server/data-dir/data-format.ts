@@ -8,7 +8,7 @@ export async function openInFormat(
   { disk, folder, openStore }: Pick<RecoverOptions, "disk" | "folder" | "openStore">,
   path: string,
 ): Promise<Store> {
-  return openStore(path, { writesValueFiles: (await readFormat(disk, folder)) === DataFormat.valueFiles });
+  return openStore(path, { writesValueFiles: (await readFormat(disk, folder)) >= DataFormat.valueFiles });
 }
 
 /** Sets the format of a data directory that has no store yet. This is the only time at which the format can fall. */
@@ -27,8 +27,9 @@ export async function chooseFormat({
  */
 export async function updateFormat(options: RecoverOptions, member: RecoveredMember): Promise<RecoveredMember> {
   const { disk, folder, valueFiles, logger } = options;
-  if ((await readFormat(disk, folder)) === DataFormat.valueFiles) {
-    if (valueFiles === "off") warnOfValueFiles(logger, folder.root);
+  const format = await readFormat(disk, folder);
+  if (format >= DataFormat.valueFiles) {
+    if (valueFiles === "off") warnOfValueFiles(logger, folder.root, format);
     return member;
   }
   if (valueFiles !== "on") return member;
@@ -42,8 +43,22 @@ export async function updateFormat(options: RecoverOptions, member: RecoveredMem
   return { ...member, replica: { ...member.replica, store } };
 }
 
-function warnOfValueFiles(logger: Logger, dataDir: string): void {
-  logger.warn("value files are off, but the data directory has format 2 and keeps using them", {
+/** Keeps out the releases without standbys, which would reject membership changes that the other members apply. */
+export async function raiseFormatForStandby({
+  disk,
+  folder,
+  logger,
+}: Pick<RecoverOptions, "disk" | "folder" | "logger">): Promise<void> {
+  if ((await readFormat(disk, folder)) === DataFormat.standby) return;
+  await writeFormat(disk, folder, DataFormat.standby);
+  logger.info("the cluster has a standby; releases without standbys cannot open this data directory", {
+    "data-dir": folder.root,
+    format: DataFormat.standby,
+  });
+}
+
+function warnOfValueFiles(logger: Logger, dataDir: string, format: DataFormat): void {
+  logger.warn(`value files are off, but the data directory has format ${String(format)} and keeps using them`, {
     "data-dir": dataDir,
     advice:
       "to return to format 1, replace the members one at a time with empty data directories, or restore a snapshot " +

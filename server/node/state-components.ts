@@ -10,7 +10,7 @@ import type { Log } from "../ports/log.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { Pins } from "../base/pins.ts";
-import { openInFormat } from "../data-dir/data-format.ts";
+import { openInFormat, raiseFormatForStandby } from "../data-dir/data-format.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
@@ -61,7 +61,8 @@ export function makeStateComponents(
   const scanPins = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { stats = new NodeStats(), collectDropped, knownDamage = NO_KNOWN_DAMAGE } = dependencies;
-  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, () => log().syncCommitted());
+  const prepare = flushPreparation(dependencies, recovered, log);
+  const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, prepare);
   const reads = { replica, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
@@ -111,5 +112,20 @@ export function makeStateComponents(
     }),
     retentionSpace: { snapshotBytes: () => replica.machine.sizes.dbSizeInUse, freeBytes: () => freeBytes(folder.wal) },
     defragmenter: new Defragmenter({ replica, flusher, clock, logger, stats, collectDropped }),
+  };
+}
+
+/** Returns a function that makes durable what a flush relies on: the log, and the format that its rows need. */
+function flushPreparation(
+  dependencies: NodeDependencies,
+  { replica }: Recovered,
+  log: () => Log,
+): () => Promise<unknown> | undefined {
+  let isFormatRaised = false;
+  return () => {
+    const logSynced = log().syncCommitted();
+    if (isFormatRaised || !replica.machine.membership.hasSeenStandby) return logSynced;
+    isFormatRaised = true;
+    return Promise.all([logSynced, raiseFormatForStandby(dependencies)]);
   };
 }

@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import { Membership } from "../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster as ClusterService, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
@@ -13,7 +14,7 @@ import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 
-/** These tests check both formats of the data directory against the releases. Run `npm run verify -- promises`. */
+/** These tests check the formats of the data directory against the releases. Run `npm run verify -- promises`. */
 
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 /** The log is so short that a member that has missed a sample needs a snapshot. */
@@ -45,6 +46,23 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
     expect(layoutOf(enabled)).toEqual(VALUE_FILES);
     const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
     expect(await readContents(restarted.client)).toEqual(contents);
+  });
+
+  test("gets format 3 with a standby, which the release refuses, and keeps its contents", async () => {
+    const folder = tempFolder();
+    const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
+    await writeSample(old.client, "old");
+    await old.stop();
+    const upgraded = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
+    const { member } = await upgraded.client.call(Membership.method.addStandby, { peerUrls: ["http://127.0.0.1:1"] });
+    await upgraded.client.call(ClusterService.method.memberRemove, { ID: member.ID });
+    const contents = await readContents(upgraded.client);
+    await upgraded.stop();
+    await expect(startBuiltMember(releaseFolder(release), folder)).rejects.toThrow("format 3");
+    const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS, "--value-files=on");
+    await restarted.client.call(Maintenance.method.defragment, {});
+    expect(await readContents(restarted.client)).toEqual(contents);
+    expect(layoutOf(restarted)).toEqual({ format: "3\n", hasValueFiles: true });
   });
 });
 

@@ -13,10 +13,7 @@ import {
 const MEMBER_NAME = "rehearsal";
 const POLL_MS = 200;
 const REQUEST_TIMEOUT_MS = 10_000;
-/**
- * How long the member may take to become ready. This is six times the startup time of the largest store in the sizing
- * table of docs/performance/sizing.md.
- */
+/** How long the member may take to become ready. A store of 100 GB needs about a minute. */
 const START_TIMEOUT_MS = 3_600_000;
 
 /** The options of `kvorum-operator rehearse`. */

@@ -41,7 +41,7 @@ export async function withStoppedMember<T>(
   try {
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
-    const writesValueFiles = (await readFormat(nodeDisk, folder)) === DataFormat.valueFiles;
+    const writesValueFiles = (await readFormat(nodeDisk, folder)) >= DataFormat.valueFiles;
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
       throw new CommandError(

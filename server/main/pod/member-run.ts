@@ -6,7 +6,7 @@ import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, readFormat, type DataFolder, type DataFormat } from "../../data-dir/data-folder.ts";
+import { dataFolder, DataFormat, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { makeDurableFolder } from "../../data-dir/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
@@ -136,7 +136,8 @@ export class MemberRun {
   get report(): ProgressReport & Pick<IdentityResponse, "dataFormat" | "damage" | "verification"> {
     const { damage, requested } = this.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
-    return { ...progress, dataFormat: this.#dataFormat, damage, verification: requested };
+    const dataFormat = this.#node?.machine.membership.hasSeenStandby ? DataFormat.standby : this.#dataFormat;
+    return { ...progress, dataFormat, damage, verification: requested };
   }
 
   /** Starts the member if the volume's contents allow it without a new permit. Rejects if the process must exit. */

@@ -25,7 +25,7 @@ export class StoreFlusher {
   readonly #onFailure: (error: unknown) => void;
   readonly #stats: NodeStats;
   readonly #limits: FlushLimits;
-  readonly #syncLog: () => Promise<void> | undefined;
+  readonly #prepare: () => Promise<unknown> | undefined;
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
   #isStopped = false;
@@ -38,14 +38,14 @@ export class StoreFlusher {
     onFailure: (error: unknown) => void,
     stats = new NodeStats(),
     limits = DEFAULT_FLUSH_LIMITS,
-    syncLog = (): Promise<void> | undefined => undefined,
+    prepare = (): Promise<unknown> | undefined => undefined,
   ) {
     this.#replica = replica;
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#stats = stats;
     this.#limits = limits;
-    this.#syncLog = syncLog;
+    this.#prepare = prepare;
     this.#flushedRevision = replica.machine.mvcc.currentRevision;
   }
 
@@ -159,12 +159,12 @@ export class StoreFlusher {
     const { rows, bytes } = machine.sizes;
     const { disk } = this.#stats;
     const stop = this.#stats.start(disk.commitSeconds);
-    const logSynced = this.#syncLog();
+    const prepared = this.#prepare();
     const sealing = machine.seal(position);
     let step = sealing.next();
     for (; step.done !== true; step = sealing.next()) await nextIteration(this.#clock);
     const operations = step.value;
-    if (logSynced) await logSynced;
+    if (prepared) await prepared;
     await this.#stats.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
     machine.buffer.onFlushed();
     stop();

@@ -160,7 +160,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     name: "store-ahead-of-wal",
     rule: "The store is written only after the WAL holds the same entries.",
     file: "server/replica/store/store-flusher.ts",
-    find: "    if (logSynced) await logSynced;\n",
+    find: "    if (prepared) await prepared;\n",
     replace: "",
     tests: "test/simulation/cluster/slow-disk.test.ts",
   },

@@ -2,7 +2,7 @@ import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
 import { Consensus } from "../../../server/consensus/consensus.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder, readFormat } from "../../../server/data-dir/data-folder.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { LogComponents, NodeConfig } from "../../../server/node/node-options.ts";
@@ -144,6 +144,10 @@ export class SimulatedMember {
         this.#handleFailure(process, error);
       },
     );
+  }
+
+  readFormat() {
+    return readFormat(this.#disk, dataFolder("/data", undefined));
   }
 
   /** Kills the process immediately. Everything that it wrote stays on the disk. */

@@ -25,15 +25,6 @@ async function startSites(standbyConfig?) {
   return cluster;
 }
 
-test("switchovers with crashes and cuts pass all checks, and leave one site with the voters", async () => {
-  const totals = { "member switchover": 0, "member fault in a switchover": 0 };
-  for (let seed = 1; seed <= 6; seed++) {
-    const { details } = await new ClusterSimulation({ seed, circumstances: standbyCircumstances(seed) }).run();
-    for (const name of Object.keys(totals)) totals[name] += details[name] ?? 0;
-  }
-  expect(Math.min(...Object.values(totals))).toBeGreaterThan(2);
-});
-
 test("each number switches once, also after a restart, and both sites take writes", async () => {
   const cluster = await startSites();
   await expect(switchOver(cluster, 0)).rejects.toMatchObject(refusal("must be above 0"));
@@ -44,6 +35,12 @@ test("each number switches once, also after a restart, and both sites take write
   await switchOver(cluster, 1);
   expect([await cluster.write(put(), 0), await cluster.write(put(), 3)]).toEqual([undefined, undefined]);
   expect(roles(cluster)).toBe("Standby,Standby,Primary,Primary");
+});
+
+test("both sites have format 3 after a power cut", async () => {
+  const { members } = await startSites();
+  for (const member of members) member.cutPower();
+  expect(await Promise.all(members.map((member) => member.readFormat()))).toEqual([3, 3, 3, 3]);
 });
 
 test("an idle cluster ends its switchover although the transfer of the leadership fails", async () => {
@@ -140,4 +137,13 @@ test("a standby with other data does not become the primary", async () => {
   await cluster.advance(2000);
   cluster.node(3).machine.mvcc.cachedHash(2).hash++;
   await expect(switchOver(cluster, 1)).rejects.toMatchObject(refusal("s1 has other data at revision 2"));
+});
+
+test("switchovers with crashes and cuts pass all checks, and leave one site with the voters", async () => {
+  const totals = { "member switchover": 0, "member fault in a switchover": 0 };
+  for (let seed = 1; seed <= 6; seed++) {
+    const { details } = await new ClusterSimulation({ seed, circumstances: standbyCircumstances(seed) }).run();
+    for (const name of Object.keys(totals)) totals[name] += details[name] ?? 0;
+  }
+  expect(Math.min(...Object.values(totals))).toBeGreaterThan(2);
 });

@@ -24,7 +24,7 @@ describe("the data directory", () => {
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
     const file = await disk.open("/data/member/format", "write");
-    await file.write([Buffer.from("3\n")], 0);
+    await file.write([Buffer.from("4\n")], 0);
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
   });
 
