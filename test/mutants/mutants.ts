@@ -3,6 +3,7 @@ import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
+import { STANDBY_MUTANTS } from "./lists/standby.ts";
 import { VOTE_MUTANTS } from "./lists/votes.ts";
 import type { Mutant } from "./mutant.ts";
 
@@ -14,4 +15,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...READ_MUTANTS,
   ...PROPOSAL_MUTANTS,
   ...LEASE_MUTANTS,
+  ...STANDBY_MUTANTS,
 ];

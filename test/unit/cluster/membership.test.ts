@@ -5,6 +5,7 @@ import { runToCompletion } from "../../../server/base/slices.ts";
 import { memberJson, parseDowngrade, parseMemberContext, promoteJson } from "../../../server/cluster/member-json.ts";
 import type { Member } from "../../../server/cluster/member.ts";
 import { Membership } from "../../../server/cluster/membership.ts";
+import { switchoverChanges } from "../../../server/cluster/switchover.ts";
 import { ConfChangeTransition, ConfChangeType } from "../../../server/proto/raft-message.ts";
 import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../../../server/proto/raft-message.ts";
 
@@ -253,5 +254,29 @@ describe("changes that depend on the set of voters", () => {
     expect(membership.apply(v1(RemoveNode, 3n)).fault).toBe("not-enough-started");
     expect(membership.apply(removal(3n, [3n])).fault).toBe("not-enough-started");
     expect(ids()).toEqual([3n]);
+  });
+});
+
+const addStandby = (id) => membership.apply(addLearner(member(id, Number(id), { isLearner: true, isStandby: true })));
+const switchover = (number) => v2(switchoverChanges(membership.members), JSON.stringify({ switchover: number }));
+
+describe("an entry for a standby is rejected", () => {
+  beforeEach(() => void addStandby(4n));
+
+  test("if it repeats the number of a switchover", () => {
+    expect(membership.apply(switchover(1)).fault).toBeUndefined();
+    membership.apply(v2([]));
+    expect(membership.apply(switchover(1)).fault).toBe("standby-refused");
+    expect(ids().filter((id) => membership.isStandby(id))).toEqual([1n, 2n, 3n]);
+  });
+
+  test("if the members have changed since the switchover was proposed", () => {
+    const delayed = switchover(1);
+    addStandby(5n);
+    expect(membership.apply(delayed).fault).toBe("standby-refused");
+  });
+
+  test("if it promotes a single member", () => {
+    expect(membership.apply(v1(AddNode, 4n, promoteJson(4n))).fault).toBe("member-not-learner");
   });
 });
