@@ -8,7 +8,7 @@ import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
 import { InputScheduler, type ScheduledConnection } from "../scheduling/input-scheduler.ts";
-import { CONNECTION_INPUT_MS } from "../scheduling/limits.ts";
+import { CONNECTION_INPUT_MS, EXTRA_OUTPUT_BATCHES } from "../scheduling/limits.ts";
 import { after } from "../timers/after.ts";
 import { eventLoop } from "../timers/event-loop.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
@@ -26,6 +26,7 @@ const LINGER_MS = 1000;
 const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
 const scheduler = new InputScheduler(eventLoop);
+let usedExtraBatches = 0;
 
 export interface Http2SessionOptions<Owner> {
   readonly socket: Socket;
@@ -210,7 +211,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
   }
 
   #write(): void {
-    const parts = this.#connection.takeOutput();
+    let parts = this.#connection.takeOutput();
+    while (this.streams.sender.isReady && takeExtraBatch()) parts = parts.concat(this.#connection.takeOutput());
     const pooledBuffers = this.streams.sender.takeSentPooledBuffers();
     if (parts.length > 1) this.socket.cork();
     let remainingParts = parts.length;
@@ -250,6 +252,12 @@ function releaseAfterWrite(pooledBuffers: readonly Uint8Array[]): (error?: Error
   return (error) => {
     if (!error) for (const bytes of pooledBuffers) releaseBuffer(bytes);
   };
+}
+
+/** Uses up one of this event-loop iteration's extra batches. Returns false if none is left. */
+function takeExtraBatch(): boolean {
+  if (usedExtraBatches === 0) setImmediate(() => (usedExtraBatches = 0));
+  return usedExtraBatches++ < EXTRA_OUTPUT_BATCHES;
 }
 
 /** Flushes a session. All sessions share this function, so that scheduling a flush allocates no closure. */

@@ -8,7 +8,7 @@ import type { Output } from "./output.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * Response data is added to one socket write only until the output reaches this size. This bounds how long a watch
+ * Response data is added to one batch of output only until it reaches this size. This bounds how long a watch
  * event waits behind a large response on the same connection.
  */
 const OUTPUT_BATCH_BYTES = 128 * 1024;

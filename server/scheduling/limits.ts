@@ -50,6 +50,12 @@ export const TOTAL_INPUT_MS = 15;
 /** The time limit for processing the input of one HTTP/2 connection. */
 export const CONNECTION_INPUT_MS = 3;
 
+/**
+ * The batches of output that all HTTP/2 connections together may write beyond their first. One iteration of a busy member
+ * can apply more than a batch of events, so a watcher that got only one would fall ever further behind.
+ */
+export const EXTRA_OUTPUT_BATCHES = 8;
+
 /** The time slice for applying committed entries. A longer slice would delay heartbeats and responses. */
 export const APPLY_SLICE_MS = 4;
 

@@ -79,6 +79,23 @@ test("acknowledges a ping immediately if no request is in flight", () => {
   expect(writes).toEqual([RESPONSE_BYTES, PING.length]);
 });
 
+test("connections with a backlog share another MiB of output in each iteration", () => {
+  const increment = Uint8Array.of(1, 0, 0, 0);
+  const windows = [0, 1].map((stream) => frame(FRAME.window, 0, stream, increment));
+  const sessions = [newSession(), newSession()];
+  for (const { socket, session, events } of sessions) {
+    socket.emit("data", Buffer.concat([GREETING, request(0), ...windows]));
+    session.streams.sender.send(events.streams.get(1), new Uint8Array(4 * 1024 ** 2));
+    session.flushNow();
+  }
+  const writtenKib = () => sessions.map(({ writes }) => Math.floor(writes.reduce((a, b) => a + b) / 1024));
+  expect(writtenKib()).toEqual([128 + 1024, 128]);
+  const flush = vi.spyOn(Http2Session.prototype, "flushNow");
+  vi.runAllTimers();
+  expect(writtenKib()).toEqual([4098, 4098]);
+  expect(flush.mock.calls.length).toBeLessThan(20);
+});
+
 test("a slice of received data does not retain the whole chunk", () => {
   const { socket, events } = newSession();
   const onData = vi.spyOn(events, "onData");
