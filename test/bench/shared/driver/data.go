@@ -50,14 +50,18 @@ func (s *store) sortedIDs() []uint64 {
 	return ids
 }
 
-// newValue returns random bytes and then repeated text. Its compressed size is about that of the random bytes.
 func (s *store) newValue() string {
-	value := make([]byte, 0, s.valueBytes+len(valueText)+8)
-	for len(value) < s.valueBytes/s.compression {
+	return s.newValueOf(s.valueBytes)
+}
+
+// newValueOf returns random bytes and then repeated text. Its compressed size is about that of the random bytes.
+func (s *store) newValueOf(size int) string {
+	value := make([]byte, 0, size+len(valueText)+8)
+	for len(value) < size/s.compression {
 		value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
 	}
-	for len(value) < s.valueBytes {
+	for len(value) < size {
 		value = append(value, valueText...)
 	}
-	return string(value[:s.valueBytes])
+	return string(value[:size])
 }

@@ -93,7 +93,7 @@ func isRefusal(err error) bool {
 
 func (f *flood) put(ctx context.Context, client int, folder string) error {
 	key := fmt.Sprintf("%s%s/%d", floodPrefix, folder, rand.IntN(f.keys))
-	_, err := f.connection(client).Put(ctx, key, (&store{valueBytes: floodValueBytes}).newValue())
+	_, err := f.connection(client).Put(ctx, key, f.newValueOf(floodValueBytes))
 	return err
 }
 
@@ -181,7 +181,7 @@ func (f *flood) writeWatched(ctx context.Context) error {
 func (s *store) tenantPut(ctx context.Context) (figures, error) {
 	return s.timed(ctx, func(ctx context.Context, client *clientv3.Client) error {
 		key := fmt.Sprintf("/tenants/t%04d/key-%d", rand.IntN(s.keys), rand.IntN(keysPerTenant))
-		value := (&store{valueBytes: s.valueBytes*3/4 + rand.IntN(s.valueBytes/2+1)}).newValue()
+		value := s.newValueOf(s.valueBytes*3/4 + rand.IntN(s.valueBytes/2+1))
 		_, err := client.Put(ctx, key, value)
 		return err
 	})
