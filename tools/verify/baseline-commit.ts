@@ -1,5 +1,5 @@
 /**
- * The commit beside which `npm run verify` runs the steady and production benchmarks. docs/performance.md says when to
+ * The commit beside which `npm run verify` runs the steady and production benchmarks. test/bench/README.md says when to
  * move it.
  */
-export const BASELINE_COMMIT = "e3882c92";
+export const BASELINE_COMMIT = "b1f6efb4";
