@@ -4,14 +4,14 @@ import { SnapshotTransfer } from "../../../../server/replica/snapshots/snapshot-
 test.each([
   [true, 0.79, 0],
   [true, 0.81, 1],
-  [undefined, 0.99, 0],
+  [false, 0.99, 0],
 ])(
   "a snapshot for a member with isStandby %s, at %d of the quota, is unpinned %i times",
   async (isStandby, usedShare, count) => {
     const timers = new Set<() => void>();
     const clock = { every: (_, run) => timers.add(run) && { cancel: () => timers.delete(run) } };
     const snapshot = { position: { confState: {} }, unpin: vi.fn(), release: vi.fn() };
-    const machine = { membership: { member: () => ({ isStandby }) }, quota: { usedShare } };
+    const machine = { membership: { isStandby: () => isStandby }, quota: { usedShare } };
     const transfer = new SnapshotTransfer({
       clock,
       replica: { machine },
