@@ -12,7 +12,7 @@ import { baseImage } from "../../tools/kubernetes/base-image.ts";
 import { buildah } from "../../tools/kubernetes/buildah.ts";
 import { withFileLock } from "../../tools/kubernetes/file-lock.ts";
 import { buildDockerfile } from "../../tools/kubernetes/image.ts";
-import { requirePackages } from "../../tools/kubernetes/packages.ts";
+import { BASE_IMAGE_PACKAGES, requirePackages } from "../../tools/kubernetes/packages.ts";
 import { atEnd, forAll } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { Cluster } from "../support/members/cluster.ts";
@@ -26,7 +26,7 @@ vi.setConfig({ hookTimeout: 1_200_000, testTimeout: 1_200_000 });
 const CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt";
 
 const base = forAll(() => {
-  requirePackages(["buildah", "mmdebstrap"]);
+  requirePackages(BASE_IMAGE_PACKAGES);
   return withFileLock("images", () => baseImage(console.log));
 });
 

@@ -20,9 +20,14 @@ const PACKAGES = {
   openssl: "openssl",
   buildah: "buildah",
   mmdebstrap: "mmdebstrap",
+  // mmdebstrap checks Debian's packages against these keys, which Ubuntu does not install by itself.
+  "debian-archive-keyring": "/usr/share/keyrings/debian-archive-keyring.gpg",
 } as const satisfies Readonly<Record<string, string>>;
 
 type Package = keyof typeof PACKAGES;
+
+/** The packages that build the base image. */
+export const BASE_IMAGE_PACKAGES: readonly Package[] = ["buildah", "mmdebstrap", "debian-archive-keyring"];
 
 /**
  * Installs the missing packages when running as root on Debian. Otherwise throws an error that explains how to install

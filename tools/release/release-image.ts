@@ -7,7 +7,7 @@ import { BUNDLED_PACKAGES_FILE } from "../build/bundled-packages.ts";
 import { baseImage, crossBaseImage } from "../kubernetes/base-image.ts";
 import { buildah } from "../kubernetes/buildah.ts";
 import { buildDockerfile } from "../kubernetes/image.ts";
-import { requirePackages } from "../kubernetes/packages.ts";
+import { BASE_IMAGE_PACKAGES, requirePackages } from "../kubernetes/packages.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import type { Release } from "./release.ts";
 
@@ -52,7 +52,7 @@ export function requireImageBuilder({ architectures }: Release, base: string): v
       `this machine cannot run programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${hostArchitecture}`,
     );
   }
-  requirePackages(base === LOCAL_BASE ? ["buildah", "mmdebstrap"] : ["buildah"]);
+  requirePackages(base === LOCAL_BASE ? BASE_IMAGE_PACKAGES : ["buildah"]);
 }
 
 /** Builds and test-runs the image for each architecture, and writes one OCI archive with an index of all images. */
