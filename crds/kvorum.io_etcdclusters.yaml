@@ -2257,7 +2257,6 @@ spec:
                   required:
                     - member
                     - quorumLostAt
-                    - storeRef
                   properties:
                     member:
                       type: string
@@ -2281,7 +2280,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped.
+                      description: The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped. Without it, a standby promotes the member on its own volume. Any other cluster needs it.
                     attempt:
                       type: integer
                       format: int32
@@ -2374,8 +2373,6 @@ spec:
                   description: The in-place restore in progress. The operator records it before it stops the pods.
                   required:
                     - restoreUID
-                    - storeRef
-                    - key
                     - startedAt
                   properties:
                     restoreUID:
@@ -2395,6 +2392,14 @@ spec:
                         format: int64
                         description: A pod ordinal.
                       x-kubernetes-list-type: atomic
+                    promotes:
+                      type: string
+                      maxLength: 4096
+                      description: For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then.
+                    keeps:
+                      type: string
+                      maxLength: 4096
+                      description: For a failover in place, the pod whose old volume stays until the new cluster has verified its data.
                     storeRef:
                       type: object
                       required:

@@ -9,5 +9,5 @@ export function recoveryId({ metadata, spec, status }: EtcdCluster): string | un
   if (!spec.recovery || status?.quorumLostAt === undefined) return undefined;
   const { member, quorumLostAt, storeRef, attempt } = spec.recovery;
   if (Date.parse(quorumLostAt) !== Date.parse(status.quorumLostAt)) return undefined;
-  return templateHash([metadata.uid, status.quorumLostAt, member, storeRef.name, attempt]).slice(0, 8);
+  return templateHash([metadata.uid, status.quorumLostAt, member, storeRef?.name, attempt]).slice(0, 8);
 }

@@ -96,7 +96,7 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   const { name, namespace, uid } = cluster.metadata;
   const { recovery } = cluster.spec;
   const id = recoveryId(cluster);
-  if (!recovery || id === undefined) return undefined;
+  if (!recovery?.storeRef || id === undefined) return undefined;
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
   const member = podName(name, ordinal);
   return {

@@ -37,7 +37,13 @@ export const CLUSTER_REASONS = {
   NoStandby: "the standby has no members",
   StandbyBehind: "no member of the standby is level with the primary",
   PartnerUnreachable: "the other site does not respond, or has no quorum",
-  PartnerDiverged: "the other site has another cluster ID, as after a failover or a restore",
+  PartnerDiverged:
+    "the sites have different histories, as after a failover, a restore, or the primary's return from older volumes",
+  PartnerIsPrimary: "the other site is the primary, so this one must not become a second one",
+  TwoPrimaries: "both sites accept writes",
+  FailoverReady: "a member of the standby can become the primary on its own volume",
+  FailoverImpeded:
+    "a failover would be refused, would need a backup store, or would leave a cluster that rejects writes",
   SwitchingOver: "the standby and the primary are swapping their roles",
   SwitchoverBlocked: "the sites are not both healthy and level, or their settings differ",
   AsWanted: "the cluster matches its spec",

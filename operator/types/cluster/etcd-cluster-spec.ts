@@ -111,7 +111,7 @@ const RECOVERY = {
   type: "object",
   description:
     "Rebuilds a cluster from one member after a permanent loss of quorum. On a standby, this is the failover. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.",
-  required: ["member", "quorumLostAt", "storeRef"],
+  required: ["member", "quorumLostAt"],
   properties: {
     member: { type: "string", description: "The pod whose data the cluster keeps.", minLength: 1, maxLength: 63 },
     quorumLostAt: {
@@ -121,7 +121,7 @@ const RECOVERY = {
         "The value of status.quorumLostAt. It ties the request to the current outage, so a request left in a manifest has no effect in a later one.",
     },
     storeRef: referenceTo(
-      "The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped.",
+      "The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped. Without it, a standby promotes the member on its own volume. Any other cluster needs it.",
     ),
     attempt: {
       type: "integer",

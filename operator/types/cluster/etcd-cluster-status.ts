@@ -32,7 +32,7 @@ const OPERATION = {
 const RESTORING = {
   type: "object",
   description: "The in-place restore in progress. The operator records it before it stops the pods.",
-  required: ["restoreUID", "storeRef", "key", "startedAt"],
+  required: ["restoreUID", "startedAt"],
   properties: {
     restoreUID: text("The UID of the EtcdRestore, or a unique name for a recovery."),
     recoveryID: text("For a recovery, the digest of the spec.recovery that requested it."),
@@ -44,6 +44,8 @@ const RESTORING = {
       items: int64("A pod ordinal."),
       "x-kubernetes-list-type": "atomic",
     },
+    promotes: text("For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then."),
+    keeps: text("For a failover in place, the pod whose old volume stays until the new cluster has verified its data."),
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
     key: text("The snapshot's key in the store."),
     sha256: text("The SHA-256 checksum of the stored snapshot."),

@@ -54,6 +54,8 @@ export const CLUSTER_CONDITIONS = {
   StandbyInSync:
     "A member of the standby has every acknowledged write. A cluster without a partner lacks this condition.",
   SwitchoverPossible: "This standby can become the primary. The message shows the value to set, or the obstacle.",
+  FailoverPossible:
+    "This standby could serve writes after a failover, if its primary were lost now. The message shows any obstacle.",
   Hibernated: "The cluster is scaled to 0, and its data is kept.",
   Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
 } as const;

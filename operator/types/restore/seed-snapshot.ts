@@ -12,12 +12,16 @@ export interface SeedSnapshot {
 /**
  * Returns the snapshot that the seed (a cluster's first member) starts from. Returns undefined if the seed starts
  * empty, if it starts on a volume that is adopted from a deleted cluster, or once the cluster has an ID. A new
- * standby has no seed.
+ * standby has no seed, and a failover in place has no snapshot.
  */
 export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
   const { spec, status } = cluster;
   if (status?.clusterID !== undefined || isAwaitingPartner(cluster)) return undefined;
+  if (status?.restoring) {
+    const { storeRef, key, sha256 } = status.restoring;
+    return storeRef && key !== undefined ? { storeRef, key, ...(sha256 !== undefined && { sha256 }) } : undefined;
+  }
   // A restored cluster that is re-created from its YAML still names the snapshot, but the volumes that it adopts are
   // newer.
-  return status?.restoring ?? (spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined);
+  return spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined;
 }
