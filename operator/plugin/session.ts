@@ -17,6 +17,11 @@ import { KubectlProxy } from "./kubectl/kubectl-proxy.ts";
 import { PluginError } from "./plugin-error.ts";
 
 const PLUGIN_NAME = "kubectl-kvorum";
+/**
+ * The owner of the fields that the plugin patches. Flux takes over the fields of any manager whose name begins with
+ * `kubectl`, and removes those that its manifest lacks. A new object belongs to `PLUGIN_NAME`, so Flux can take it over.
+ */
+const FIELD_MANAGER = "kvorum-plugin";
 
 /** The plugin's standard streams. Results go to `stdout`. Progress, prompts and errors go to `stderr`. */
 export interface Streams {
@@ -44,7 +49,7 @@ export class Session {
       clock: systemClock,
       random: Math.random,
       userAgent: `${PLUGIN_NAME}/${OPERATOR_VERSION}`,
-      fieldManager: PLUGIN_NAME,
+      fieldManager: FIELD_MANAGER,
     });
     this.namespace = flags.namespace || connection.namespace || "default";
     this.streams = streams;

@@ -1,16 +1,17 @@
 import type { Command } from "commander";
-import { covers } from "../../kube/covers.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
-import { clusterProgress, requireActive, rereadCluster, canceledProgress, type Progress } from "../follow.ts";
+import { requireActive } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { relativeTime } from "../output.ts";
+import { recoveryProgress } from "../recovery-progress.ts";
+import { unseenPartner } from "../standby/unseen-partner.ts";
 
 interface Flags extends ChangeFlags {
   readonly member?: string;
@@ -26,38 +27,48 @@ export function addRecover(program: Command, open: OpenSession): void {
     )
     .argument("<cluster>")
     .option("--member <pod>", "the survivor whose data is kept (default: the most recent intact one)")
-    .option("--store <name>", STORE_HELP);
+    .option("--store <name>", `${STORE_HELP}; without it, a standby fails over in place`);
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
     const cluster = await session.cluster(name);
     await warnIfStale(session, cluster);
     requireActive(cluster);
     const { member, description } = chooseSurvivor(cluster, flags.member);
-    const store = await chooseStore(session, name, flags.store);
+    const isInPlace = followsPartner(cluster) && flags.store === undefined;
+    const store = isInPlace ? undefined : await chooseStore(session, name, flags.store);
     const { quorumLostAt } = cluster.status ?? {};
     const previous = cluster.spec.recovery;
     // A higher attempt number makes the operator take new snapshots.
     const attempt = previous && previous.quorumLostAt === quorumLostAt ? previous.attempt + 1 : 1;
-    const recovery = { member, quorumLostAt, storeRef: { name: store }, attempt };
+    const recovery = { member, quorumLostAt, ...(store !== undefined && { storeRef: { name: store } }), attempt };
     const object = { ...cluster, spec: { ...cluster.spec, recovery } };
+    const backup = store === undefined ? "without a backup" : `after a backup to ${store}`;
     await makeChange(session, flags, {
-      writes: [{ kind: clusterKind, object, patch: { spec: { recovery } } }],
-      dataLossWarning:
-        `This rebuilds ${name} from one member, and deletes the other members' volumes after a backup to ${store}.\n` +
-        `${description}.\nAcknowledged writes can be among them. ${precondition(cluster)}`,
-      progress: async () => recoveryProgress(cluster, await rereadCluster(session, cluster), recovery),
+      // The null removes the store of an earlier request.
+      writes: [{ kind: clusterKind, object, patch: { spec: { recovery: { storeRef: null, ...recovery } } } }],
+      dataLossWarning: [
+        `This rebuilds ${name} from one member, and deletes the other members' volumes ${backup}.`,
+        `${description}.`,
+        "Acknowledged writes can be among them.",
+        ...preconditions(cluster),
+      ].join("\n"),
+      progress: () => recoveryProgress(session, cluster, recovery),
     });
   });
 }
 
-function precondition(cluster: EtcdCluster): string {
-  if (!followsPartner(cluster)) return "Continue only if the other members cannot return.";
+function preconditions(cluster: EtcdCluster): readonly string[] {
+  const unseen = unseenPartner(cluster);
+  if (!followsPartner(cluster))
+    return ["Continue only if the other members cannot return.", ...(unseen === undefined ? [] : [unseen])];
   const { name, lastSyncTime } = cluster.status?.partner ?? {};
   const age = lastSyncTime === undefined ? "at an unknown time" : relativeTime(lastSyncTime, Date.now());
-  return (
-    `This is a failover, and the standby was last level ${age}.\n` +
-    `${String(name)} may only be cut off, and still accept writes. Fence it first: see docs/runbooks/partner-unreachable.md.`
-  );
+  const possible = findCondition(cluster.status?.conditions, "FailoverPossible");
+  return [
+    `This is a failover, and the standby was last level ${age}.`,
+    ...(possible ? [`FailoverPossible is ${possible.status}: ${possible.message}.`] : []),
+    unseen ?? `Fence ${String(name)} first: see docs/runbooks/partner-unreachable.md.`,
+  ];
 }
 
 interface Survivor {
@@ -91,15 +102,4 @@ function survivorsInMessage(message: string): readonly Survivor[] {
     const member = /^(\S+) has revision /.exec(description)?.[1];
     return member === undefined ? [] : [{ member, description }];
   });
-}
-
-function recoveryProgress(original: EtcdCluster, current: EtcdCluster, recovery: object): Progress {
-  const { name } = current.metadata;
-  const isRebuilt = current.status?.clusterID !== original.status?.clusterID;
-  if (!isRebuilt && current.status?.quorumLostAt !== undefined && !covers(current.spec.recovery, recovery))
-    return canceledProgress(current, "spec.recovery was removed, or replaced by another recovery");
-  const result = !isRebuilt
-    ? `the quorum of ${name} has returned, so nothing was rebuilt`
-    : `${name} is recovered, with the cluster ID ${current.status?.clusterID ?? ""}`;
-  return clusterProgress(current, ["RecoveryBlocked"], current.status?.quorumLostAt === undefined ? result : undefined);
 }

@@ -23,7 +23,7 @@ export function addSwitchover(program: Command, open: OpenSession): void {
     const object = { ...cluster, spec: { ...cluster.spec, partner: { ...cluster.spec.partner, switchover } } };
     await makeChange(session, flags, {
       writes: [{ kind: clusterKind, object, patch: { spec: { partner: { switchover } } } }],
-      progress: async () => switchoverProgress(await rereadCluster(session, cluster), switchover),
+      progress: async () => switchoverProgress(cluster, await rereadCluster(session, cluster), switchover),
     });
   });
 }
@@ -38,9 +38,13 @@ function nextSwitchover({ metadata: { name }, spec, status }: EtcdCluster): numb
   return (status?.partner?.switchovers ?? 0) + 1;
 }
 
-function switchoverProgress(cluster: EtcdCluster, number: number): Progress {
+function switchoverProgress(original: EtcdCluster, cluster: EtcdCluster, number: number): Progress {
   const { name, role, switchovers = 0 } = cluster.status?.partner ?? {};
-  if (switchovers > number || (switchovers === number && role === "Primary"))
+  if (cluster.status?.clusterID !== original.status?.clusterID)
+    return canceledProgress(cluster, "a failover or a restore has replaced the switchover");
+  if (switchovers > number && role === "Standby")
+    return canceledProgress(cluster, `a later switchover has made ${String(name)} the primary again`);
+  if (switchovers >= number && role === "Primary")
     return { state: "Done", message: `${cluster.metadata.name} is the primary, and ${String(name)} is its standby` };
   if (cluster.spec.partner?.switchover !== number)
     return canceledProgress(cluster, "spec.partner.switchover was changed");

@@ -4,8 +4,10 @@ import type { ClusterConditionType, EtcdCluster } from "../../types/cluster/etcd
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import { RUNBOOKS, runbookSuffix } from "../../types/cluster/runbook.ts";
 import { evenSizeWarning } from "../../types/cluster/even-size.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { relativeTime } from "../output.ts";
+import { unseenPartner } from "../standby/unseen-partner.ts";
 
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
 
@@ -27,6 +29,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["Progressing", "False"],
   ["StandbyInSync", "False"],
   ["StandbyInSync", "Unknown"],
+  ["FailoverPossible", "False"],
   ["SpaceLow", "True"],
   ["PolicyApplied", "False"],
   ["BackupReady", "False"],
@@ -57,7 +60,7 @@ export function findProblems(
   const allProblems = [
     ...(stale ? [stale] : []),
     ...operatorProblems(cluster),
-    ...conditionProblems(cluster).map((problem) => ({ ...problem, message: prefix + problem.message })),
+    ...recordedProblems(cluster).map((problem) => ({ ...problem, message: prefix + problem.message })),
     ...certificateProblems(cluster, nowMs),
     ...(schedules ? backupProblems(cluster, schedules) : []),
     ...sizeProblems(cluster),
@@ -73,7 +76,22 @@ function operatorProblems({ metadata, status }: EtcdCluster): readonly Problem[]
   return [{ reason: "NotObserved", message: "the operator has not seen the current spec", remedy }];
 }
 
-function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[] {
+/** Beside a partner that is the primary, no remedy may lead to a recovery or a restore. */
+function recordedProblems(cluster: EtcdCluster): readonly Problem[] {
+  const problems = conditionProblems(cluster);
+  const reason = "PartnerIsPrimary" satisfies ClusterReason;
+  const conditions = cluster.status?.conditions;
+  const guard = conditions?.find((condition) => condition.reason === reason);
+  if (!guard || findCondition(conditions, "Available")?.status === "True") return problems;
+  const message = guard.message.replaceAll(runbookSuffix(reason), "");
+  return [
+    { reason, message, remedy: `Follow docs/runbooks/${String(RUNBOOKS[reason])}.` },
+    ...problems.filter((problem) => !["QuorumLost", "PartnerUnreachable"].includes(problem.reason)),
+  ];
+}
+
+function conditionProblems(cluster: EtcdCluster): readonly Problem[] {
+  const { status } = cluster;
   return PROBLEM_CONDITIONS.flatMap(([type, problemStatus]) => {
     const condition = findCondition(status?.conditions, type);
     if (condition?.status !== problemStatus || IGNORED_REASONS.has(condition.reason)) return [];
@@ -82,12 +100,20 @@ function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[
     if (type === "Progressing" && reason === "MemberUnhealthy" && hasSpecificCause(status?.conditions)) return [];
     const runbook = RUNBOOKS[reason];
     const remedies: Readonly<Record<string, string>> = {
-      SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
+      SurvivorFound: recoveryAdvice(cluster),
       Paused: "Set spec.paused to false.",
     };
     const remedy = remedies[reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
-    return [{ reason, message: condition.message.replaceAll(runbookSuffix(reason), ""), remedy }];
+    const prefix = type === "FailoverPossible" ? "a failover would not work: " : "";
+    return [{ reason, message: prefix + condition.message.replaceAll(runbookSuffix(reason), ""), remedy }];
   });
+}
+
+function recoveryAdvice(cluster: EtcdCluster): string {
+  const { name, namespace } = cluster.metadata;
+  const lost = followsPartner(cluster) ? "the primary is lost and fenced" : "the other members cannot return";
+  const advice = `If ${lost}, run "kubectl kvorum recover ${name} -n ${namespace}".`;
+  return [unseenPartner(cluster) ?? [], advice].flat().join(" ");
 }
 
 function hasSpecificCause(conditions: readonly Condition[] | undefined): boolean {
