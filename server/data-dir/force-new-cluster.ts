@@ -140,7 +140,9 @@ function parseChangeContext({ context }: ConfChangeV2): MemberContext {
 function notVoterMessage(selfId: NodeId): string {
   return (
     `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner, or was removed or demoted). Use the ` +
-    "flag on a voting member, restore a snapshot, or restore from this member's store (\"etcdutl snapshot " +
-    'restore DATA-DIR --data-dir NEW")'
+    "flag on a voting member. If none is left, make a new cluster from this member's store and WAL " +
+    '("etcdutl snapshot restore DATA-DIR --data-dir NEW --name NAME --initial-cluster NAME=PEER-URL ' +
+    "--initial-advertise-peer-urls PEER-URL --initial-cluster-token NEW-TOKEN --bump-revision 1000000000 " +
+    '--mark-compacted"), and start the member on NEW without the flag'
   );
 }

@@ -14,7 +14,8 @@ import { progressLog } from "../../ports/progress-log.ts";
 import { meteredStore } from "../../data-dir/store/metered-store.ts";
 import { newClusterIdentity, type InitialCluster } from "../../data-dir/bootstrap/bootstrap.ts";
 import { dataFolder } from "../../data-dir/data-folder.ts";
-import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../../data-dir/restore/restore-snapshot.ts";
+import { checkRestoreTarget, restoreSnapshot } from "../../data-dir/restore/restore-snapshot.ts";
+import { restoreStoppedMember } from "../../data-dir/restore/restore-stopped-member.ts";
 import { sameUrlsByAddress } from "../../data-dir/bootstrap/same-urls.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { requireSingleArgument, parseCount, subcommand } from "../command-line.ts";
@@ -86,9 +87,8 @@ that member's --name and --initial-advertise-peer-urls. Then start each member w
 
 The data directory is created atomically. If the restore fails, it leaves no files behind.
 
-If a member has lost its write-ahead log and cannot be replaced, pass its data directory instead of a file to restore the
-data in its store. If the log is intact, start the member with --force-new-cluster instead, because the log may contain
-newer writes.
+To make a new cluster from a stopped member, also a learner or a member of a standby, pass its data directory instead of
+a file. The result includes the entries of its write-ahead log. If that log is lost, only the store is restored.
 
 If a member's store is damaged and no other copy exists, pass its data directory with --salvage. The command leaves that
 directory unchanged, and prints each key and revision that it drops. It implies --bump-revision 1000000000 --mark-compacted.
@@ -105,9 +105,8 @@ that the old cluster reached, and the old watches fail with "compacted", so that
 const SALVAGE_BUMP = 1_000_000_000;
 
 const STORE_ONLY_WARNING =
-  "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are only in " +
-  "its write-ahead log. If the log still exists, start a copy of the data directory with --force-new-cluster " +
-  "where it cannot reach other members, and save a snapshot of that copy";
+  "the write-ahead log was not restored to its end: unless the member was stopped cleanly, its last acknowledged " +
+  "writes are missing. If an intact log exists, put it back where the member had it, and restore again";
 
 async function restore(file: string, flags: RestoreFlags, waitMs: number): Promise<void> {
   const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");
@@ -138,8 +137,8 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
     await salvageDataDir(file, { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP }, keepsIdentity);
   } else if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
-    await withStoppedMember(file, { waitMs, advice }, ({ store }) => restoreStore(target, store, file));
-    toolLog("warn", STORE_ONLY_WARNING, { path: file });
+    const failure = await withStoppedMember(file, { waitMs, advice }, (member) => restoreStoppedMember(target, member));
+    if (failure !== undefined) toolLog("warn", STORE_ONLY_WARNING, { path: file, error: failure });
   } else {
     // etcd seeks to the trailing hash before it checks anything else. Report the same error for a file that is too
     // short.

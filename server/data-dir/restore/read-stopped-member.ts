@@ -1,37 +1,15 @@
 import { join } from "node:path";
-import { must } from "../../base/assert.ts";
 import type { ClusterId, NodeId } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import type { RecoveredState } from "../../apply/state-loader.ts";
-import { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import { rowKey } from "../../backend/revision.ts";
 import type { Store, StoreScan } from "../../backend/store.ts";
-import { runToCompletion } from "../../base/slices.ts";
 import type { Disk } from "../../ports/disk.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import { databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
-import { replaySegments } from "../../wal/replay.ts";
-import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
-import { checkDataFolder, DataFolderError, newestStoreFolder, type DataFolder } from "../data-folder.ts";
-import { inspectData } from "../safeguards/inspect-data.ts";
-import { checkLogPositions } from "../safeguards/data-verdict.ts";
-import { loadStore } from "../store/load-store.ts";
+import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
 import { readStoreIdentity } from "../safeguards/identity-marker.ts";
+import { applyRemainingLog } from "./apply-remaining-log.ts";
 
 /** The number of bytes to read or write at a time. */
 const CHUNK_BYTES = 256 * 1024;
-
-/** Placeholder settings. None of them affects which keys an entry writes. */
-export const MACHINE_OPTIONS = {
-  memberId: 0n,
-  quotaBytes: 0,
-  maxLearners: 1,
-  minLeaseTtlSeconds: 1,
-  valueCacheBytes: 0,
-  persistLeaseCheckpoints: false,
-} as const;
 
 export interface StoppedMemberOptions {
   readonly disk: Disk;
@@ -74,9 +52,8 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
   await copyFiles(disk, path, scratch);
   const store = await options.openStore(scratch);
   try {
-    const machine = new StateMachine(MACHINE_OPTIONS);
-    const state = await loadStore(store, machine);
-    const logTrouble = await applyLog(options, { store, machine, state });
+    const { failure } = await applyRemainingLog(options, store);
+    const logTrouble = failure?.message;
     return { owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
   } catch (error) {
     await store.close();
@@ -103,60 +80,6 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
       await source.close();
     }
   }
-}
-
-interface LoadedStore {
-  readonly store: Store;
-  readonly machine: StateMachine;
-  readonly state: RecoveredState;
-}
-
-/**
- * Applies the remaining entries of the WAL. If the WAL cannot be read or an entry fails, it returns the reason instead
- * of throwing, because the WAL may contain the very entry that crashed the member.
- */
-async function applyLog(options: StoppedMemberOptions, loaded: LoadedStore): Promise<string | undefined> {
-  const { store, machine, state } = loaded;
-  const flush = async (): Promise<void> => {
-    const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
-    await store.write(runToCompletion(machine.seal(position)), { sync: false });
-    machine.buffer.onFlushed();
-  };
-  const entries = await entriesAfter(options, state).catch(messageOf);
-  if (typeof entries === "string") return entries;
-  for (const entry of entries) {
-    const failure = await applyEntry(loaded, entry).catch(messageOf);
-    if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= CHUNK_BYTES) await flush();
-    if (failure !== undefined) return `entry ${String(entry.index)} cannot be applied: ${failure}`;
-  }
-  return undefined;
-}
-
-async function entriesAfter({ disk, folder }: StoppedMemberOptions, state: RecoveredState): Promise<readonly Entry[]> {
-  const verdict = await inspectData(disk, folder);
-  if (verdict.kind !== "resume" || !verdict.store) return [];
-  const position = checkLogPositions(verdict.log, verdict.store, state);
-  if (position.kind === "refuse") throw new DataFolderError(position.reason);
-  if (position.kind === "installed") return [];
-  const segments = neededSegments(folder.wal, await existingSegments(disk, folder.wal), position.marker.index);
-  const collector = new WalCollector(position.marker);
-  await replaySegments(disk, folder.wal, segments, collector.visit);
-  return collector.finish(folder.wal).entries.filter(({ index }) => index > state.index);
-}
-
-/**
- * Applies one entry. A membership change is treated as an empty entry, because a restore of the database replaces the
- * members.
- */
-async function applyEntry({ store, machine }: LoadedStore, entry: Entry): Promise<undefined> {
-  const { type, data } = entry;
-  const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
-  const applySteps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
-  for (let step = applySteps.next(); !step.done;) {
-    const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
-    step = applySteps.next(rows?.map((row) => must(row, "every record in the index exists in the store")));
-  }
-  return undefined;
 }
 
 async function* streamDatabase(store: Store): AsyncGenerator<Uint8Array> {

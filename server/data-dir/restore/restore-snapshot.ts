@@ -1,18 +1,13 @@
 import { basename, dirname, join, resolve } from "node:path";
 import { messageOf } from "../../base/message-of.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import { hexId, type Index, type Term } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
 import type { ValueFilesMode } from "../../base/value-files-mode.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { StateMachine } from "../../apply/state-machine.ts";
-import { ALL_BUCKETS, bucketKey, META, splitBucketKey } from "../../backend/buckets.ts";
-import type { Store } from "../../backend/store.ts";
-import { memberJson } from "../../cluster/member-json.ts";
-import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
+import { decodeRevision } from "../../backend/revision.ts";
 import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
-import type { ConfState } from "../../proto/raft-message.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
 import {
   hasTrailer,
@@ -27,12 +22,13 @@ import { newClusterIdentity, type BootstrapState, type InitialCluster } from "..
 import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "../data-folder.ts";
 import { chooseFormat, openInFormat } from "../data-format.ts";
 import type { OpenStore } from "../recovered.ts";
-import { isMembershipBucket, OriginHasher } from "../safeguards/data-origin.ts";
-import { importDatabase, positionRows, type AddedRow } from "../store/import-database.ts";
+import { isMembershipBucket, OriginHasher, type DataOrigin } from "../safeguards/data-origin.ts";
+import { importDatabase } from "../store/import-database.ts";
 import { ImportLoader } from "../store/import-loader.ts";
 import { saveFirstIndex } from "../store/index-pages.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../store/saved-index.ts";
 import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
+import { bumpRows, initialPosition, newClusterRows } from "./new-cluster-rows.ts";
 import { downgradeVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";
 
@@ -45,8 +41,6 @@ import { encodeWalMetadata } from "../wal-survey.ts";
  * expected.
  */
 
-/** The number of bytes to read from a store at a time. */
-const READ_BYTES = 1024 * 1024;
 /** A longer read waits for the hash check, because a damaged page may claim a size that exceeds the memory. */
 const MAX_UNCHECKED_READ_BYTES = 16 * 1024 * 1024;
 /** The hash of a file up to this size is checked first, because that takes less time than creating a store. */
@@ -107,11 +101,6 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   }
 }
 
-/** Restores from a stopped member's store. It needs no hash check, because opening and reading it verifies its checksums. */
-export function restoreStore(options: RestoreTarget, store: Store, path: string): Promise<void> {
-  return restoreRows(options, readStore(store), path);
-}
-
 /** Restores rows that have been verified. They must come in the order of a store. `path` names their source. */
 export async function restoreRows(
   options: RestoreTarget,
@@ -121,30 +110,29 @@ export async function restoreRows(
   await restore(options, { path, read: (consume) => consume(rows) });
 }
 
-async function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
+/** Creates a new cluster's store at `path`, in the unfinished data directory `staging`. Returns the data's origin. */
+export type FillStore = (staging: RestoreTarget, path: string, identity: BootstrapState) => Promise<DataOrigin>;
+
+function restore(options: RestoreTarget, source: RestoreSource): Promise<void> {
+  return createDataDirectory(options, async (staging, path, identity) => {
+    const origin = new OriginHasher(options.bumpRevision);
+    await source.read((rows) => makeStore(staging, { path: source.path, rows: origin.hashRows(rows) }, path, identity));
+    return origin.origin();
+  });
+}
+
+/** Creates the data directory of a new cluster's member around a store. A failure leaves everything as it was. */
+export async function createDataDirectory(options: RestoreTarget, fillStore: FillStore): Promise<void> {
   const { disk, folder } = options;
   const parents = options.hasSeparateWalFolder ? [folder.root, dirname(folder.wal)] : [folder.root];
   const created: NewFolder[] = [];
   try {
     for (const parent of parents) created.push(await makeFolder(disk, parent));
-    await buildDataDirectory(options, source);
+    await buildDataDirectory(options, fillStore);
     for (const parent of created) await syncCreatedFolders(disk, parent);
   } catch (error) {
     for (const { topmost } of created.toReversed()) if (topmost !== undefined) await disk.remove(topmost);
     throw error;
-  }
-}
-
-async function* readStore(store: Store): AsyncGenerator<readonly SnapshotRow[]> {
-  const scan = store.scan(ALL_BUCKETS);
-  try {
-    for (;;) {
-      const rows = await scan.next(READ_BYTES);
-      if (rows.length === 0) return;
-      yield rows.map(([key, value]) => ({ ...splitBucketKey(key), value }));
-    }
-  } finally {
-    await scan.close();
   }
 }
 
@@ -199,7 +187,7 @@ async function readSnapshotFile(database: DiskFile, consume: RowConsumer): Promi
   throw new SnapshotError("the meta bucket is missing", database.path);
 }
 
-async function buildDataDirectory(options: RestoreTarget, source: RestoreSource): Promise<void> {
+async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore): Promise<void> {
   const { disk, folder, hasSeparateWalFolder } = options;
   const member = restoringFolder(folder.root);
   const lockFolder = `${member}.lock`;
@@ -214,12 +202,8 @@ async function buildDataDirectory(options: RestoreTarget, source: RestoreSource)
     const staging = { ...options, folder: temporaryFolder };
     await chooseFormat(staging);
     const identity = options.identity ?? newClusterIdentity(options.cluster);
-    const origin = new OriginHasher(options.bumpRevision);
     const store = storeFolder(temporaryFolder, 0);
-    await source.read((rows) =>
-      makeStore(staging, { path: source.path, rows: origin.hashRows(rows) }, store, identity),
-    );
-    const logIdentity = newLogIdentity(identity, options.random, origin.origin());
+    const logIdentity = newLogIdentity(identity, options.random, await fillStore(staging, store, identity));
     await writeStoreIdentity(disk, store, {
       ...logIdentity,
       bornAt: identity.entries.length,
@@ -266,8 +250,7 @@ async function makeStore(
         return !isMembershipBucket(bucket);
       },
       finish: () => [
-        ...memberRows(identity),
-        ...positionRows(initialPosition(identity)),
+        ...newClusterRows(identity),
         ...(options.bumpRevision > 0 ? bumpRows(lastRevision + options.bumpRevision) : []),
       ],
     });
@@ -276,14 +259,6 @@ async function makeStore(
   } finally {
     await store.close();
   }
-}
-
-function initialPosition(identity: BootstrapState): {
-  readonly index: Index;
-  readonly term: Term;
-  readonly confState: ConfState;
-} {
-  return { index: identity.entries.length, term: identity.hardState.term, confState: initialConfState(identity) };
 }
 
 /**
@@ -314,29 +289,6 @@ async function makeWal(disk: Disk, folder: string, identity: BootstrapState): Pr
   }
 }
 
-function memberRows({ peers }: BootstrapState): readonly AddedRow[] {
-  return peers.map((member) => ({
-    key: bucketKey("members", ascii(hexId(member.id))),
-    value: new TextEncoder().encode(memberJson({ ...member, replaces: undefined })),
-  }));
-}
-
-function initialConfState({ peers }: BootstrapState): ConfState {
-  return { voters: peers.map(({ id }) => id), learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-}
-
-/**
- * Returns the rows that bump the revision. An empty record makes `revision` the latest one. A scheduled compaction,
- * which runs at startup, makes all earlier revisions unreadable.
- */
-function bumpRows(revision: number): readonly AddedRow[] {
-  const row = encodeRevision(revision, 0, false);
-  return [
-    { key: bucketKey("key", row), value: new Uint8Array() },
-    { key: bucketKey("meta", META.scheduledCompactRevision), value: row },
-  ];
-}
-
 /** A folder that exists, and the topmost folder that had to be created for it, if any. */
 interface NewFolder {
   readonly path: string;
@@ -357,8 +309,4 @@ async function syncCreatedFolders(disk: Disk, { path, topmost }: NewFolder): Pro
     await disk.syncFolder(dirname(current));
     if (current === topmost) return;
   }
-}
-
-function ascii(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }

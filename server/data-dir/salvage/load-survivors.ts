@@ -10,7 +10,7 @@ import { compareBytes } from "../../base/bytes.ts";
 import type { Revision } from "../../base/ids.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { readIndexPage } from "../../mvcc/index-page.ts";
-import { MACHINE_OPTIONS } from "../restore/read-stopped-member.ts";
+import { MACHINE_OPTIONS } from "../restore/apply-remaining-log.ts";
 import { pageRange, readSavedIndexHeader } from "../store/saved-index.ts";
 import { LostRecordReader, type LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";

@@ -1,0 +1,98 @@
+import type { RecoveredState } from "../../apply/state-loader.ts";
+import { StateMachine } from "../../apply/state-machine.ts";
+import { rowKey } from "../../backend/revision.ts";
+import type { Store } from "../../backend/store.ts";
+import { must } from "../../base/assert.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { messageOf } from "../../base/message-of.ts";
+import { runToCompletion } from "../../base/slices.ts";
+import type { Disk } from "../../ports/disk.ts";
+import { decodeEntryRequest } from "../../proto/nested-requests.ts";
+import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { replaySegments } from "../../wal/replay.ts";
+import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
+import { DataFolderError, type DataFolder } from "../data-folder.ts";
+import { checkLogPositions } from "../safeguards/data-verdict.ts";
+import { inspectData } from "../safeguards/inspect-data.ts";
+import { loadStore } from "../store/load-store.ts";
+
+const FLUSH_BYTES = 256 * 1024;
+
+/** Placeholder settings. None of them affects which keys an entry writes. */
+export const MACHINE_OPTIONS = {
+  memberId: 0n,
+  quotaBytes: 0,
+  maxLearners: 1,
+  minLeaseTtlSeconds: 1,
+  valueCacheBytes: 0,
+  persistLeaseCheckpoints: false,
+} as const;
+
+/** The data directory of a stopped member, which is only read. */
+export interface StoppedLog {
+  readonly disk: Disk;
+  readonly folder: DataFolder;
+}
+
+export interface AppliedLog {
+  /** The state of the store after the last entry that was applied. */
+  readonly machine: StateMachine;
+  /** Why the WAL was not applied to its end. The WAL may hold the very entry that crashed the member. */
+  readonly failure: Error | undefined;
+}
+
+/**
+ * Applies the entries of a stopped member's WAL that its store lacks to `store`, which is a copy of that store. They
+ * include entries that are not known to be committed, because the leader may have acknowledged them. The writes are not
+ * synced.
+ */
+export async function applyRemainingLog(source: StoppedLog, store: Store): Promise<AppliedLog> {
+  const machine = new StateMachine(MACHINE_OPTIONS);
+  const state = await loadStore(store, machine);
+  const flush = async (): Promise<void> => {
+    const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
+    await store.write(runToCompletion(machine.seal(position)), { sync: false });
+    machine.buffer.onFlushed();
+  };
+  const entries = await entriesAfter(source, state).catch((cause: unknown) => explain("", cause));
+  if (entries instanceof Error) return { machine, failure: entries };
+  for (const entry of entries) {
+    const failure = await applyEntry(store, machine, entry).catch((cause: unknown) =>
+      explain(`entry ${String(entry.index)} cannot be applied: `, cause),
+    );
+    if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= FLUSH_BYTES) await flush();
+    if (failure !== undefined) return { machine, failure };
+  }
+  return { machine, failure: undefined };
+}
+
+function explain(prefix: string, cause: unknown): Error {
+  return new ExplainedError(prefix + messageOf(cause), { cause });
+}
+
+async function entriesAfter({ disk, folder }: StoppedLog, state: RecoveredState): Promise<readonly Entry[]> {
+  const verdict = await inspectData(disk, folder);
+  if (verdict.kind !== "resume" || !verdict.store) return [];
+  const position = checkLogPositions(verdict.log, verdict.store, state);
+  if (position.kind === "refuse") throw new DataFolderError(position.reason);
+  if (position.kind === "installed") return [];
+  const segments = neededSegments(folder.wal, await existingSegments(disk, folder.wal), position.marker.index);
+  const collector = new WalCollector(position.marker);
+  await replaySegments(disk, folder.wal, segments, collector.visit);
+  return collector.finish(folder.wal).entries.filter(({ index }) => index > state.index);
+}
+
+/**
+ * Applies one entry. A membership change is treated as an empty entry, because a restore of the database replaces the
+ * members.
+ */
+async function applyEntry(store: Store, machine: StateMachine, entry: Entry): Promise<undefined> {
+  const { type, data } = entry;
+  const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
+  const applySteps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
+  for (let step = applySteps.next(); !step.done;) {
+    const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
+    step = applySteps.next(rows?.map((row) => must(row, "every record in the index exists in the store")));
+  }
+  return undefined;
+}

@@ -1,0 +1,86 @@
+import { ALL_BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
+import { readAhead } from "../../backend/read-ahead.ts";
+import { storeMethods } from "../../backend/store-methods.ts";
+import type { Store, StoreOperation, StoreRow } from "../../backend/store.ts";
+import { must } from "../../base/assert.ts";
+import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { compareBytes } from "../../base/bytes.ts";
+import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { dataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
+import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
+import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
+import { applyRemainingLog } from "./apply-remaining-log.ts";
+import { restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
+
+/** The number of bytes to read from a store at a time. */
+const READ_BYTES = 1024 * 1024;
+
+/** The last operation on each row that the WAL's entries change. */
+type Changes = Map<ByteString, StoreOperation>;
+
+/**
+ * Restores from a stopped member's store and WAL, and writes to neither. It needs no hash check, because reading them
+ * verifies their checksums. Returns the reason if the WAL was not applied to its end.
+ */
+export async function restoreStoppedMember(
+  target: RestoreTarget,
+  { folder, store }: { readonly folder: DataFolder; readonly store: Store },
+): Promise<string | undefined> {
+  const changes: Changes = new Map();
+  const failure = await applyLog(target, folder, withChanges(store, changes));
+  await restoreRows(target, changedRows(store, changes), folder.root);
+  return failure;
+}
+
+async function applyLog({ disk }: RestoreTarget, folder: DataFolder, store: Store): Promise<string | undefined> {
+  if (await hasEtcdDatabase(disk, folder)) return "etcd has written to it";
+  const identity = await readStoreIdentity(disk, must(await newestStoreFolder(disk, folder))).catch(() => undefined);
+  const source = { disk, folder: dataFolder(folder.root, separateWalFolder(identity)) };
+  return (await applyRemainingLog(source, store)).failure?.message;
+}
+
+/** Returns a view of the store whose writes stay in `changes`. Its lookups see them, and its scans do not. */
+function withChanges(store: Store, changes: Changes): Store {
+  return {
+    ...storeMethods(store),
+    async write(operations) {
+      for (const operation of operations) changes.set(byteString(operation.key), operation);
+    },
+    async getMany(keys) {
+      const stored = await store.getMany(keys);
+      return keys.map((key, index) => (changes.get(byteString(key)) ?? { value: stored[index] }).value);
+    },
+  };
+}
+
+/** Yields the rows of etcd's buckets in order, as they are after the changes. */
+async function* changedRows(store: Store, changes: Changes): AsyncGenerator<readonly SnapshotRow[]> {
+  const descending = [...changes.values()]
+    .filter(({ key }) => compareBytes(key, ALL_BUCKETS.from) >= 0)
+    .toSorted((a, b) => compareBytes(b.key, a.key));
+  const scan = store.scan(ALL_BUCKETS);
+  try {
+    for await (const rows of readAhead(scan, READ_BYTES)) yield snapshotRows(merge(rows, descending));
+    yield snapshotRows(descending.toReversed());
+  } finally {
+    await scan.close();
+  }
+}
+
+/** Merges a batch of rows with the changes up to its last key, which it takes from the end of `descending`. */
+function merge(rows: readonly StoreRow[], descending: StoreOperation[]): readonly StoreOperation[] {
+  const merged: StoreOperation[] = [];
+  for (const [key, value] of rows) {
+    let order = -1;
+    while (order < 0) {
+      const change = descending.at(-1);
+      order = change ? compareBytes(change.key, key) : 1;
+      merged.push(order <= 0 ? must(descending.pop()) : { key, value });
+    }
+  }
+  return merged;
+}
+
+function snapshotRows(operations: readonly StoreOperation[]): readonly SnapshotRow[] {
+  return operations.flatMap(({ key, value }) => (value ? [{ ...splitBucketKey(key), value }] : []));
+}
