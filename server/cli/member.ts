@@ -196,6 +196,7 @@ async function superviseMember(
         }),
         isSigned: (permit) => key.hasSigned(permit),
         verify: (request) => run.verifier.request(request),
+        promote: (request) => run.promote(request),
         offer: (permit) => run.offer(permit),
       }),
     );

@@ -13,7 +13,7 @@ import type { VolumeContents, VolumeFile } from "./volume-verdict.ts";
  * and `restored.json` records that a restore wrote the data.
  */
 const OWNER_FILE = "owner.json";
-const RESTORED_FILE = "restored.json";
+export const RESTORED_FILE = "restored.json";
 
 /** Reads the state of a volume without changing it. */
 export async function readVolume(disk: Disk, folder: DataFolder): Promise<VolumeContents> {

@@ -6,9 +6,10 @@ import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 /**
  * The folders that an in-place restore uses to replace a member's data. The new data is built in `fresh`, beside the
  * existing data. It replaces the existing data as a whole, and only after the operator has authorized that with a
- * signed permit. The old data stays in `former` until a member serves the new data.
+ * signed permit. The old data stays in `former` until a member serves the new data. A promotion builds in
+ * `promoting`, and renames that folder to `fresh`.
  */
-export const REPLACEMENT_FOLDERS = { former: "former", fresh: "restoring.new" } as const;
+export const REPLACEMENT_FOLDERS = { former: "former", fresh: "restoring.new", promoting: "promoting.new" } as const;
 
 /**
  * The journal that records the progress of a replacement. It is written before the first change. A process that finds

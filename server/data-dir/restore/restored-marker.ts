@@ -5,6 +5,8 @@
 export interface RestoredMarker {
   readonly clusterUid: string;
   readonly backup: string;
+  /** The first revision of the new cluster, if a promotion has made the data from the volume's own member. */
+  readonly promotedRevision?: number;
 }
 
 /**
@@ -12,7 +14,11 @@ export interface RestoredMarker {
  */
 export function parseRestoredMarker(text: string): RestoredMarker {
   const value: unknown = JSON.parse(text);
-  const { clusterUid, backup } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { clusterUid, backup, promotedRevision } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof clusterUid !== "string" || clusterUid === "") throw new SyntaxError("clusterUid is missing or invalid");
-  return { clusterUid, backup: typeof backup === "string" ? backup : "an unnamed backup" };
+  return {
+    clusterUid,
+    backup: typeof backup === "string" ? backup : "an unnamed backup",
+    ...(typeof promotedRevision === "number" && { promotedRevision }),
+  };
 }

@@ -7,7 +7,8 @@ import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 /** The etcd versions after 3.6 whose stored data has the same format as that of 3.6, apart from the version number. */
 const COMPATIBLE_VERSIONS: ReadonlySet<string> = new Set(["3.7.0"]);
 
-const VERSION_ROWS = [
+/** The rows that `downgradeVersionRow` may change. */
+export const VERSION_ROWS = [
   { bucket: "meta", key: META.storageVersion },
   { bucket: "cluster", key: CLUSTER.clusterVersion },
 ] as const;

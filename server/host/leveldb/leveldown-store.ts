@@ -48,7 +48,7 @@ const LAST_KEY = Buffer.alloc(16, 0xff);
  */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 /** A member verifies this many bytes of tables before it starts, and leaves the rest to the background. */
-const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
+export const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
 /** Options that only a running member needs. Command-line tools omit them. */
@@ -60,8 +60,12 @@ export interface MemberStoreOptions {
 }
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
-export async function openLeveldownStore(folder: string, memberOptions?: MemberStoreOptions): Promise<RowStore> {
-  const damaged = await checkStoreFiles(folder, memberOptions ? MAX_START_CHECK_BYTES : Infinity);
+export async function openLeveldownStore(
+  folder: string,
+  memberOptions?: MemberStoreOptions,
+  maxCheckedBytes = memberOptions ? MAX_START_CHECK_BYTES : Infinity,
+): Promise<RowStore> {
+  const damaged = await checkStoreFiles(folder, maxCheckedBytes);
   if (damaged[0] && !memberOptions) throw new DamageError("open", damaged[0].damage);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);

@@ -1,4 +1,4 @@
-import type { Store } from "../../backend/store.ts";
+import type { RowStore, Store } from "../../backend/store.ts";
 import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.ts";
 import { openValueFileStore } from "../../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
@@ -18,12 +18,18 @@ export interface DiskStoreOptions {
 }
 
 /** Opens or creates the store in a folder: LevelDB and its value files. Rejects if another process has it open. */
-export async function openDiskStore(
+export async function openDiskStore(folder: string, options: DiskStoreOptions = {}): Promise<Store> {
+  return withValueFiles(await openLeveldownStore(folder, options.member), folder, options);
+}
+
+/** Completes a store whose rows are open. The result owns them. */
+export function withValueFiles(
+  rows: RowStore,
   folder: string,
   { writesValueFiles = false, member }: DiskStoreOptions = {},
 ): Promise<Store> {
   const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
-  return openValueFileStore(await openLeveldownStore(folder, member), {
+  return openValueFileStore(rows, {
     folder,
     disk: member ? diskWithReserve(nodeDisk, member.reservedSpace) : nodeDisk,
     rangeReader: new NodeRangeReader({ usesThread: member !== undefined }),

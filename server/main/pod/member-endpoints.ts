@@ -3,6 +3,7 @@ import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { versionJson } from "../../transport/peer-json.ts";
 import type { IdentityResponse } from "./phase.ts";
+import { parsePromotionRequest, type PromotionRequest } from "./promotion-request.ts";
 import {
   MAX_BODY_BYTES,
   httpHandler,
@@ -14,12 +15,13 @@ import {
 const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
 const VERIFY_PATH = "/kvorum/v1/verify";
-const OPERATOR_PATHS: ReadonlySet<string> = new Set([IDENTITY_PATH, PERMIT_PATH, VERIFY_PATH]);
+const PROMOTE_PATH = "/kvorum/v1/promote";
+const OPERATOR_PATHS: ReadonlySet<string> = new Set([IDENTITY_PATH, PERMIT_PATH, VERIFY_PATH, PROMOTE_PATH]);
 const MAX_REQUEST_ID_LENGTH = 128;
 
 /**
  * The dependencies of the endpoints that an operator-managed member serves on its peer port. They report the pod's
- * identity, start a verification, and accept a permit, which is the operator's signed permission to start a member on
+ * identity, start a verification or a promotion, and accept a permit, which is the operator's signed permission to start a member on
  * this pod's volume.
  */
 export interface MemberEndpoints {
@@ -31,6 +33,8 @@ export interface MemberEndpoints {
   readonly offer: (permit: Permit) => Promise<string | undefined>;
   /** Begins to verify all data, unless this request has done so before. Returns false if no member is running. */
   readonly verify: (request: string) => boolean;
+  /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
+  readonly promote: (request: PromotionRequest) => string | undefined;
 }
 
 /**
@@ -38,7 +42,7 @@ export interface MemberEndpoints {
  * while a member is running.
  */
 export function memberPeerHandler(handler: SimpleHandler, getRaftHandler: () => PeerHandler | undefined): PeerHandler {
-  const fallback = httpHandler(handler, (path) => path === PERMIT_PATH || path === VERIFY_PATH);
+  const fallback = httpHandler(handler, (path) => path !== IDENTITY_PATH && OPERATOR_PATHS.has(path));
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     return ((!OPERATOR_PATHS.has(path) && getRaftHandler()) || fallback)(request, response);
@@ -55,6 +59,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
       case VERIFY_PATH:
         return checkMethod(request, "POST") ?? handleVerify(endpoints, request);
+      case PROMOTE_PATH:
+        return checkMethod(request, "POST") ?? handlePromote(endpoints, request);
       case "/version":
         // Before peers use joint consensus, they check the version of every member, including a newly added member that
         // has not started yet.
@@ -94,6 +100,16 @@ function handleVerify({ verify }: MemberEndpoints, { body = "" }: SimpleRequest)
       `the body must be {"request": ID}, with 1 to ${String(MAX_REQUEST_ID_LENGTH)} characters`,
     );
   return verify(request) ? json(200, {}) : errorResponse(409, "no member is running here");
+}
+
+function handlePromote({ promote }: MemberEndpoints, { body = "" }: SimpleRequest): SimpleResponse {
+  try {
+    const refusal = promote(parsePromotionRequest(body));
+    return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
+  } catch (error) {
+    if (error instanceof SyntaxError) return errorResponse(400, error.message);
+    throw error;
+  }
 }
 
 function readRequestId(body: string): string | undefined {

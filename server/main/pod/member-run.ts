@@ -36,6 +36,9 @@ import { memberStartConfig } from "./member-start-config.ts";
 import type { IdentityResponse, Phase } from "./phase.ts";
 import { progressReport, type ProgressReport } from "./progress-report.ts";
 import type { CatchUpStats } from "../../replica/catch-up-stats.ts";
+import { Promotion } from "./promotion.ts";
+import type { PromotionRequest } from "./promotion-request.ts";
+import type { PromotionStep } from "../../data-dir/restore/promote-member.ts";
 import type { ServicePresence } from "./service-presence.ts";
 import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
@@ -69,7 +72,7 @@ const REMOVED_GRACE_MS = 1000;
 const LEADERLESS_TIMEOUT_MS = 10_000;
 
 /** The steps of a start. Tests use these names to crash the process between two steps. */
-export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
+export type MemberStep = PromotionStep | "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
 
 export interface MemberRunOptions extends MethodDependencies {
   readonly recipient: PermitRecipient;
@@ -99,6 +102,7 @@ export class MemberRun {
   readonly #options: MemberRunOptions;
   readonly #folder: DataFolder;
   readonly verifier: DataVerifier;
+  readonly #promotion: Promotion;
   #lock: DiskLock | undefined;
   #contents: VolumeContents;
   #phase: Phase;
@@ -116,6 +120,10 @@ export class MemberRun {
     this.verifier.registerMetrics(metrics);
     this.#contents = contents;
     this.#phase = phaseForVolume(options.recipient, contents);
+    this.#promotion = new Promotion(options, folder, (prepared) => {
+      this.#contents = prepared;
+      this.#phase = phaseForVolume(options.recipient, prepared);
+    });
   }
 
   /** Locks and inspects the volume without starting the member. Rejects if another process holds the lock. */
@@ -133,11 +141,17 @@ export class MemberRun {
   }
 
   /** The fields of the pod's identity that describe the member's data. */
-  get report(): ProgressReport & Pick<IdentityResponse, "dataFormat" | "damage" | "verification"> {
+  get report(): ProgressReport & Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion"> {
     const { damage, requested } = this.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
     const dataFormat = this.#node?.machine.membership.hasSeenStandby ? DataFormat.standby : this.#dataFormat;
-    return { ...progress, dataFormat, damage, verification: requested };
+    const promotion = this.#promotion.report(this.#phase, this.#contents);
+    return { ...progress, dataFormat, damage, verification: requested, promotion };
+  }
+
+  /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
+  promote(request: PromotionRequest): string | undefined {
+    return this.#promotion.request(request, this.#phase, this.#contents);
   }
 
   /** Starts the member if the volume's contents allow it without a new permit. Rejects if the process must exit. */
@@ -154,6 +168,7 @@ export class MemberRun {
   async offer(permit: Permit): Promise<string | undefined> {
     const { recipient, config, onFatal } = this.#options;
     const phase = this.#phase;
+    if (this.#promotion.isRunning) return "the volume's member is being promoted; retry once that has ended";
     if (phase.kind === "waiting" && rejectsPermit(phase.volume, permit)) return phase.message;
     const refusal = validatePermit(permit, recipient, this.#contents, nodeClock.unixMs());
     if (refusal !== undefined) return refusal;
@@ -249,6 +264,7 @@ export class MemberRun {
     const retryMs = owner.state === "started" ? STARTED_RETRY_MS : GRANTED_RETRY_MS;
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
     this.#phase = { kind: "starting", owner, message: "the member is starting" };
+    await this.#promotion.discard();
     const damage = owner.state === "started" ? await takeReasonToHold(this.#folder) : undefined;
     if (damage) return this.#refuse(owner, new DamageError("read", damage), damage);
     for (;;) {

@@ -38,6 +38,12 @@ export type Phase =
     }
   | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
 
+/** The state of a promotion. `revision` is the first revision of the new cluster. */
+export type PromotionReport =
+  | { readonly state: "Running" }
+  | { readonly state: "Prepared"; readonly revision: number }
+  | { readonly state: "Failed"; readonly error: string };
+
 /** The response of GET /kvorum/v1/identity. IDs are in lowercase hexadecimal. */
 export interface IdentityResponse extends Pod, ProgressReport {
   readonly phase: "Waiting" | "Starting" | "Running";
@@ -68,6 +74,8 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly refusesToStart?: true;
   /** The last verification that this process was asked for. */
   readonly verification?: RequestedPass | undefined;
+  /** The promotion of the volume's stopped member, until the new cluster's member starts. */
+  readonly promotion?: PromotionReport | undefined;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { hexId } from "../../base/ids.ts";
 import { siteRole, type SiteRole } from "../../cluster/switchover.ts";
 import type { Config } from "../../config/config.ts";
 import type { Node } from "../../node/node.ts";
@@ -11,6 +12,11 @@ export interface SiteReport {
   readonly peerNames: readonly string[];
   /** Equal on members that would compact alike as the leader. */
   readonly autoCompaction: string;
+  /** The IDs of the members and of the removed members, as this member has applied them. */
+  readonly members: readonly string[];
+  readonly removed: readonly string[];
+  /** Absent in releases that cannot promote a stopped member on its own volume. */
+  readonly canPromote: true;
 }
 
 /** Builds the field `site` of a member's identity. */
@@ -20,5 +26,8 @@ export function siteReport({ machine: { membership }, selfId }: Node, config: Co
     switchovers: membership.switchovers,
     peerNames: config.peerTls.allowedCommonNames,
     autoCompaction: Object.values(config.autoCompaction).join(" "),
+    members: membership.members.map(({ id }) => hexId(id)),
+    removed: membership.removedIds.map(hexId),
+    canPromote: true,
   };
 }

@@ -113,8 +113,17 @@ export class Pod {
    * Sends a permit, which is the operator's signed permission for this pod to start a member. Returns the HTTP status
    * and the error message from the pod's response.
    */
-  async permit(body: string): Promise<{ readonly status: number; readonly error: string }> {
-    const response = await fetch(`${this.server.listenPeerUrl}/kvorum/v1/permit`, { method: "POST", body });
+  permit(body: string): ReturnType<Pod["post"]> {
+    return this.post("permit", body);
+  }
+
+  /** Sends a request to one of the operator's endpoints. Returns the HTTP status and the error message. */
+  async post(
+    endpoint: "permit" | "promote" | "verify",
+    content: string | object,
+  ): Promise<{ readonly status: number; readonly error: string }> {
+    const body = typeof content === "string" ? content : JSON.stringify(content);
+    const response = await fetch(`${this.server.listenPeerUrl}/kvorum/v1/${endpoint}`, { method: "POST", body });
     const { error = "" } = (await response.json()) as { readonly error?: string };
     return { status: response.status, error };
   }

@@ -23,6 +23,7 @@ async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandle
     isSigned: () => true,
     offer: async () => undefined,
     verify: () => true,
+    promote: () => undefined,
     ...endpoints,
   });
   const handler = memberPeerHandler(endpointHandler, () => raft);

@@ -1,0 +1,126 @@
+import type { StateMachine } from "../../apply/state-machine.ts";
+import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../backend/buckets.ts";
+import { forEachRow } from "../../backend/read-ahead.ts";
+import { encodeRevision } from "../../backend/revision.ts";
+import type { Store, StoreOperation } from "../../backend/store.ts";
+import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { hexId, type Revision } from "../../base/ids.ts";
+import { IndexPageWriter } from "../../mvcc/index-page.ts";
+import { keyVersion } from "../../mvcc/key-version.ts";
+import type { BootstrapState, MemberIdentity } from "../bootstrap/bootstrap.ts";
+import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
+import { isSameMember } from "../permits/permitted-member.ts";
+import { readStoreIdentity } from "../safeguards/identity-marker.ts";
+import { buildPages, emptyHead } from "../store/index-pages.ts";
+import { pageKey, readSavedIndexHeader, savedIndexHeaderRow } from "../store/saved-index.ts";
+import { applyRemainingLog } from "./apply-remaining-log.ts";
+import { bumpRows, newClusterRows } from "./new-cluster-rows.ts";
+import { createDataDirectory, type RestoreTarget } from "./restore-snapshot.ts";
+import { downgradeVersionRow, VERSION_ROWS } from "./version-rows.ts";
+
+/** The steps of a promotion. Tests use these names to crash the process between two steps. */
+export type PromotionStep =
+  "store-cloned" | "log-applied" | "store-promoted" | "promotion-built" | "promotion-prepared";
+
+/** The private rows that refer to the old log or the old member. A snapshot has none of them either. */
+const OBSOLETE_PRIVATE_ROWS = [PRIVATE_ROWS.dbSize, PRIVATE_ROWS.failedEntries, PRIVATE_ROWS.memoryAlarm];
+
+export interface PromotionSource {
+  /** The stopped member's data directory, which is only read. */
+  readonly folder: DataFolder;
+  readonly member: MemberIdentity;
+  /** The highest revision that clients may have seen on any member. */
+  readonly seenRevision: Revision;
+  /** Opens a copy of a store in a new folder. */
+  readonly cloneStore: (from: string, to: string) => Promise<Store>;
+  readonly onStep: (step: PromotionStep) => void;
+}
+
+/**
+ * Creates a new cluster's data directory from a stopped member of any kind, with its whole log. The data equals that of
+ * a restore, but no record is rewritten. Returns the new revision, which is `target.bumpRevision` above both the
+ * member's and `seenRevision`. A failure leaves everything as it was.
+ */
+export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<Revision> {
+  const { disk } = target;
+  const from = await findStore(source, target);
+  const hasValueFiles = (await disk.list(from)).some((name) => name.endsWith(VALUE_FILE_SUFFIX));
+  let revision = 0;
+  await createDataDirectory(hasValueFiles ? { ...target, valueFiles: "on" } : target, async (_, path, identity) => {
+    const store = await source.cloneStore(from, path);
+    try {
+      source.onStep("store-cloned");
+      const machine = await applyWholeLog(source, target, store);
+      source.onStep("log-applied");
+      revision = Math.max(machine.mvcc.currentRevision, source.seenRevision) + target.bumpRevision;
+      const indexHeader = await saveIndex(store, machine, revision);
+      await store.write([...(await clusterChanges(store, identity)), ...bumpRows(revision), indexHeader], {
+        sync: true,
+      });
+      source.onStep("store-promoted");
+      return `${hexId(source.member.selfId)}-${String(machine.consistentIndex)}-${String(revision)}`;
+    } finally {
+      await store.close();
+    }
+  });
+  return revision;
+}
+
+async function findStore({ folder, member }: PromotionSource, { disk }: RestoreTarget): Promise<string> {
+  await checkDataFolder(disk, folder);
+  const path = await newestStoreFolder(disk, folder);
+  if (path === undefined) throw new ExplainedError(`${folder.member} contains no store`);
+  const owner = await readStoreIdentity(disk, path);
+  if (owner && !isSameMember(owner, member))
+    throw new ExplainedError(`${path} belongs to member ${hexId(owner.selfId)} of cluster ${hexId(owner.clusterId)}`);
+  return path;
+}
+
+async function applyWholeLog(
+  { folder }: PromotionSource,
+  { disk }: RestoreTarget,
+  store: Store,
+): Promise<StateMachine> {
+  const { machine, failure } = await applyRemainingLog({ disk, folder }, store);
+  if (failure) throw failure;
+  const { divergedAt } = machine.failedEntries;
+  if (divergedAt !== undefined)
+    throw new ExplainedError(`the member applied entry ${String(divergedAt)}, which the other members failed to apply`);
+  if (machine.consistentIndex === 0) throw new ExplainedError("the member has not received the cluster's data");
+  return machine;
+}
+
+/** Returns the changes that replace the old cluster's members, log position and version. */
+async function clusterChanges(store: Store, identity: BootstrapState): Promise<readonly StoreOperation[]> {
+  const deleted = OBSOLETE_PRIVATE_ROWS.map((name) => bucketKey(PRIVATE_BUCKET, name));
+  for (const bucket of ["members", "members_removed"] as const)
+    await forEachRow(store, bucketRange(bucket), ([key]) => void deleted.push(new Uint8Array(key)));
+  const changes: StoreOperation[] = deleted.map((key) => ({ key, value: undefined }));
+  for (const row of VERSION_ROWS) {
+    const key = bucketKey(row.bucket, row.key);
+    const [value] = await store.getMany([key]);
+    if (value) changes.push({ key, value: downgradeVersionRow({ ...row, value }).value });
+  }
+  return [...changes, ...newClusterRows(identity)];
+}
+
+/**
+ * Extends the saved index to the record that bumps the revision, and returns its new header. The compaction to that
+ * revision would otherwise make the index unusable, and the first start would read every record.
+ */
+async function saveIndex(store: Store, { mvcc, lessor }: StateMachine, revision: Revision): Promise<StoreOperation> {
+  const previous = await readSavedIndexHeader(store);
+  const isAppend = previous !== undefined && mvcc.savedRevision > 0;
+  const base = isAppend ? previous : emptyHead(previous, mvcc.cleanedRevision);
+  let { pages } = base;
+  const append = (value: Uint8Array): Promise<void> =>
+    store.write([{ key: pageKey(base.place, pages++), value }], { sync: false });
+  for (const page of buildPages(mvcc.index, lessor, base.revision, mvcc.currentRevision)) if (page) await append(page);
+  const bumpPage = new IndexPageWriter();
+  const rowBytes = encodeRevision(revision, 0, false).length;
+  bumpPage.add({ key: "", versions: [keyVersion(revision, 0, 0, 0, rowBytes)], lease: 0n });
+  await append(bumpPage.take());
+  const records = (isAppend ? base.records + mvcc.unsavedRecords : mvcc.records) + 1;
+  return savedIndexHeaderRow({ ...base, pages, revision, records });
+}

@@ -1,0 +1,60 @@
+import * as fs from "node:fs/promises";
+import { basename, join } from "node:path";
+import type { Store } from "../../backend/store.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import { FileTable } from "../../value-files/file-table.ts";
+import { valueFilePath } from "../../value-files/value-file-options.ts";
+import { nodeDisk } from "../disk/node-disk.ts";
+import { readManifest } from "../leveldb/leveldb-manifest.ts";
+import { MAX_START_CHECK_BYTES, openLeveldownStore } from "../leveldb/leveldown-store.ts";
+import { withValueFiles } from "./open-store.ts";
+
+/** The small files that an open store changes in place. */
+const CHANGING_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.log|damaged-rows\.json)$/;
+
+/**
+ * Opens a copy of a closed store in the new folder `to`. The two share the files that never change, as hard links, so
+ * the copy takes little time and space. It checks as many tables as a starting member does, and rejects any damage that
+ * it finds. The caller syncs the folder.
+ */
+export async function cloneStore(from: string, to: string): Promise<Store> {
+  await nodeDisk.makeFolder(to);
+  for (const name of await nodeDisk.list(from)) if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
+  // LevelDB may reuse the name of a table that the manifest does not list, and would overwrite that file.
+  for (const { path } of (await readManifest(from)).tables) if (await nodeDisk.exists(path)) await share(path, to);
+  const rows = await openLeveldownStore(to, undefined, MAX_START_CHECK_BYTES);
+  try {
+    const { files } = await FileTable.load(rows);
+    for (const file of files) {
+      const path = valueFilePath(from, file.number);
+      if (!(await nodeDisk.exists(path))) continue;
+      // A store appends to its last value file, and cuts off the uncommitted end of any other.
+      const isFinal = file !== files.at(-1) && (await fs.stat(path)).size === file.sizeBytes;
+      await (isFinal ? share(path, to) : copy(path, to));
+    }
+  } catch (error) {
+    await rows.close();
+    throw error;
+  }
+  return withValueFiles(rows, to);
+}
+
+/** Links a file into a folder, or copies it if the file system has no links. */
+async function share(path: string, folder: string): Promise<void> {
+  await fs.link(path, join(folder, basename(path))).catch(() => copy(path, folder));
+}
+
+async function copy(path: string, folder: string): Promise<void> {
+  const target = join(folder, basename(path));
+  await fs
+    .copyFile(path, target, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
+    .catch((error: unknown) => {
+      throw new DiskError("copy", path, error);
+    });
+  const file = await nodeDisk.open(target, "existing");
+  try {
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,171 @@
+import { basename, join } from "node:path";
+import { recheckRecords } from "../../backend/damaged-rows.ts";
+import type { Store } from "../../backend/store.ts";
+import { hexId } from "../../base/ids.ts";
+import { messageOf } from "../../base/message-of.ts";
+import type { Config } from "../../config/config.ts";
+import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { writeDurableFile } from "../../data-dir/durable-file.ts";
+import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
+import type { PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
+import { readVolume, RESTORED_FILE } from "../../data-dir/permits/volume-files.ts";
+import {
+  adoptableOwner,
+  hasPreparedRestore,
+  isRestored,
+  type VolumeContents,
+} from "../../data-dir/permits/volume-verdict.ts";
+import { promoteMember, type PromotionStep } from "../../data-dir/restore/promote-member.ts";
+import { newDataFolder, REPLACEMENT_FOLDERS } from "../../data-dir/restore/replacement.ts";
+import type { RestoredMarker } from "../../data-dir/restore/restored-marker.ts";
+import { cryptoRandom } from "../../host/crypto-random.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { cloneStore } from "../../host/store/clone-store.ts";
+import { openDiskStore } from "../../host/store/open-store.ts";
+import { damageOf } from "../../ports/damage-error.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { VerificationFile } from "../verification/verification-file.ts";
+import type { Phase, PromotionReport } from "./phase.ts";
+import type { PromotionRequest } from "./promotion-request.ts";
+
+export interface PromotionOptions {
+  readonly recipient: PermitRecipient;
+  readonly config: Config;
+  readonly logger: Logger;
+  readonly onStep: (step: PromotionStep) => void;
+}
+
+/**
+ * Makes the stopped member on a waiting pod's volume the only member of a new cluster. The result is a prepared in-place
+ * restore, so the old data stays usable until a Restore permit replaces it.
+ */
+export class Promotion {
+  readonly #options: PromotionOptions;
+  readonly #folder: DataFolder;
+  readonly #staging: string;
+  readonly #onPrepared: (contents: VolumeContents) => void;
+  #attempt: Exclude<PromotionReport, { state: "Prepared" }> | undefined;
+
+  constructor(options: PromotionOptions, folder: DataFolder, onPrepared: (contents: VolumeContents) => void) {
+    this.#options = options;
+    this.#folder = folder;
+    this.#staging = join(folder.root, REPLACEMENT_FOLDERS.promoting);
+    this.#onPrepared = onPrepared;
+  }
+
+  get isRunning(): boolean {
+    return this.#attempt?.state === "Running";
+  }
+
+  /** A promotion counts as prepared until its member starts, even if a crash came after the data was swapped. */
+  report(phase: Phase, contents: VolumeContents): PromotionReport | undefined {
+    if (phase.kind !== "waiting") return undefined;
+    const isUnused = phase.volume === "Empty" || phase.volume === "Granted";
+    const revision = isUnused ? this.#marker(contents)?.promotedRevision : undefined;
+    return revision === undefined ? this.#attempt : { state: "Prepared", revision };
+  }
+
+  /** Begins the promotion, unless it is running or prepared. Returns the reason if the request is rejected. */
+  request(request: PromotionRequest, phase: Phase, contents: VolumeContents): string | undefined {
+    const { recipient, logger } = this.#options;
+    const state = this.report(phase, contents)?.state;
+    if (state === "Running" || state === "Prepared") return undefined;
+    const owner = phase.kind === "waiting" ? adoptableOwner(recipient, contents) : undefined;
+    if (!owner) return "only a pod that waits on the volume of its name from an earlier cluster can promote its member";
+    const member = ownerMember(owner);
+    if (!isSameMember(member, request.member))
+      return `the volume holds member ${hexId(member.selfId)} of cluster ${hexId(member.clusterId)}`;
+    this.#attempt = { state: "Running" };
+    logger.info("promoting the volume's member", { "member-id": hexId(member.selfId) });
+    this.#prepare(request).catch(async (error: unknown) => {
+      // The next attempt or start removes what is left.
+      await this.discard().catch(() => undefined);
+      this.#attempt = { state: "Failed", error: describeFailure(error) };
+      logger.error("failed to promote the volume's member", { error: this.#attempt.error });
+    });
+    return undefined;
+  }
+
+  /**
+   * Removes a partial or prepared promotion. Call it before the old member starts: its next entry would make the
+   * promotion out of date, and the links would keep its deleted files on the disk.
+   */
+  async discard(): Promise<void> {
+    await nodeDisk.remove(this.#staging);
+    const { preparedRestore } = await readVolume(nodeDisk, this.#folder);
+    if (preparedRestore?.promotedRevision === undefined) return;
+    // A crash must not leave the marker beside a part of the data.
+    await nodeDisk.rename(newDataFolder(this.#folder.root), this.#staging);
+    await nodeDisk.syncFolder(this.#folder.root);
+    await nodeDisk.remove(this.#staging);
+    this.#options.logger.info("removed a promotion that was withdrawn");
+  }
+
+  #marker(contents: VolumeContents): RestoredMarker | undefined {
+    const { recipient } = this.#options;
+    if (hasPreparedRestore(recipient, contents)) return contents.preparedRestore;
+    return isRestored(recipient, contents) && contents.restored.kind === "present"
+      ? contents.restored.content
+      : undefined;
+  }
+
+  async #prepare(request: PromotionRequest): Promise<void> {
+    const { logger, onStep } = this.#options;
+    const { root } = this.#folder;
+    await this.discard();
+    const marker = await this.#build(request);
+    await writeDurableFile(nodeDisk, join(this.#staging, RESTORED_FILE), `${JSON.stringify(marker, undefined, 2)}\n`);
+    onStep("promotion-built");
+    await nodeDisk.remove(newDataFolder(root));
+    await nodeDisk.rename(this.#staging, newDataFolder(root));
+    await nodeDisk.syncFolder(root);
+    onStep("promotion-prepared");
+    this.#onPrepared(await readVolume(nodeDisk, this.#folder));
+    this.#attempt = undefined;
+    logger.info("prepared the promotion", { revision: marker.promotedRevision });
+  }
+
+  async #build({ member, bumpRevision, seenRevision }: PromotionRequest): Promise<RestoredMarker> {
+    const { recipient, config, onStep } = this.#options;
+    const { clusterUid, podName, peerUrl } = recipient;
+    const promotedRevision = await promoteMember(
+      { folder: this.#folder, member, seenRevision, onStep, cloneStore: (from, to) => this.#cloneIntact(from, to) },
+      {
+        disk: nodeDisk,
+        openStore: openDiskStore,
+        valueFiles: config.valueFiles,
+        folder: dataFolder(this.#staging, undefined),
+        hasSeparateWalFolder: false,
+        cluster: { selfName: podName, token: clusterUid, members: [{ name: podName, peerUrls: [peerUrl] }] },
+        bumpRevision,
+        random: cryptoRandom,
+      },
+    );
+    return { clusterUid, backup: `the promoted member ${hexId(member.selfId)}`, promotedRevision };
+  }
+
+  /** A promotion may read few records, so it also checks those that the member has found damaged. */
+  async #cloneIntact(from: string, to: string): Promise<Store> {
+    const { damage } = await new VerificationFile(this.#folder, from).read();
+    const store = await cloneStore(from, to);
+    try {
+      await recheckRecords(store, damage);
+      return store;
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+  }
+}
+
+function describeFailure(error: unknown): string {
+  if (isDiskFull(error)) return "the volume is full; nothing was changed. Expand the volume, or promote another member";
+  const damage = damageOf(error);
+  const cause = damage ? `the file ${basename(damage.file)} is damaged: ${damage.reason}` : messageOf(error);
+  return `${cause}; nothing was changed. Promote another member, or restore a backup`;
+}
+
+function isDiskFull(error: unknown): boolean {
+  return error instanceof Error && ((error instanceof DiskError && error.isFull) || isDiskFull(error.cause));
+}
