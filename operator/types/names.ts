@@ -276,6 +276,8 @@ export function ordinalOfClaim(cluster: string, claim: string): number | undefin
 export interface ClusterAddress {
   readonly name: string;
   readonly namespace: string;
+  /** For a partner, the hosts at which this site reaches its pods. They never appear in the member list. */
+  readonly hosts?: readonly string[];
 }
 
 /** Returns the DNS suffix that follows the pod name in a member's host name. */
@@ -288,14 +290,18 @@ export function hostUrl(host: string, port: number, hasTls = false): string {
   return `${hasTls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${String(port)}`;
 }
 
-/** Returns the URL at which the other members reach a member. */
+/** Returns the URL of a member's peer port. Without `hosts`, it is the member's peer URL in the member list. */
 export function peerUrl(cluster: ClusterAddress, ordinal: number, hasTls = false): string {
-  return hostUrl(`${podName(cluster.name, ordinal)}.${peerHostSuffix(cluster)}`, PORTS.peer, hasTls);
+  return hostUrl(reachableHost(cluster, ordinal), PORTS.peer, hasTls);
 }
 
 /** Returns the URL at which clients reach one specific member. */
 export function memberClientUrl(cluster: ClusterAddress, ordinal: number, hasTls = false): string {
-  return hostUrl(`${podName(cluster.name, ordinal)}.${peerHostSuffix(cluster)}`, PORTS.client, hasTls);
+  return hostUrl(reachableHost(cluster, ordinal), PORTS.client, hasTls);
+}
+
+function reachableHost(cluster: ClusterAddress, ordinal: number): string {
+  return cluster.hosts?.[ordinal] ?? `${podName(cluster.name, ordinal)}.${peerHostSuffix(cluster)}`;
 }
 
 /** Returns the host name of the client Service, which routes to any serving member. */

@@ -129,7 +129,7 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
       for (const { message, fields } of warnings) logger.warn(message, fields);
       const peerSecurity = PEER_SECURITY[pod.tls];
       const checkedPeerUrls = process.env["KVORUM_CHECK_PEERS"]?.split(",");
-      const podAddresses = new PodAddresses(pod.peerHostSuffix, nodeClock);
+      const podAddresses = new PodAddresses(pod.peerHostSuffix, nodeClock, process.env["KVORUM_PEER_HOSTS"]);
       const member = { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls };
       await superviseMember(member, logger, onStep);
     });

@@ -119,15 +119,16 @@ export class PeerClient {
     const target = parseTarget(url);
     const address = Object.values(target.options).join(":");
     const useTls = this.#schemes.shouldUseTls(address, target.isTls);
-    const { localAddress } = this.#options;
+    const { localAddress, podAddresses } = this.#options;
     const learned = this.#learnedAddress(target);
+    const lookup = "host" in target.options && (learned?.lookup ?? podAddresses?.aliasLookup(target.options.host));
     const options = {
       ...target.options,
       method,
       path,
       headers,
       ...(localAddress !== undefined && { localAddress }),
-      ...(learned && { lookup: learned.lookup }),
+      ...(lookup && { lookup }),
     };
     const request = useTls ? requestHttps({ ...options, agent: https }) : requestHttp({ ...options, agent: http });
     this.#setDialTimeout(request, useTls ? "secureConnect" : "connect");

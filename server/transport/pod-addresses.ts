@@ -1,3 +1,4 @@
+import dns from "node:dns";
 import { isIP, type LookupFunction, type Socket } from "node:net";
 import type { Clock } from "../ports/clock.ts";
 
@@ -13,12 +14,25 @@ export const MAX_ADDRESS_AGE_MS = 60_000;
 export class PodAddresses {
   readonly #hostSuffix: string;
   readonly #clock: Clock;
+  readonly #aliases: ReadonlyMap<string, string>;
   readonly #byHost = new Map<string, { readonly address: string; readonly learnedMs: number }>();
 
-  /** The host name of a pod is `POD.hostSuffix`. Other hosts may be behind a proxy, so only DNS resolves them. */
-  constructor(hostSuffix: string, clock: Clock) {
+  /**
+   * The host name of a pod is `POD.hostSuffix`. Other hosts may be behind a proxy, so their addresses are never learned.
+   * `aliases` gives the DNS names or IP addresses at which to dial such hosts, as `HOST=ALIAS,HOST=ALIAS`.
+   */
+  constructor(hostSuffix: string, clock: Clock, aliases = "") {
     this.#hostSuffix = `.${hostSuffix}`;
     this.#clock = clock;
+    const pairs = aliases.split(",").map((pair) => pair.split("="));
+    this.#aliases = new Map(pairs.flatMap(([host, alias]) => (host && alias ? [[host, alias] as const] : [])));
+  }
+
+  /** Returns the function that resolves a host through its alias, if it has one. */
+  aliasLookup(host: string): LookupFunction | undefined {
+    const alias = this.#aliases.get(host);
+    if (alias === undefined) return undefined;
+    return isIP(alias) === 0 ? (_host, options, callback) => dns.lookup(alias, options, callback) : fixedLookup(alias);
   }
 
   /** Records the address of the pod that has these peer URLs. Returns whether that changes the address to dial. */

@@ -174,6 +174,7 @@ export const INVALID_UPDATES: readonly InvalidUpdateRow[] = [
     [
       ["without its partner", { partner: null }, "a standby cannot run without its partner"],
       ["with another partner", { partner: { namespace: "b" } }, "remove spec.partner first"],
+      ["with a port in a host", { partner: { hosts: ["10.0.0.1", "fd00::1", "a.test:2380"] } }, "hosts[2]"],
       ["without the shared CA", { tls: { authoritySecretRef: null } }, "both sites need TLS from one CA"],
     ] as const
   ).map(([change, spec, message], index) =>

@@ -21,6 +21,7 @@ import { DATA_VOLUME } from "../storage/member-claim.ts";
 import { hasHealthPort, memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
+import { partnerHostsEnvironment } from "./partner-hosts.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "../platform.ts";
 import { userMetadata, withPodMetadata } from "./pod-metadata.ts";
@@ -113,6 +114,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       ...valueFilesEnvironment(preserved.valueFiles ?? false),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
       ...(sourceUrls ? [{ name: "KVORUM_CHECK_PEERS", value: sourceUrls.join(",").replaceAll("$", "$$$$") }] : []),
+      ...partnerHostsEnvironment(spec),
       ...(spec.env ?? []),
     ],
     ports: [

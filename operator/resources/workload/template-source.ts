@@ -94,6 +94,6 @@ function hashedFields(spec: EtcdClusterSpec): Record<Exclude<keyof EtcdClusterSp
     podSecurityContext,
     env,
     serviceAccount,
-    partner: spec.partner && { partner: spec.partner.name },
+    partner: spec.partner && { partner: spec.partner.name, ...(spec.partner.hosts && { hosts: spec.partner.hosts }) },
   };
 }

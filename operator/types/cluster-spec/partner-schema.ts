@@ -22,6 +22,18 @@ export const PARTNER = {
       description:
         "NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports.",
     },
+    hosts: {
+      type: "array",
+      description:
+        "The DNS names or IP addresses at which this site reaches the other site's pods, in the order of their ordinals. A pod without an entry is reached at POD.NAME-peers.NAMESPACE.svc. A change restarts this site's members, one at a time.",
+      maxItems: 7,
+      "x-kubernetes-list-type": "atomic",
+      items: {
+        type: "string",
+        maxLength: 253,
+        pattern: "^([0-9A-Za-z][-0-9A-Za-z.]*|[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*)$",
+      },
+    },
     switchover: int32(
       "To make this standby the primary, set it to status.partner.switchovers plus one. Each number acts once, so it can stay in a manifest.",
     ),

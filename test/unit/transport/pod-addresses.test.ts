@@ -124,3 +124,24 @@ test.each([
 ])("a connection from %s to %s shows the peer's address as %s", (remoteAddress, localAddress, expected) => {
   expect(sourceAddress({ remoteAddress, localAddress })).toBe(expected);
 });
+
+test.each([
+  ["a load balancer's name", `balancer.${SUFFIX}`],
+  ["an IP address", "127.0.0.12"],
+])("a pod of another site is reached at %s, and must prove the name in its peer URL", async (_kind, host) => {
+  useDns({ [`balancer.${SUFFIX}`]: "127.0.0.12" });
+  const ca = await TestCA.make(tempFolder(), "peers");
+  const files = await ca.issue("peer", [hostOf(N2)]);
+  const tls = clientTls({ ...files, trustedCaFile: ca.caFile }, silentLogger);
+  const server = { cert: readFileSync(files.certFile), key: readFileSync(files.keyFile) };
+  const { port } = await TestMember.start(N2, { host: "127.0.0.12", tls: { server, client: tls } });
+  const podAddresses = new PodAddresses("y-peers.pods.test", nodeClock, `${hostOf(N2)}=${host},${hostOf(N3)}=${host}`);
+  const client = new PeerClient({ tls, podAddresses, clock: nodeClock, dialTimeoutMs: 2000 });
+  onTestFinished(() => client.close());
+  const call = (id: NodeId): ReturnType<PeerClient["call"]> => {
+    const url = `https://${hostOf(id)}:${String(port)}`;
+    return client.call({ method: "GET", url, path: "/raft/probing", headers: {}, timeoutMs: 60_000 });
+  };
+  expect((await call(N2)).status).toBe(200);
+  await expect(call(N3)).rejects.toThrow(/certificate/);
+});

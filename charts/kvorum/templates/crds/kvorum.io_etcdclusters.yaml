@@ -2257,6 +2257,15 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
                             message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
+                    hosts:
+                      type: array
+                      description: The DNS names or IP addresses at which this site reaches the other site's pods, in the order of their ordinals. A pod without an entry is reached at POD.NAME-peers.NAMESPACE.svc. A change restarts this site's members, one at a time.
+                      maxItems: 7
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^([0-9A-Za-z][-0-9A-Za-z.]*|[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*)$
                     switchover:
                       type: integer
                       format: int32

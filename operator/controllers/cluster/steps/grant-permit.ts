@@ -92,9 +92,9 @@ export async function grantJoin(
 }
 
 /** A joining member asks these for the member list. */
-function primaryMembers(partner: Partner): Permit["initialCluster"] {
-  const serving = partner.pods.filter(({ running }) => running?.healthy);
-  return serving.map(({ name, ordinal }) => ({ name, peerUrls: [peerUrl(partner, ordinal)] }));
+function primaryMembers({ name: site, namespace, pods }: Partner): Permit["initialCluster"] {
+  const serving = pods.filter(({ running }) => running?.healthy);
+  return serving.map(({ name, ordinal }) => ({ name, peerUrls: [peerUrl({ name: site, namespace }, ordinal)] }));
 }
 
 function permitBase(
