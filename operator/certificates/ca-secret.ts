@@ -4,6 +4,7 @@ import { toCACertificate } from "./parse-leaf-certificate.ts";
 import {
   secretCertificate,
   CHAIN_KEY,
+  PREVIOUS_CAS_KEY,
   ACTIVE_SINCE_KEY,
   caActiveSinceMs,
   parsePemCertificates,
@@ -61,7 +62,8 @@ export function parseClusterCAs(caSecret: SecretData | undefined): ClusterCAs | 
   const certificate = secretCertificate(former);
   const canSign = certificate?.ca === true && validatePrivateKey(former, certificate) === undefined;
   const inherited = parsePemCertificates(secretText(caSecret, CLIENT_CAS_KEY) ?? "").map(toCACertificate);
-  const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined, inherited };
+  const previous = parsePemCertificates(secretText(caSecret, PREVIOUS_CAS_KEY) ?? "").map(toCACertificate);
+  const cas = { current, predecessor: canSign ? parseSigningCA(former) : undefined, inherited, previous };
   clusterCAsCache.set(caSecret, cas);
   return cas;
 }

@@ -8,6 +8,7 @@ import {
   secretCertificate,
   parsePemCertificates,
   CHAIN_KEY,
+  PREVIOUS_CAS_KEY,
   ACTIVE_SINCE_KEY,
   isIssuedBy,
   secretData,
@@ -27,16 +28,23 @@ export function caExpiresSoon(caSecret: SecretData | undefined, nowMs: number): 
   return certificate !== undefined && certificate.validToDate.getTime() < nowMs + EXPIRY_WARNING_MS;
 }
 
-/** Returns the reason why a user-provided CA cannot serve as a cluster's CA, or undefined if it can. */
+/**
+ * Returns the reason why a user-provided CA cannot serve as a cluster's CA, or undefined if it can. A site that
+ * `isJoining` has no choice but its partner's CA, however soon that expires.
+ */
 export function validateProvidedCA(
   provided: SecretData | undefined,
   desired: DesiredCertificate,
   nowMs: number,
+  isJoining = false,
 ): string | undefined {
   const certificate = secretCertificate(provided);
-  const evaluation = evaluateCertificate(provided, desired, { caSecret: undefined, nowMs });
+  // A CA is never due for renewal at the start of its validity.
+  const atMs = isJoining && certificate ? certificate.validFromDate.getTime() : nowMs;
+  const evaluation = evaluateCertificate(provided, desired, { caSecret: undefined, nowMs: atMs });
   if (!certificate || !evaluation) return "tls.crt contains no certificate";
-  if (evaluation.expiryMs < nowMs + CERTIFICATE_LIFETIME_MS)
+  if (isJoining && evaluation.expiryMs <= nowMs) return "it has expired";
+  if (!isJoining && evaluation.expiryMs < nowMs + CERTIFICATE_LIFETIME_MS)
     return "it expires within a year, and so would every certificate that it signs";
   if (evaluation.problem !== undefined) return evaluation.problem;
   if (certificate.validFromDate.getTime() > nowMs) return "it is not valid yet";
@@ -88,6 +96,7 @@ export async function copyProvidedCA(provided: SecretData, nowMs: number): Promi
     "tls.key": pair.key,
     [CHAIN_KEY]: isIntermediate ? chainPem(provided) : "",
     [ACTIVE_SINCE_KEY]: new Date(nowMs).toISOString(),
+    [PREVIOUS_CAS_KEY]: secretText(provided, PREVIOUS_CAS_KEY) ?? "",
   });
 }
 

@@ -19,6 +19,12 @@ export const ACTIVE_SINCE_KEY = "since";
  */
 export const CHAIN_KEY = "chain.crt";
 
+/**
+ * The key in a provided CA's Secret with the CAs that it has replaced. A partner's certificates come from them for up to
+ * a year. It is not `ca.crt`, in which cert-manager puts a root that the cluster must not trust.
+ */
+export const PREVIOUS_CAS_KEY = "previous-ca.crt";
+
 /** Encodes strings as the base64 values of a Secret. */
 export function secretData(values: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString("base64")]));

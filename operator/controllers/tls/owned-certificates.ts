@@ -1,10 +1,13 @@
 import { evaluateCertificate, certificateHosts } from "../../certificates/evaluate-certificate.ts";
-import { secretCertificate } from "../../certificates/secret-data.ts";
+import { parseClusterCAs } from "../../certificates/ca-secret.ts";
+import { parseLeafCertificate } from "../../certificates/parse-leaf-certificate.ts";
+import { secretCertificate, type SecretData } from "../../certificates/secret-data.ts";
 import { deleteObject } from "../../kube/delete-object.ts";
 import { secretKind } from "../../kube/kinds.ts";
 import type { ClusterObject } from "../../plan/cluster/observation.ts";
 import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { isAwaitingPartner } from "../../types/cluster/partner-state.ts";
 import { peerHostSuffix } from "../../types/names.ts";
 import { isProvidedCertificateCurrent } from "./provided-certificate.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
@@ -29,6 +32,7 @@ export function certificateState(
     const isCopied = isProvidedCaCurrent(dependencies, cluster, secret.data);
     return isCopied && !caExpiresSoon(secret.data, dependencies.clock.unixMs()) ? "AsWanted" : "Different";
   }
+  if (keepsFromJoining(dependencies, cluster, secret.data)) return "Different";
   const caSecret = certificateData(dependencies, cluster, "Authority");
   const nowMs = dependencies.clock.unixMs();
   const evaluation = evaluateCertificate(secret.data, desired, { caSecret, nowMs });
@@ -46,12 +50,24 @@ export function applyCertificate(
   const cached = ownSecret(dependencies, cluster, desired.secret);
   const isNewMember = !cached && desired.purpose === "Members" && desired.providedSecret === undefined;
   const hosts = [...desired.hosts, ...(isNewMember ? commonHosts(dependencies, cluster) : [])];
+  const isDiscarded = desired.purpose !== "Authority" && keepsFromJoining(dependencies, cluster, cached?.data);
+  const reusableData = isDiscarded ? undefined : cached?.data;
   return writeCertificate(
     dependencies,
     cluster,
     { ...desired, hosts },
-    { owner: cluster, cached, reusableData: cached?.data },
+    { owner: cluster, cached, reusableData },
   );
+}
+
+/** Checks whether a site that waits for its partner has a certificate from a CA that it has given up. */
+function keepsFromJoining(
+  dependencies: Pick<ControllerDependencies, "informers">,
+  cluster: EtcdCluster,
+  data: SecretData | undefined,
+): boolean {
+  const cas = isAwaitingPartner(cluster) && parseClusterCAs(certificateData(dependencies, cluster, "Authority"));
+  return !!cas && !cas.predecessor && parseLeafCertificate(data)?.issuers.includes(cas.current.id) === false;
 }
 
 /**

@@ -1,11 +1,13 @@
 import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "../../certificates/provided-ca.ts";
-import type { SecretData } from "../../certificates/secret-data.ts";
+import { PREVIOUS_CAS_KEY, type SecretData } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { caCertificateRequest, isIssuedFor } from "../../resources/tls/ca-certificate-request.ts";
 import { caCertificate, type DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { isAwaitingPartner } from "../../types/cluster/partner-state.ts";
 import { issuedCAName, LABELS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { certificateData } from "./certificate-secret.ts";
 import { requestCa } from "./request-ca.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
@@ -29,6 +31,18 @@ export function isProvidedCaCurrent(
   return provided !== undefined && isCopyOfProvidedCA(ownData, provided);
 }
 
+/** Returns the entry that copies the provided CA's previous CAs to the cluster's own Secret, unless that has them. */
+export function previousCAsUpdate(
+  dependencies: Caches,
+  cluster: EtcdCluster,
+  ownData: SecretData | undefined,
+): Readonly<Record<string, string>> | undefined {
+  const isProvided = hasProvidedCa(cluster, { purpose: "Authority" });
+  if (isProvided && !isProvidedCaCurrent(dependencies, cluster, ownData)) return undefined;
+  const desired = (isProvided ? providedCAData(dependencies, cluster)?.[PREVIOUS_CAS_KEY] : undefined) ?? "";
+  return (ownData?.[PREVIOUS_CAS_KEY] ?? "") === desired ? undefined : { [PREVIOUS_CAS_KEY]: desired };
+}
+
 /**
  * Validates the provided CA and returns the data for the cluster's own CA Secret. Throws if the CA is missing or
  * unusable.
@@ -49,7 +63,10 @@ export function providedCAProblem(dependencies: Caches, cluster: EtcdCluster): s
   const provided = providedCAData(dependencies, cluster);
   const secret = `Secret ${providedCASecretName(cluster)}`;
   if (!provided) return `${secret} does not exist or lacks the label ${LABELS.authorityOf}=${cluster.metadata.name}`;
-  const problem = validateProvidedCA(provided, caCertificate(cluster), dependencies.clock.unixMs());
+  // Once the site has the CA, the usual limit applies again, so that it warns of the expiry.
+  const isJoining =
+    isAwaitingPartner(cluster) && !isCopyOfProvidedCA(certificateData(dependencies, cluster, "Authority"), provided);
+  const problem = validateProvidedCA(provided, caCertificate(cluster), dependencies.clock.unixMs(), isJoining);
   return problem && `${secret} cannot be used as the cluster's CA: ${problem}`;
 }
 

@@ -8,13 +8,14 @@ import type { CertificateSecret } from "../../resources/kubernetes-objects.ts";
 import { ownedMetadata, ownerReference } from "../../resources/owned-metadata.ts";
 import { MAX_REPLICAS } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { isAwaitingPartner } from "../../types/cluster/partner-state.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { clusterSecretNames } from "../../types/names.ts";
 import { importProvidedCertificate } from "./provided-certificate.ts";
 import { certificateData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
-import { hasProvidedCa, importProvidedCA } from "./provided-ca.ts";
+import { hasProvidedCa, importProvidedCA, previousCAsUpdate } from "./provided-ca.ts";
 import { mustReplaceInheritedCA, takeOverCAUpdate } from "./takeover-cas.ts";
 import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeCa } from "./observe-ca.ts";
@@ -90,7 +91,7 @@ export function dueCAChange(
 ): CAChange | undefined {
   const entries = observeCa(dependencies, cluster).isAnnouncementComplete
     ? announcementCompleteData(dependencies.clock.unixMs())
-    : takeOverCAUpdate(cluster, caSecret);
+    : (takeOverCAUpdate(cluster, caSecret) ?? previousCAsUpdate(dependencies, cluster, caSecret));
   if (entries) return { kind: "Update", entries };
   return mustReplaceInheritedCA(cluster, caSecret) ? { kind: "Replace" } : undefined;
 }
@@ -109,6 +110,8 @@ async function caSecretData(
     : await issuedData(dependencies, cluster, desired, currentCA);
   const isFirstCA =
     !reusableData && [...leafData(dependencies, cluster), ...inheritedData(dependencies, cluster)].length === 0;
+  // A site that waits for its partner has no clients, and its earlier CA must not keep signing.
+  if (!isFirstCA && isAwaitingPartner(cluster)) return successorCAData(newData, undefined, dependencies.clock.unixMs());
   return isFirstCA ? newData : successorCAData(newData, reusableData, dependencies.clock.unixMs());
 }
 

@@ -29,6 +29,8 @@ export interface ClusterCAs {
   readonly predecessor: SigningCA | undefined;
   /** The CAs of the clients of an etcd that the cluster has taken over. They are trusted until the next rotation. */
   readonly inherited?: readonly CACertificate[];
+  /** The CAs that a provided CA has replaced, according to its Secret. The cluster may never have had them. */
+  readonly previous?: readonly CACertificate[];
 }
 
 /** A Secret with the certificate of a member or a client. */
@@ -64,9 +66,9 @@ export function caRenewalMs(ca: Validity): number {
   return Math.max(twoThirdsMs(ca), ca.endMs - CERTIFICATE_LIFETIME_MS);
 }
 
-/** Checks whether a Secret trusts the CA that signs now, the one that will sign next, and the inherited ones. */
+/** Checks whether a Secret trusts the CA that signs now, the one that will sign next, and the inherited and previous ones. */
 export function trustsCurrentCAs(cas: ClusterCAs, { trusted }: Leaf, nowMs: number): boolean {
-  const needed = [cas.current, activeSigner(cas, nowMs), ...(cas.inherited ?? [])];
+  const needed = [cas.current, activeSigner(cas, nowMs), ...additionalCAs(cas, nowMs)];
   return needed.every(({ id }) => trusted.some((ca) => ca.id === id));
 }
 
@@ -143,8 +145,14 @@ export function trustBundle(
   const inUse = knownCAs.filter(
     ({ id, endMs }) => endMs > nowMs && (mayStillBeLoaded || activeLeaves.some(({ issuers }) => issuers.includes(id))),
   );
-  const all = [cas.current, ...inUse, activeSigner(cas, nowMs), ...(cas.inherited ?? [])];
+  const all = [cas.current, ...inUse, activeSigner(cas, nowMs), ...additionalCAs(cas, nowMs)];
   return all.filter(({ id }, index) => all.findIndex((ca) => ca.id === id) === index);
+}
+
+/** Returns the trusted CAs that never sign here. A previous one counts until the certificates from it have expired. */
+function additionalCAs({ current, inherited = [], previous = [] }: ClusterCAs, nowMs: number): readonly CACertificate[] {
+  const mayBeInUse = nowMs < current.trustedSinceMs + CERTIFICATE_LIFETIME_MS + 2 * CLOCK_SKEW_MS;
+  return [...inherited, ...previous.filter(({ endMs }) => mayBeInUse && endMs > nowMs)];
 }
 
 function twoThirdsMs({ beginMs, endMs }: Validity): number {
