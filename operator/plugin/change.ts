@@ -36,6 +36,8 @@ export interface Change {
   readonly cluster?: EtcdCluster | undefined;
   /** A description of the data that the change discards. The user must confirm it. */
   readonly dataLossWarning?: string;
+  /** Runs after the confirmation, and before the writes. */
+  readonly prepare?: () => Promise<void>;
   readonly progress: () => Promise<Progress>;
 }
 
@@ -65,6 +67,7 @@ export async function makeChange(session: Session, flags: ChangeFlags, change: C
     return print(session, objects, flags.output ?? "yaml");
   }
   if (dataLossWarning !== undefined && !flags.yes) await confirm(session);
+  await change.prepare?.();
   const { stdout, stderr } = session.streams;
   const report = (line: string): void => void (flags.output ? stderr : stdout).write(`${line}\n`);
   let lastCreated: { readonly kind: ResourceKind; readonly stored: KubeObject } | undefined;

@@ -48,7 +48,7 @@ export async function follow(session: Session, poll: () => Promise<Progress>, ti
     if (state === "Failed") throw new PluginError(message);
     const elapsedMs = performance.now() - startMs;
     if (timeoutMs > 0 && elapsedMs >= timeoutMs)
-      throw new PluginError(`timed out, and the operator continues with the change: ${message}`);
+      throw new PluginError(`timed out, and the change continues: ${message}`);
     if (message !== lastPrinted.message || elapsedMs - lastPrinted.atMs >= REPEAT_MS) {
       session.printNote(`[${(elapsedMs / 1000).toFixed(0)}s] ${message}`);
       lastPrinted = { message, atMs: elapsedMs };

@@ -4,13 +4,17 @@ import { ConnectionError } from "../kube/connection.ts";
 import { isFault, KubeError } from "../kube/kube-error.ts";
 import { addAudit } from "./commands/audit.ts";
 import { addBackup } from "./commands/backup.ts";
+import { addCopyUsers } from "./commands/copy-users.ts";
 import { addEtcdctl } from "./commands/etcdctl.ts";
 import { addImport } from "./commands/import.ts";
+import { addLink } from "./commands/link.ts";
 import { addRecover } from "./commands/recover.ts";
+import { addRejoin } from "./commands/rejoin.ts";
 import { addRenew } from "./commands/renew.ts";
 import { addReport } from "./commands/report.ts";
 import { addRestart } from "./commands/restart.ts";
 import { addRestore } from "./commands/restore.ts";
+import { addShareCa } from "./commands/share-ca.ts";
 import { addStatus } from "./commands/status.ts";
 import { addSwitchover } from "./commands/switchover.ts";
 import { addTop } from "./commands/top.ts";
@@ -30,7 +34,11 @@ const COMMANDS = [
   addUndo,
   addImport,
   addRecover,
+  addShareCa,
+  addLink,
+  addCopyUsers,
   addSwitchover,
+  addRejoin,
   addRestart,
   addRenew,
   addTop,
@@ -54,8 +62,12 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
       writeErr: (text) => void streams.stderr.write(text),
     })
     .showHelpAfterError('Run "kubectl kvorum --help" for usage.');
-  let session: Session | undefined;
-  const open: OpenSession = async () => (session = await Session.open(program.opts<ConnectionFlags>(), streams));
+  const sessions: Session[] = [];
+  const open: OpenSession = async (overrides) => {
+    const session = await Session.open({ ...program.opts<ConnectionFlags>(), ...overrides }, streams);
+    sessions.push(session);
+    return session;
+  };
   for (const add of COMMANDS) add(program, open);
   try {
     requireTextArguments(args);
@@ -67,7 +79,7 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
     streams.stderr.write(`error: ${error.message}${adviceFor(error)}\n`);
     return 1;
   } finally {
-    session?.close();
+    for (const session of sessions) session.close();
   }
 }
 

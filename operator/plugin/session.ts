@@ -30,7 +30,8 @@ export interface Streams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-export type OpenSession = () => Promise<Session>;
+/** Opens a session with the command line's flags, or with another context and namespace. */
+export type OpenSession = (overrides?: Pick<ConnectionFlags, "context" | "namespace">) => Promise<Session>;
 export type MemberPod = NonNullable<(typeof podKind)["objects"]>;
 
 /** The context of one run of the plugin: the API server, the namespace and the terminal. */

@@ -52,12 +52,7 @@ export function applyCertificate(
   const hosts = [...desired.hosts, ...(isNewMember ? commonHosts(dependencies, cluster) : [])];
   const isDiscarded = desired.purpose !== "Authority" && keepsFromJoining(dependencies, cluster, cached?.data);
   const reusableData = isDiscarded ? undefined : cached?.data;
-  return writeCertificate(
-    dependencies,
-    cluster,
-    { ...desired, hosts },
-    { owner: cluster, cached, reusableData },
-  );
+  return writeCertificate(dependencies, cluster, { ...desired, hosts }, { owner: cluster, cached, reusableData });
 }
 
 /** Checks whether a site that waits for its partner has a certificate from a CA that it has given up. */

@@ -150,7 +150,10 @@ export function trustBundle(
 }
 
 /** Returns the trusted CAs that never sign here. A previous one counts until the certificates from it have expired. */
-function additionalCAs({ current, inherited = [], previous = [] }: ClusterCAs, nowMs: number): readonly CACertificate[] {
+function additionalCAs(
+  { current, inherited = [], previous = [] }: ClusterCAs,
+  nowMs: number,
+): readonly CACertificate[] {
   const mayBeInUse = nowMs < current.trustedSinceMs + CERTIFICATE_LIFETIME_MS + 2 * CLOCK_SKEW_MS;
   return [...inherited, ...previous.filter(({ endMs }) => mayBeInUse && endMs > nowMs)];
 }

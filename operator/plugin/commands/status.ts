@@ -5,6 +5,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { scrapeMembers } from "../members/member-metrics.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { setupProblems } from "../standby/setup-problems.ts";
 import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
 import { expiredLease } from "../status/expired-lease.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
@@ -31,15 +32,17 @@ export function addStatus(program: Command, open: OpenSession): void {
 /** Collects the inputs of the summary. Only the EtcdCluster is required, so a user with fewer permissions sees less. */
 export async function collectStatusInputs(session: Session, cluster: EtcdCluster): Promise<StatusInputs> {
   const { name } = cluster.metadata;
-  const [pods, schedules, lease] = await Promise.all([
+  const [pods, schedules, lease, setup] = await Promise.all([
     session.pods(name).catch(ignoreForbidden),
     session.list(backupScheduleKind).catch(ignoreForbidden),
     expiredLease(session),
+    setupProblems(session, cluster),
   ]);
   return {
     cluster,
     pods,
     expiredLease: lease,
+    setupProblems: setup,
     schedules: schedules?.filter(({ spec }) => spec.clusterRef.name === name),
     scrapes: pods ? await scrapeMembers(session, pods) : { texts: new Map(), failures: ["you may not list pods"] },
     nowMs: Date.now(),

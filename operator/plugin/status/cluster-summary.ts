@@ -14,6 +14,8 @@ import { staleStatus, type StatusEvidence } from "./stale-status.ts";
 export interface StatusInputs extends StatusEvidence {
   /** The cluster's schedules. Undefined if the user may not list them. */
   readonly schedules: readonly EtcdBackupSchedule[] | undefined;
+  /** What the connection to the partner still lacks. */
+  readonly setupProblems?: readonly Problem[];
   readonly nowMs: number;
 }
 
@@ -104,7 +106,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
     policy: policy && { status: policy.status, reason: policy.reason, message: policy.message },
     members,
-    problems: findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale),
+    problems: [...findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale), ...(inputs.setupProblems ?? [])],
     warnings: inputs.scrapes.failures,
   };
 }

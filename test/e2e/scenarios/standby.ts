@@ -1,6 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -101,8 +99,8 @@ async function receivedSnapshots({ sites }) {
 /** The old site is only cut off, which is the dangerous case. It returns before anyone could stop its members. */
 async function failOver(two) {
   const { test } = two;
-  const { apiVersion, kind, spec } = await two.cluster("east");
-  writeFileSync(join(two.folder, "east.json"), JSON.stringify({ apiVersion, kind, metadata: { name: "east" }, spec }));
+  const refusal = await two.follow("partner-diverged.md#rejoin-as-the-standby").catch(String);
+  test.check(refusal.includes("west is not the serving primary"), `without a failover, east cannot rejoin\n${refusal}`);
   const [old, moved] = [await two.client("east"), await two.client("west")];
   const { header } = await put(moved)("before");
   await withCutLink(async () => {
@@ -120,7 +118,7 @@ async function failOver(two) {
   const stale = await read(moved, { revision: header.revision }).catch(String);
   test.check(String(stale).includes("compacted"), "a client with a cache must list again");
   const { errors, summary } = await writeDuring(put(moved), async () => {
-    for (const name of ["east", "west"]) await two.waitForReason(name, "StandbyInSync", "PartnerDiverged");
+    for (const name of ["east", "west"]) await two.waitForReason(name, "StandbyInSync", "TwoPrimaries");
     test.check(String((await read(old)).kvs[0].value) === "lost", "no write reaches the old site after its return");
     await two.follow("partner-unreachable.md#fence-the-old-site");
     await two.follow("partner-diverged.md#rejoin-as-the-standby");

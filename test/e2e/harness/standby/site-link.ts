@@ -1,7 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { kubectl } from "../../../../tools/kubernetes/cluster.ts";
 import { addresses, firstNode, linkName } from "../../../../tools/kubernetes/layout.ts";
 import { runInMachine } from "../../../../tools/kubernetes/machine.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
@@ -42,8 +41,9 @@ export const serviceAddress = (site, name) =>
 
 /** Acts as the cloud: gives each of the manual's LoadBalancer Services a relay, once that Service exists. */
 export async function provideLoadBalancers(cleanUp, sites) {
-  const services = [0, 1, 2].flatMap((ordinal) =>
-    Object.entries(sites).map(([name, site]) => [site, `${name}-${ordinal}-link`] as const),
+  // The page waits for all of east's before it creates west's.
+  const services = Object.entries(sites).flatMap(([name, site]) =>
+    [0, 1, 2].map((ordinal) => [site, `${name}-${ordinal}-link`] as const),
   );
   for (const [index, [site, service]] of services.entries()) {
     const host = await waitUntil(`${service} exists`, () => serviceAddress(site, service), {
@@ -69,37 +69,4 @@ export async function withCutLink(action) {
   } finally {
     runInMachine(firstNode, "ip", "route", "delete", "blackhole", BALANCERS);
   }
-}
-
-/**
- * Makes each site resolve its partner's pods through its own Service of that name, as it would in its own Kubernetes. A
- * pod's first query has its namespace appended, which tells the sites apart.
- */
-export async function splitDns(cleanUp, { east, west }) {
-  const original = await kubectl(
-    "get",
-    "configmap/coredns",
-    "--namespace=kube-system",
-    "--output=jsonpath={.data.Corefile}",
-  );
-  const rules = [
-    ["east", east, west],
-    ["west", west, east],
-  ].map(([name, site, caller]) => {
-    const local = `${caller.namespace}.svc.cluster.local.`;
-    return `  rewrite stop name suffix .${name}-peers.${site.namespace}.svc.${local} .${name}-peers.${local} answer auto\n`;
-  });
-  await setCorefile(original.replace("\n", `\n${rules.join("")}`));
-  cleanUp.defer(() => setCorefile(original));
-}
-
-async function setCorefile(Corefile) {
-  await kubectl(
-    "patch",
-    "configmap/coredns",
-    "--namespace=kube-system",
-    `--patch=${JSON.stringify({ data: { Corefile } })}`,
-  );
-  for (const verb of ["restart", "status"])
-    await kubectl("rollout", verb, "deployment/coredns", "--namespace=kube-system");
 }

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { parse } from "yaml";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { API_VERSION } from "../../../../operator/types/kind.ts";
 import { Client } from "../../../../server/client/client.ts";
 import { kubectlPath } from "../../../../tools/kubernetes/kubectl.ts";
 import { kubeconfigPath } from "../../../../tools/kubernetes/layout.ts";
@@ -13,7 +14,7 @@ import { RUNBOOK_COMMANDS } from "../../../support/docs/runbook-pages.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 import { collectDiagnostics } from "../collect-diagnostics.ts";
 import { installOwnOperator } from "../operator-deployment.ts";
-import { provideLoadBalancers, serviceAddress, splitDns } from "./site-link.ts";
+import { provideLoadBalancers, serviceAddress } from "./site-link.ts";
 
 const PAGE = readFileSync(join(repositoryRoot, "docs/operator/standby.md"), "utf8");
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
@@ -41,12 +42,19 @@ export class TwoSites {
     await test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=0");
     cleanUp.defer(() => test.kubectl("scale", "deployment/kvorum", "--namespace=kvorum-system", "--replicas=1"));
     const install = async ({ namespace }) => cleanUp.defer(await installOwnOperator(namespace, test.image));
-    await Promise.all([...Object.values(sites).map(install), splitDns(cleanUp, sites)]);
-    await this.follow("Start with the primary");
-    await this.follow("Share the CA");
-    await Promise.all([this.follow("Connect the sites"), provideLoadBalancers(cleanUp, sites)]);
-    await this.follow("Create the standby");
-    await this.follow("Copy the users");
+    await Promise.all(Object.values(sites).map(install));
+    // `applyKvorum` would add the run's own security settings.
+    const metadata = { name: "east" };
+    await sites.east.apply({
+      apiVersion: API_VERSION,
+      kind: "EtcdCluster",
+      metadata,
+      spec: { auth: { enabled: true } },
+    });
+    const permissions = [{ prefix: "/app/", access: "ReadWrite" }];
+    await sites.east.applyKvorum("EtcdUser", "app", { clusterRef: { name: "east" }, login: "Password", permissions });
+    await sites.east.kubectl("wait", "etcdcluster/east", "etcduser/app", "--for=condition=Ready", "--timeout=10m");
+    await Promise.all([this.follow("Add a standby"), provideLoadBalancers(cleanUp, sites)]);
   }
 
   /** Runs the commands under a heading of the manual, or at a link into the runbooks. Returns what they print. */
@@ -61,13 +69,12 @@ export class TwoSites {
       PATH: [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":"),
       KUBECONFIG: join(this.folder, "kubeconfig"),
       NAME: "west",
-      STORE: "s3",
       OLD: "east",
       OLD_CONTEXT: "east",
-      MANIFEST: "east.json",
+      PRIMARY_CONTEXT: "west",
     };
     const startMs = Date.now();
-    const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 360_000 });
+    const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 600_000 });
     running.child.stdin.end("y\n");
     const { stdout, stderr } = await running;
     this.test.report(`"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);

@@ -30,6 +30,9 @@ test("an existing cluster gets a standby that uses spec.partner.hosts, and keeps
   expect(hostsOf("y-0")).toBe(`x-0.x-peers.ns.svc=${addressOf("x-0")}`);
   simulation.objects.patch("clusters", "x", { spec: { partner: { hosts: [addressOf("y-0"), "lb.example.test"] } } });
   const expected = `y-0.y-peers.ns.svc=${addressOf("y-0")},y-1.y-peers.ns.svc=lb.example.test`;
-  await simulation.runUntil("x-0 has the hosts", () => simulation.objects.find("pods", "x-0") && hostsOf("x-0") === expected);
+  await simulation.runUntil(
+    "x-0 has the hosts",
+    () => simulation.objects.find("pods", "x-0") && hostsOf("x-0") === expected,
+  );
   expect(identity()).toEqual(before);
 });

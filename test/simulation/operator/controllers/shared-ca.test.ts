@@ -56,7 +56,10 @@ test("a site that waits for its partner with a wrong CA uses the right one at on
   await simulation.runUntil("y has certificates", () => leavesOf("y").every(Boolean));
   provide("y", right);
   await waitForMutualTrust();
-  expect(leavesOf("y").map((data) => isIssuedBy(secretCertificate(data), secretCertificate(right)))).toEqual([true, true]);
+  expect(leavesOf("y").map((data) => isIssuedBy(secretCertificate(data), secretCertificate(right)))).toEqual([
+    true,
+    true,
+  ]);
 });
 
 test.each([200, 20])("a site joins with a CA that has %i days left", async (days) => {
@@ -74,6 +77,8 @@ test.each([200, 20])("a site joins with a CA that has %i days left", async (days
 test("a new site refuses a CA that has expired", async () => {
   provide("y", await newCA(simulation.clock.nowMs - CA_LIFETIME_MS - DAY_MS));
   createSite(simulation, "y", ONE);
-  await simulation.runUntil("y reports it", () => JSON.stringify(simulation.cluster("y").status ?? {}).includes("it has expired"));
+  await simulation.runUntil("y reports it", () =>
+    JSON.stringify(simulation.cluster("y").status ?? {}).includes("it has expired"),
+  );
   expect(leavesOf("y")).toEqual([undefined, undefined]);
 });

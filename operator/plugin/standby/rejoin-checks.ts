@@ -1,0 +1,55 @@
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { findCondition } from "../../types/condition.ts";
+import { collectStatusInputs } from "../commands/status.ts";
+import { PluginError } from "../plugin-error.ts";
+import { clusterSummary } from "../status/cluster-summary.ts";
+import type { Site } from "./partner-site.ts";
+
+const RUNBOOK = "docs/runbooks/partner-diverged.md";
+
+/** Throws unless the site is a primary that serves now. Its status alone may be older than its pods. */
+export async function requireServingPrimary({ session, cluster }: Site): Promise<void> {
+  const { metadata, status } = cluster;
+  const refuse = (cause: string): never => {
+    throw new PluginError(`${metadata.name} is not the serving primary, because ${cause}: nothing was changed`);
+  };
+  if (status?.partner?.role !== "Primary") refuse(`its role is ${status?.partner?.role ?? "unknown"}`);
+  if (metadata.deletionTimestamp !== undefined || status?.restoring) refuse("it is being deleted or rebuilt");
+  if (status?.observedGeneration !== metadata.generation) refuse("its operator has not seen its spec");
+  const available = findCondition(status?.conditions, "Available");
+  if (available?.status !== "True") refuse(available?.message ?? "it is not available");
+  const inputs = await collectStatusInputs(session, cluster);
+  if (!inputs.pods) refuse("you may not list its pods to confirm that");
+  const { stale, message, leader, members } = clusterSummary(inputs);
+  if (stale) refuse(message);
+  if (!members.some(({ name, healthy }) => name === leader && healthy)) refuse("none of its members is the leader");
+}
+
+const isInSync = ({ status: own }: EtcdCluster): boolean =>
+  findCondition(own?.conditions, "StandbyInSync")?.status === "True";
+
+/** Throws if the site may serve as a primary, or already follows its partner. */
+export async function requireDispensable({ session, cluster }: Site, primary: EtcdCluster): Promise<void> {
+  const { metadata, status } = cluster;
+  if (isInSync(cluster) && isInSync(primary))
+    throw new PluginError(`${metadata.name} is in sync with ${primary.metadata.name}, so it need not rejoin`);
+  // The pods of a site without data only wait, unless they are about to adopt volumes.
+  const hasData = wasBootstrapped(cluster) || cluster.spec.bootstrap?.adopt !== undefined;
+  if (status?.partner?.role === "Standby" || !hasData || (await session.pods(metadata.name)).length === 0) return;
+  throw new PluginError(
+    `${metadata.name} has pods that may serve as a primary: check which site to keep, and fence the other, as in ${RUNBOOK}`,
+  );
+}
+
+/**
+ * Returns why the site may hold the only copy of writes that no failover has given up. A failover or a recovery starts a
+ * new incarnation, with a revision far above the old site's.
+ */
+export function onlyCopyRisk(cluster: EtcdCluster, { metadata: { name }, status }: EtcdCluster): string | undefined {
+  const { highestRevision = 0 } = cluster.status ?? {};
+  if (wasBootstrapped(cluster) && followsPartner(cluster)) return `it is a standby that has stopped following ${name}`;
+  if (highestRevision > (status?.highestRevision ?? 0)) return `its revision is higher than that of ${name}`;
+  return status?.life === undefined ? `${name} has not failed over from it` : undefined;
+}

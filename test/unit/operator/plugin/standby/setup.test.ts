@@ -1,0 +1,156 @@
+import { describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import { issueSecret } from "../../../../../operator/certificates/issue-secret.ts";
+import { validateProvidedCA } from "../../../../../operator/certificates/provided-ca.ts";
+import { secretData, secretText } from "../../../../../operator/certificates/secret-data.ts";
+import { caCertificate } from "../../../../../operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
+
+const { east, west } = useTwoContexts();
+const BOTH = "--context east --partner-context west";
+const CA = caCertificate(etcdCluster());
+const SHARED = { tls: { authoritySecretRef: { name: "shared-ca" } } };
+
+const newCA = () => issueSecret(CA, { caSecret: undefined, former: undefined, nowMs: Date.now() });
+const createSecret = (site, name, data, metadata = {}) =>
+  site.objects.create("secrets", { metadata: { name, ...metadata }, data });
+const labelFor = ({ name }) => ({ labels: { "kvorum.io/authority-of": name } });
+const sharedCA = (site) => site.objects.get("secrets", "shared-ca");
+
+/** Gives east a CA that has replaced another. */
+async function rotate(name, metadata) {
+  const [previous, current] = [await newCA(), await newCA()];
+  const bundle = [current, previous].map((data) => secretText(data, "tls.crt")).join("");
+  createSecret(east, name, current, metadata);
+  createSecret(east, "east-kvorum-operator", secretData({ "ca.crt": bundle }));
+  return { "tls.crt": current["tls.crt"], "tls.key": current["tls.key"], "previous-ca.crt": previous["tls.crt"] };
+}
+
+describe("share-ca", () => {
+  test("gives both sites the operator's CA, and the one that it has replaced", async () => {
+    east.objects.create("clusters", etcdCluster({}, "east"));
+    const data = await rotate("east-kvorum-authority");
+    const { code, stdout, stderr } = await run(`share-ca east --partner west ${BOTH}`);
+    expect([code, stdout + stderr]).toEqual([0, expect.not.stringContaining(data["tls.key"])]);
+    for (const site of [east, west]) expect(sharedCA(site)).toMatchObject({ metadata: labelFor(site), data });
+  });
+
+  test("--new replaces the CA in both sites, and names the former ones", async () => {
+    east.create("Primary", { clusterID: "c1" }, SHARED);
+    const former = await rotate("shared-ca", labelFor(east));
+    await run(`share-ca east --new ${BOTH}`);
+    const { data } = sharedCA(west);
+    expect(sharedCA(east).data).toMatchObject(data);
+    expect(data["tls.key"]).not.toBe(former["tls.key"]);
+    expect(secretText(data, "previous-ca.crt")).toContain(secretText(former, "tls.crt"));
+  });
+
+  test("--new creates a valid CA for two new clusters, and only once", async () => {
+    const command = `share-ca east --partner west --new ${BOTH}`;
+    expect([(await run(command)).code, (await run(command)).code]).toEqual([0, 1]);
+    expect(validateProvidedCA(sharedCA(west).data, CA, Date.now())).toBeUndefined();
+    expect(sharedCA(east).data).toEqual(sharedCA(west).data);
+  });
+
+  test.each([
+    ["a Secret that is not the partner's CA", () => createSecret(west, "shared-ca", {})],
+    ["the CA of a site with data, from one without", () => west.create("Primary", { clusterID: "c1" }, SHARED)],
+  ])("does not overwrite %s", async (_title, prepare) => {
+    east.create("Standby", {}, SHARED);
+    await rotate("shared-ca", labelFor(east));
+    prepare();
+    expect([(await run(`share-ca east ${BOTH}`)).code, east.writes, west.writes]).toEqual([1, [], []]);
+  });
+
+  test("is part of a rejoin, because the CA may have changed while the site was away", async () => {
+    const members = [{ name: "east-0", phase: "Running", healthy: true }];
+    east.create("Primary", { clusterID: "c2", life: "l", leader: "east-0", members, conditions: SERVING }, SHARED);
+    east.startPod();
+    const data = await rotate("shared-ca", labelFor(east));
+    west.create("Primary", { clusterID: "c1" }, SHARED);
+    createSecret(west, "shared-ca", await newCA(), labelFor(west));
+    await run("rejoin west --partner-context east --yes --no-wait");
+    expect(sharedCA(west).data).toMatchObject(data);
+  });
+});
+
+const assign = (name, ingress) => west.objects.setStatus("services", name, { loadBalancer: { ingress: [ingress] } });
+
+describe("link", () => {
+  test("prints the load balancers' names or addresses once all have one", async () => {
+    const command = "link west --replicas 2 --timeout 1ms";
+    expect(await run(command)).toMatchObject({ code: 1, stdout: "" });
+    assign("west-0-link", { hostname: "a.elb.example.test" });
+    assign("west-1-link", { ip: "fd00::1" });
+    expect(await run(command)).toMatchObject({ code: 0, stdout: '["a.elb.example.test","fd00::1"]\n' });
+    expect(west.writes).toHaveLength(2);
+  });
+
+  test("--dry-run prints an internal Service for each of the cluster's pods", async () => {
+    west.create("Primary", {}, { replicas: 5 });
+    const { items } = parse((await run("link west --dry-run --annotation a=b=c")).stdout);
+    expect([items.length, west.writes]).toEqual([5, []]);
+    expect(items[4]).toMatchObject({
+      metadata: { annotations: { a: "b=c", "networking.gke.io/internal-load-balancer-allow-global-access": "true" } },
+      spec: { publishNotReadyAddresses: true, selector: { "statefulset.kubernetes.io/pod-name": "west-4" } },
+    });
+  });
+});
+
+function issuePassword(site, text, uid = site.objects.get("users", "app").metadata.uid) {
+  createSecret(site, "app", secretData({ password: text }), { ownerReferences: [{ uid }] });
+}
+
+const reportUser = (status, reason) =>
+  west.objects.setStatus("users", "app", { conditions: [condition("Ready", status, reason)] });
+
+const password = () => secretText(west.objects.get("secrets", "app").data, "password");
+
+function createPair(westRole = "Standby") {
+  east.create("Primary", {});
+  west.create(westRole, {});
+  east.objects.create("users", etcdUser({ clusterRef: { name: "east" }, login: "Password" }, "app"));
+  east.objects.create("users", etcdUser({ clusterRef: { name: "other" } }, "unrelated"));
+  issuePassword(east, "right");
+}
+
+describe("copy-users", () => {
+  const COPY = `copy-users east ${BOTH} --timeout 1ms`;
+
+  test("creates the standby's EtcdUser, sets its password, and succeeds once it is ready", async () => {
+    createPair();
+    west.after("create", () => issuePassword(west, "wrong"));
+    expect([(await run(COPY)).code, password()]).toEqual([1, "right"]);
+    reportUser("True", "UserReady");
+    expect((await run(COPY)).code).toBe(0);
+    expect(west.objects.list("users").map(({ spec }) => spec.clusterRef.name)).toEqual(["west"]);
+  });
+
+  test("leaves a Secret of another owner unchanged", async () => {
+    createPair();
+    issuePassword(west, "theirs", "another");
+    west.after("create", () => reportUser("False", "SecretExists"));
+    expect([(await run(COPY)).stderr, password()]).toEqual([expect.stringMatching(/^error: EtcdUser app/m), "theirs"]);
+  });
+
+  test("writes nothing to a primary", async () => {
+    createPair("Primary");
+    expect([(await run(COPY)).code, west.writes]).toEqual([1, []]);
+  });
+});
+
+const reasons = async () => JSON.parse((await run("status west -o json")).stdout).problems.map(({ reason }) => reason);
+
+test("status says which steps of the setup are missing", async () => {
+  west.create("Standby", { restricted: true });
+  await run("link west --timeout 1ms");
+  west.objects.create("users", etcdUser({ clusterRef: { name: "west" } }, "app"));
+  reportUser("False", "DiffersFromPrimary");
+  const missing = ["NoPartnerHosts", "NoPartnerPeers", "LinkMissing", "DiffersFromPrimary"];
+  expect(await reasons()).toEqual(["NoBackupSchedule", ...missing]);
+  for (const ordinal of [0, 1, 2]) assign(`west-${ordinal}-link`, { ip: "10.0.0.1" });
+  reportUser("True", "UserReady");
+  west.report({ partner: { lastSyncTime: "2026-01-01T00:00:00Z" } });
+  expect(await reasons()).toEqual(["NoBackupSchedule"]);
+});
