@@ -15,7 +15,14 @@ import { NAMESPACE } from "./stored-objects.ts";
  * A cluster that is being hibernated, resumed, deleted, restored or adopted is exempt, because all its pods stop at
  * once. So is a cluster whose quorum the test has broken on purpose.
  */
-export function checkMembershipInvariants({ objects, members, disturb, lostIncarnation }: Simulation): void {
+export function checkMembershipInvariants({
+  objects,
+  members,
+  disturb,
+  lostIncarnation,
+  hasDisasters,
+}: Simulation): void {
+  if (hasDisasters) return;
   for (const object of objects.list("clusters")) {
     const cluster = object as unknown as EtcdCluster;
     const { metadata, spec, status } = cluster;

@@ -288,6 +288,7 @@ export class SimulatedEnvironment {
       cluster,
       clusterUid,
       disk,
+      image: containers[0].image,
       release,
       quotaBytes,
       site: {

@@ -4,9 +4,9 @@ import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
-import { peerUrl } from "../../../../operator/types/names.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { SimulatedFaults } from "./simulated-faults.ts";
+import { replicate } from "./simulated-replication.ts";
 import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
 import { authHandlers } from "../../../support/operator/auth-handlers.ts";
@@ -24,6 +24,12 @@ export interface Disk {
   permit?: Permit;
   /** The member whose data the volume holds. */
   memberId?: HexId;
+  /** The cluster whose log that member follows. An older copy of a cluster has the same ID, but is another one. */
+  raft?: SimulatedRaft | undefined;
+  /** The writes that the volume holds. */
+  history?: readonly number[];
+  /** Whether the member has found that it has writes that its primary lacks. */
+  isDiverged?: boolean;
   /** The format of the data directory. It rises when a pod that enables value files starts. */
   dataFormat?: number;
   /** The number of entries in the WAL that the member has not applied, because it does not know of their commit. */
@@ -40,6 +46,8 @@ export interface Disk {
   incarnation?: string;
   /** The incarnation for which an in-place restore has prepared data next to the existing data. */
   preparedFor?: string | undefined;
+  /** Whether that data is the member's own, for a failover in place. */
+  isPromoted?: boolean;
 }
 
 /** The running process of a pod. */
@@ -51,6 +59,7 @@ export interface PodProcess {
   /** The incarnation whose data the process serves. */
   readonly clusterUid: string;
   readonly disk: Disk;
+  readonly image: string;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
   readonly site: { readonly peerNames: readonly string[]; readonly autoCompaction: string };
@@ -59,6 +68,10 @@ export interface PodProcess {
 }
 
 const NAMESPACE = "ns";
+/** An image whose name contains this string knows no standby. */
+export const IMAGE_WITHOUT_STANDBY = "nostandby";
+/** An image whose name contains this string cannot fail over in place, and does not list the members in its identity. */
+export const IMAGE_WITHOUT_PROMOTION = "nopromotion";
 
 /**
  * Simulates everything that the operator can query from members: the pods' processes, their disks and their Raft state.
@@ -86,7 +99,13 @@ export class SimulatedMembers {
   podCertificate: (podName: string) => X509Certificate | undefined = () => undefined;
   /** The state that the archiver reports, if a test runs one. */
   archiverState: object | undefined;
+  /** Why a pod fails to promote its volume. */
+  promotionError: string | undefined;
+  /** Runs before a pod uses a permit. */
+  onPermit: ((process: PodProcess, permit: Permit) => void) | undefined;
   readonly #nowMs: () => number;
+  readonly #promotions = new WeakMap<PodProcess, { state: string; error?: string | undefined }>();
+  #raftCount = 0;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -96,10 +115,18 @@ export class SimulatedMembers {
     return [...this.processes.values()].find((process) => process.podUid === podUid);
   }
 
+  raftOf({ disk, clusterUid }: PodProcess): SimulatedRaft | undefined {
+    return disk.incarnation === clusterUid ? (disk.raft ?? this.rafts.get(clusterUid)) : undefined;
+  }
+
+  get allRafts(): readonly SimulatedRaft[] {
+    return [...new Set([...this.rafts.values(), ...this.disks.values().flatMap(({ raft }) => (raft ? [raft] : []))])];
+  }
+
   /** Checks whether the pod's member is a voter in a cluster that serves requests. */
   isReady(podUid: string): boolean {
     const process = this.processOf(podUid);
-    const raft = process && this.rafts.get(process.clusterUid);
+    const raft = process && this.raftOf(process);
     const member = process?.disk.memberId === undefined ? undefined : raft?.find(process.disk.memberId);
     return (
       member !== undefined && !raft.isPlainLearner(member.id) && raft.serves(member.id) && this.faults.isReady(process)
@@ -108,12 +135,12 @@ export class SimulatedMembers {
 
   /** Executes the members' next background event, and returns its description. */
   step(): string | undefined {
-    for (const raft of new Set(this.rafts.values())) {
+    for (const raft of this.allRafts) {
       const event = raft.step();
       if (event !== undefined) return event;
     }
     for (const process of this.processes.values()) if (this.#usePermit(process)) return `${process.podName} starts`;
-    return this.space.step() ?? this.faults.step();
+    return this.#finishPromotion() ?? replicate(this) ?? this.space.step() ?? this.faults.step();
   }
 
   /** The clients through which the operator calls the members. */
@@ -148,12 +175,34 @@ export class SimulatedMembers {
         return this.#acceptPermit(process, JSON.parse(body ?? "") as SignedPermit);
       case "/kvorum/v1/verify":
         return json(200, this.faults.verify(process, JSON.parse(body).request));
-      case "/version":
-        return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
+      case "/kvorum/v1/promote":
+        return this.#beginPromotion(process, JSON.parse(body));
+      case "/version": {
+        const standby = process.image.includes(IMAGE_WITHOUT_STANDBY) ? undefined : true;
+        return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0", standby });
+      }
       default:
         return json(404, {});
     }
   };
+
+  #beginPromotion(process: PodProcess, { memberId, etcdClusterId }): PeerResponse {
+    const { disk } = process;
+    if (this.raftOf(process) || disk.memberId !== memberId || disk.raft?.clusterId !== etcdClusterId)
+      return json(409, { error: "the volume does not hold that member" });
+    this.#promotions.set(process, { state: "Running" });
+    return json(200, {});
+  }
+
+  #finishPromotion(): string | undefined {
+    const process = this.processes.values().find((other) => this.#promotions.get(other)?.state === "Running");
+    if (!process) return undefined;
+    this.#promotions.delete(process);
+    if (this.promotionError !== undefined)
+      this.#promotions.set(process, { state: "Failed", error: this.promotionError });
+    else Object.assign(process.disk, { preparedFor: process.clusterUid, isPromoted: true });
+    return `${process.podName} has tried to promote its volume`;
+  }
 
   #handshakeWithSource({ cert }, inspectServer): PeerResponse {
     const { certificate, allowedName } = this.sourceTls;
@@ -165,8 +214,7 @@ export class SimulatedMembers {
 
   /** Only the operator of the other site calls a pod by its name. */
   #processAt(hostname: string): PodProcess | undefined {
-    if (this.processes.has(hostname) || this.rafts.values().some(({ isCut }) => isCut))
-      return this.processes.get(hostname);
+    if (this.processes.has(hostname) || this.allRafts.some(({ isCut }) => isCut)) return this.processes.get(hostname);
     return this.processes.values().find(({ podName, cluster }) => hostname === `${podName}.${cluster}-peers.ns.svc`);
   }
 
@@ -176,13 +224,22 @@ export class SimulatedMembers {
 
   #identity(process: PodProcess): object {
     const { podName: name, podUid, clusterUid, disk } = process;
-    const base = { podName: name, podUid, clusterUid };
+    const base = {
+      podName: name,
+      podUid,
+      clusterUid,
+      diverged: disk.isDiverged,
+      promotion: this.#promotions.get(process),
+    };
     const { memberId, permit } = disk;
-    if (hasPreparedRestore(process)) return { ...base, phase: "Waiting", volume: "Empty" };
+    if (hasPreparedRestore(process)) {
+      const promotion = disk.isPromoted && { state: "Prepared", revision: 1e9 + disk.history.length };
+      return { ...base, phase: "Waiting", volume: "Empty", promotion };
+    }
     if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
       return { ...base, phase: "Waiting", volume: "Foreign", ...this.#formerOwner(disk) };
     if (memberId !== undefined) {
-      const raft = this.rafts.get(clusterUid);
+      const raft = this.raftOf(process);
       const isMember = raft?.find(memberId) !== undefined;
       const ids = { memberId, ...(raft && { etcdClusterId: raft.clusterId }) };
       return {
@@ -191,7 +248,13 @@ export class SimulatedMembers {
         volume: "Owned",
         ...ids,
         ...(isMember && this.faults.report(process)),
-        site: { ...process.site, ...raft?.siteOf(memberId) },
+        site: {
+          ...process.site,
+          ...raft?.siteOf(memberId),
+          ...(process.image.includes(IMAGE_WITHOUT_PROMOTION)
+            ? { members: undefined, removed: undefined }
+            : { canPromote: true }),
+        },
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: { index: APPLIED_INDEX + (disk.unappliedEntries ?? 0), term: 2 },
         space: this.space.report(memberId),
@@ -214,8 +277,7 @@ export class SimulatedMembers {
   }
 
   /** Returns the identity fields that describe the volume's former owner. An adopting cluster needs them. */
-  #formerOwner({ incarnation, memberId }: Disk): object {
-    const raft = this.rafts.get(incarnation ?? "");
+  #formerOwner({ incarnation, memberId, raft }: Disk): object {
     return raft && memberId !== undefined
       ? { memberId, etcdClusterId: raft.clusterId, formerClusterUid: incarnation }
       : {};
@@ -225,8 +287,7 @@ export class SimulatedMembers {
   #adopt({ clusterUid, disk }: PodProcess, { formerClusterUid: former = "", memberId }: Permit): PeerResponse {
     if (disk.incarnation !== former || disk.memberId !== memberId)
       return json(409, { error: "the volume holds another member's data" });
-    const raft = this.rafts.get(former);
-    if (raft) this.rafts.set(clusterUid, raft);
+    this.rafts.set(clusterUid, disk.raft);
     disk.incarnation = clusterUid;
     const hasRemainingDisks = [...this.disks.values()].some(({ incarnation }) => incarnation === former);
     if (!hasRemainingDisks) this.rafts.delete(former);
@@ -239,9 +300,10 @@ export class SimulatedMembers {
     if (permit.podUid !== podUid) return json(409, { error: "the permit is for another pod" });
     if (permit.clusterUid !== clusterUid)
       return json(409, { error: "the permit is for another incarnation of the cluster" });
+    this.onPermit?.(process, permit);
     if (hasPreparedRestore(process) && permit.mode === "Restore") {
-      delete disk.memberId;
-      Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true, preparedFor: undefined });
+      for (const field of ["memberId", "raft", "isDiverged", "isPromoted", "preparedFor"]) delete disk[field];
+      Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true });
       return json(200, {});
     }
     if (permit.mode === "Adopt") return this.#adopt(process, permit);
@@ -262,20 +324,21 @@ export class SimulatedMembers {
   #usePermit({ podUid, podName: name, cluster, clusterUid, disk }: PodProcess): boolean {
     const { permit, memberId } = disk;
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
-    const raft =
-      this.rafts.get(clusterUid) ?? this.rafts.values().find(({ clusterId }) => clusterId === permit.etcdClusterId);
     if (permit.mode !== "Join") {
-      if (raft) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
-      disk.memberId = this.#bootstrap(clusterUid, peerUrl({ name: cluster, namespace: NAMESPACE }, 0));
+      if (this.rafts.has(clusterUid)) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
+      disk.memberId = this.#bootstrap(clusterUid, permit.initialCluster[0].peerUrls[0]);
+      disk.raft = Object.assign(this.rafts.get(clusterUid), { history: disk.history ?? [] });
       return true;
     }
-    const member = permit.memberId === undefined ? undefined : raft?.find(permit.memberId);
+    const candidates = this.allRafts.filter((other) => other.find(permit.memberId));
+    const raft = candidates.find(({ isServing }) => isServing) ?? candidates[0];
+    const member = raft?.find(permit.memberId);
     if (!member || (member.isStandby && raft.isCut)) return false;
     this.rafts.set(clusterUid, raft);
     if (!member.isLearner || member.hasRun)
       throw new InvariantViolation(`${name} gets the ID of a member that has run`);
     member.hasRun = true;
-    disk.memberId = member.id;
+    Object.assign(disk, { memberId: member.id, raft });
     return true;
   }
 
@@ -293,17 +356,20 @@ export class SimulatedMembers {
   }
 
   #bootstrap(clusterUid: string, url: string): HexId {
+    const raft = this.newRaft();
+    this.rafts.set(clusterUid, raft);
+    return raft.bootstrap(url);
+  }
+
+  /** Creates a cluster without members. */
+  newRaft(): SimulatedRaft {
     const isAlive = (id: HexId): boolean =>
       [...this.source.values()].some((member) => member.id === id && member.isUp) ||
       [...this.processes.values()].some(
-        (process) =>
-          process.clusterUid === process.disk.incarnation &&
-          process.disk.memberId === id &&
-          !process.disk.refusesToStart,
+        (process) => process.disk.memberId === id && this.raftOf(process) === raft && !process.disk.refusesToStart,
       );
-    const raft = new SimulatedRaft(this.rafts.size + 1, isAlive, this.#nowMs);
-    this.rafts.set(clusterUid, raft);
-    return raft.bootstrap(url);
+    const raft = new SimulatedRaft(++this.#raftCount, isAlive, this.#nowMs);
+    return raft;
   }
 
   /** Returns a client that calls the first endpoint whose member is running. */
@@ -390,10 +456,10 @@ export class SimulatedMembers {
     if (sourceMember && this.sourceTls && !hasCertificate) return undefined;
     if (sourceMember) return { ...sourceMember, release: "v3.6", quotaBytes: 2 ** 31 };
     const process = this.#processAt(hostname);
-    const raft = process && this.rafts.get(process.clusterUid);
+    const raft = process && this.raftOf(process);
     const id = process?.disk.memberId;
     return raft && id !== undefined && raft.find(id)
-      ? { raft, id, release: process.release, quotaBytes: process.quotaBytes }
+      ? { raft, id, revision: process.disk.history?.length, release: process.release, quotaBytes: process.quotaBytes }
       : undefined;
   }
 }
@@ -408,6 +474,7 @@ function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
 interface TargetMember {
   readonly raft: SimulatedRaft;
   readonly id: HexId;
+  readonly revision?: number | undefined;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
 }
@@ -421,9 +488,9 @@ function requireLeader<T>(raft: SimulatedRaft, handle: () => T): T {
   return handle();
 }
 
-function statusResponse({ raft, id, release }: TargetMember): object {
+function statusResponse({ raft, id, release, revision = 0 }: TargetMember): object {
   return {
-    header: { memberId: parseHexId(id), clusterId: parseHexId(raft.clusterId) },
+    header: { memberId: parseHexId(id), clusterId: parseHexId(raft.clusterId), revision: BigInt(revision) },
     leader: raft.serves(id) ? (parseHexId(raft.leader ?? "") ?? 0n) : 0n,
     isLearner: raft.isPlainLearner(id),
     version: `${release.slice(1)}.0`,

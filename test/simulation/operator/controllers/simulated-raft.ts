@@ -28,8 +28,11 @@ export class InvariantViolation extends Error {
 
 /** The committed membership of one cluster. Each change is atomic, except for a switchover. */
 export class SimulatedRaft {
-  readonly clusterId: HexId;
+  clusterId: HexId;
   members: RaftMember[] = [];
+  removed: readonly HexId[] = [];
+  /** The acknowledged writes, each with a number of its own. */
+  history: readonly number[] = [];
   leader: HexId | undefined;
   term = 1;
   switchovers = 0;
@@ -94,7 +97,12 @@ export class SimulatedRaft {
   /** Returns the part of a member's identity that comes from the membership. */
   siteOf(id: HexId): object {
     const role = this.isSwitching ? "Switching" : this.find(id)?.isStandby ? "Standby" : "Primary";
-    return { role, switchovers: this.switchovers };
+    return {
+      role,
+      switchovers: this.switchovers,
+      members: this.members.map((member) => member.id),
+      removed: this.removed,
+    };
   }
 
   addStandby(peerUrl: string): void {
@@ -167,7 +175,7 @@ export class SimulatedRaft {
     const remaining = this.#aliveVoters().filter((voter) => voter.id !== id);
     if (!member.isLearner && remaining.length <= (this.voters.length - 1) / 2)
       throw new RpcError(Code.UNAVAILABLE, "etcdserver: unhealthy cluster");
-    this.members = this.members.filter((other) => other.id !== id);
+    this.#drop(id);
   }
 
   moveLeader(id: HexId): void {
@@ -189,10 +197,15 @@ export class SimulatedRaft {
       return { phase: ReplaceResponse_Phase.LEARNER, successor: this.#add(peerUrl) };
     }
     if (!successor.isCaughtUp) return { phase: ReplaceResponse_Phase.LEARNER, successor };
-    this.members = this.members.filter(({ id }) => id !== replacedId);
+    this.#drop(replacedId);
     successor.isLearner = false;
     this.#lastJoinMs = this.#nowMs();
     return { phase: ReplaceResponse_Phase.REPLACED, successor };
+  }
+
+  #drop(id: HexId): void {
+    this.members = this.members.filter((other) => other.id !== id);
+    this.removed = [...this.removed, id];
   }
 
   #add(peerUrl: string): RaftMember {

@@ -66,6 +66,8 @@ export class Simulation {
    * next in-place restore.
    */
   lostIncarnation: string | undefined;
+  /** Whether sites are lost and come back. The rules for one cluster then give way to those of the test. */
+  hasDisasters = false;
   readonly #siteContents = new Map<string, string>();
   readonly #statusChecker = new StatusChecker();
   readonly #killAt: KillPoint | undefined;
@@ -163,20 +165,26 @@ export class Simulation {
     let quietRounds = 0;
     for (let round = 0; round < MAX_ROUNDS && quietRounds < QUIET_ROUNDS; round++) {
       const versionBefore = this.#lastChangeVersion;
-      this.disturb?.();
-      this.beforeReconcile?.();
-      const hadEvents = this.#stepEnvironment();
-      await this.#stepOperator();
-      requireChartRole(this.kube.requestedPermissions);
-      checkMembershipInvariants(this);
-      this.#statusChecker.check(this, ROUND_MS);
-      this.passTime(ROUND_MS);
+      const hadEvents = await this.runRound();
       quietRounds = versionBefore === this.#lastChangeVersion && !hadEvents && predicate() ? quietRounds + 1 : 0;
     }
     if (quietRounds >= QUIET_ROUNDS) return;
     throw new Error(
       `timed out waiting until ${description}; the most recent events:\n${this.trace.slice(-60).join("\n")}`,
     );
+  }
+
+  /** Runs the environment and then the operator. Returns whether the environment had an event. */
+  async runRound(): Promise<boolean> {
+    this.disturb?.();
+    this.beforeReconcile?.();
+    const hadEvents = this.#stepEnvironment();
+    await this.#stepOperator();
+    requireChartRole(this.kube.requestedPermissions);
+    checkMembershipInvariants(this);
+    if (!this.hasDisasters) this.#statusChecker.check(this, ROUND_MS);
+    this.passTime(ROUND_MS);
+    return hadEvents;
   }
 
   passTime(ms: number): void {

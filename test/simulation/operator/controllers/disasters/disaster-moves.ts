@@ -1,0 +1,203 @@
+import { findCondition } from "../../../../../operator/types/condition.ts";
+import { LABELS } from "../../../../../operator/types/names.ts";
+import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { replicate } from "../simulated-replication.ts";
+import { createSite, partnerOf, requestSwitchover } from "../two-sites.ts";
+
+export const SITES = ["x", "y"];
+export const otherSite = (name) => partnerOf(name).name;
+
+/** What can happen to two sites, and what a person can do about it. Each move returns false if it is not possible. */
+export class DisasterMoves {
+  isCut = false;
+  /** The UIDs of the claims that a disaster or a person has deleted. */
+  lostClaims = new Set();
+  #copies = new Map(SITES.map((name) => [name, []]));
+  #writes = 0;
+  #restores = 0;
+  #simulation;
+  #spec;
+
+  constructor(simulation, spec) {
+    this.#simulation = simulation;
+    this.#spec = { ...spec, deletionPolicy: "Retain" };
+    simulation.beforeReconcile = () => {
+      for (const raft of simulation.members.allRafts) raft.isCut = this.isCut;
+    };
+  }
+
+  cluster(name) {
+    return this.#simulation.objects.find("clusters", name);
+  }
+
+  condition(name, type) {
+    return findCondition(this.cluster(name)?.status?.conditions, type);
+  }
+
+  claims(name) {
+    return this.#simulation.objects.list("claims").filter(({ metadata }) => metadata.labels[LABELS.cluster] === name);
+  }
+
+  /** Returns the cluster in which this site's members are the serving voters, if there is one. */
+  primaryOf(name) {
+    const isOwn = ({ peerUrl }) => new URL(peerUrl).hostname.startsWith(`${name}-`);
+    return this.#simulation.members.allRafts.find((raft) => raft.isServing && raft.voters.every(isOwn));
+  }
+
+  write(name) {
+    const raft = this.primaryOf(name);
+    if (!raft) return false;
+    raft.history = [...raft.history, ++this.#writes];
+    return replicate(this.#simulation.members);
+  }
+
+  toggleLink() {
+    this.isCut = !this.isCut;
+    this.#simulation.beforeReconcile();
+  }
+
+  /** Copies the site's claims with their volumes, as a backup of its namespace does. */
+  copyVolumes(name) {
+    const claims = this.claims(name).map((claim) => {
+      return { claim, disk: { ...this.#simulation.members.disks.get(claim.metadata.uid) } };
+    });
+    const { raft } = claims.find(({ disk }) => disk.raft)?.disk ?? {};
+    if (!raft || claims.some(({ disk }) => disk.raft !== raft)) return false;
+    const { clusterId, removed, history, switchovers } = raft;
+    const state = { clusterId, removed, history, switchovers, members: structuredClone(raft.members) };
+    const isStandby = raft.find(claims[0].disk.memberId)?.isStandby;
+    return this.#copies.get(name).push({ claims, state: isStandby ? undefined : state });
+  }
+
+  /** Brings the site back from a copy of its volumes, and applies its manifest. */
+  async restoreVolumes(name, age) {
+    const copies = this.#copies.get(name);
+    if (copies.length === 0) return false;
+    const { claims, state } = copies[age % copies.length];
+    await this.loseSite(name);
+    const { members, objects } = this.#simulation;
+    const raft = state && Object.assign(members.newRaft(), structuredClone(state));
+    for (const { claim, disk } of claims) {
+      const { name: claimName, namespace, labels, annotations, finalizers } = claim.metadata;
+      const metadata = { name: claimName, namespace, labels, annotations, finalizers };
+      const { uid } = objects.create("claims", { ...claim, metadata }).metadata;
+      objects.setStatus("claims", claimName, claim.status);
+      members.disks.set(uid, { ...disk, claimUid: uid, raft: raft ?? disk.raft });
+    }
+    return this.applyManifest(name);
+  }
+
+  async loseSite(name) {
+    await this.deleteSite(name);
+    this.#deleteClaims(this.claims(name));
+    await this.#settle();
+  }
+
+  /** Deletes the EtcdCluster without its operator's help, and keeps its claims. */
+  async deleteSite(name) {
+    const { objects } = this.#simulation;
+    if (!this.cluster(name)) return false;
+    objects.patch("clusters", name, { metadata: { finalizers: [] } });
+    objects.delete("clusters", name);
+    return this.#settle();
+  }
+
+  applyManifest(name) {
+    return !this.cluster(name) && createSite(this.#simulation, name, this.#spec);
+  }
+
+  loseDisk(name, ordinal) {
+    const { objects } = this.#simulation;
+    const pod = `${name}-${ordinal}`;
+    if (!objects.find("pods", pod) || !objects.find("claims", `data-${pod}`)) return false;
+    this.#deleteClaims([objects.get("claims", `data-${pod}`)]);
+    return objects.delete("pods", pod);
+  }
+
+  /** Makes a pod run without responding, for longer than the operator waits for such a pod. */
+  async silencePod(name, ordinal) {
+    const { members } = this.#simulation;
+    members.hiddenFromOperator.add(`${name}-${ordinal}`);
+    await this.#simulation.runRound();
+    this.#simulation.passTime(700_000);
+  }
+
+  endSilence() {
+    return this.#simulation.members.hiddenFromOperator.size > 0 && this.#simulation.members.hiddenFromOperator.clear();
+  }
+
+  /** Stops the site's members as the runbook says, or lets the operator start them again. */
+  toggleFence(name) {
+    const { objects } = this.#simulation;
+    if (!this.cluster(name) || !objects.find("statefulSets", name)) return false;
+    const paused = !this.cluster(name).spec.paused;
+    this.#patch(name, { paused });
+    return paused && objects.patch("statefulSets", name, { spec: { replicas: 0 } });
+  }
+
+  switchOver(name) {
+    if (this.condition(name, "SwitchoverPossible")?.status !== "True") return false;
+    return requestSwitchover(this.#simulation, name, this.cluster(name).status.partner.switchovers + 1);
+  }
+
+  /** Requests a failover or a recovery, whatever the status advises. */
+  recover(name, hasStore) {
+    const { quorumLostAt, members = [] } = this.cluster(name)?.status ?? {};
+    const { name: member } =
+      members.find(({ survivor }) => survivor?.rank === 1) ?? members.find(({ phase }) => phase === "Running") ?? {};
+    if (quorumLostAt === undefined || member === undefined) return false;
+    return this.#patch(name, {
+      recovery: { member, quorumLostAt, storeRef: hasStore ? { name: "s" } : null, attempt: 1 },
+    });
+  }
+
+  withdraw(name) {
+    return this.cluster(name)?.spec.recovery !== undefined && this.#patch(name, { recovery: null });
+  }
+
+  /** Requests the adoption of the retained claims, whatever the status advises. */
+  adopt(name) {
+    const adopt = this.claims(name)[0]?.metadata.labels[LABELS.clusterUid];
+    const cluster = this.cluster(name);
+    return (
+      cluster !== undefined &&
+      ![undefined, cluster.metadata.uid].includes(adopt) &&
+      this.#patch(name, { bootstrap: { adopt } })
+    );
+  }
+
+  restoreInPlace(name) {
+    if (this.cluster(name)?.status?.clusterID === undefined) return false;
+    const spec = { clusterName: name, inPlace: true, source: { storeRef: { name: "s" }, key: "old" } };
+    return this.#simulation.objects.create("restores", etcdRestore(spec, `r${++this.#restores}`));
+  }
+
+  /** Does what the site's status advises. */
+  async followAdvice(name) {
+    const [ready, recovery] = ["Ready", "RecoveryPossible"].map((type) => this.condition(name, type));
+    if (!ready) return this.applyManifest(name);
+    if (ready.message.includes("set spec.bootstrap.adopt to")) return this.adopt(name);
+    if (recovery.status === "True") return this.recover(name, recovery.message.includes("storeRef"));
+    if (ready.reason === "PartnerDiverged" && this.primaryOf(otherSite(name))) return this.toggleFence(otherSite(name));
+    if (ready.reason !== "PartnerIsPrimary") return false;
+    await this.loseSite(name);
+    return this.applyManifest(name);
+  }
+
+  #patch(name, spec) {
+    this.#simulation.objects.patch("clusters", name, { spec });
+  }
+
+  #deleteClaims(claims) {
+    for (const { metadata } of claims) {
+      this.lostClaims.add(metadata.uid);
+      this.#simulation.objects.delete("claims", metadata.name);
+    }
+  }
+
+  /** Lets Kubernetes catch up while no operator runs. */
+  async #settle() {
+    while (this.#simulation.environment.step() !== undefined);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}

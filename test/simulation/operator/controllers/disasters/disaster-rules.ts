@@ -1,0 +1,134 @@
+import { InvariantViolation } from "../simulated-raft.ts";
+import { includesHistory } from "../simulated-replication.ts";
+import { otherSite, SITES } from "./disaster-moves.ts";
+
+/** A broken rule. `rule` is volume, primary, advice or status. */
+export class BrokenRule extends InvariantViolation {
+  constructor(rule, message) {
+    super(`${rule}: ${message}`);
+    this.rule = rule;
+  }
+}
+
+/** How many rounds the operator gets to notice a change, and to issue the certificate with which it sees the partner. */
+const GRACE_ROUNDS = 12;
+const ADVICE_TO_START = /set spec\.bootstrap\.adopt to|set spec\.recovery|restore a backup|remove spec\.partner until/;
+
+/** Checks what the operators of two sites may do and say. It judges by the volumes and the members, not by the status. */
+export class DisasterRules {
+  #simulation;
+  #moves;
+  /** The claims that held a standby's member, each with its disk. */
+  #standbyDisks = new Map();
+  #replicas = new Map();
+  #roundsWrong = new Map();
+  #brokenByPermit;
+
+  constructor(simulation, moves) {
+    this.#simulation = simulation;
+    this.#moves = moves;
+    simulation.members.onPermit = ({ cluster, disk }, { mode }) => {
+      const isVoter = mode !== "Join" && (mode !== "Adopt" || disk.raft.find(disk.memberId)?.isLearner === false);
+      const rival = this.#visiblePrimary(otherSite(cluster));
+      if (isVoter && rival && (mode !== "Adopt" || rival !== disk.raft))
+        this.#brokenByPermit = new BrokenRule("primary", `${cluster} gets a permit to ${mode} beside a primary`);
+    };
+  }
+
+  /** Call it after every round. */
+  check() {
+    if (this.#brokenByPermit) throw this.#brokenByPermit;
+    for (const name of SITES) {
+      this.#checkVolumes(name);
+      this.#checkResume(name);
+      this.#tolerate("advice", name, this.#wrongAdvice(name));
+      this.#tolerate("status", name, this.#wrongStatus(name));
+    }
+  }
+
+  #visiblePrimary(name) {
+    const { members } = this.#simulation;
+    const raft = this.#moves.isCut ? undefined : this.#moves.primaryOf(name);
+    const isSeen = (process) => members.raftOf(process) === raft && !members.hiddenFromOperator.has(process.podName);
+    return raft && members.processes.values().some((process) => process.cluster === name && isSeen(process))
+      ? raft
+      : undefined;
+  }
+
+  #disks(name) {
+    return this.#moves.claims(name).flatMap(({ metadata }) => this.#simulation.members.disks.get(metadata.uid) ?? []);
+  }
+
+  #checkVolumes(name) {
+    const { status } = this.#moves.cluster(name) ?? {};
+    const claims = this.#moves.claims(name);
+    for (const { metadata } of claims) {
+      const disk = this.#simulation.members.disks.get(metadata.uid);
+      if (disk?.raft?.find(disk.memberId)?.isStandby) this.#standbyDisks.set(metadata.uid, disk);
+      if (metadata.deletionTimestamp === undefined || !this.#standbyDisks.delete(metadata.uid)) continue;
+      // A failover is a person's request to replace the volumes of the former incarnation.
+      const isReplaced = status?.life !== undefined && status.life !== disk.incarnation;
+      if (this.#moves.lostClaims.has(metadata.uid) || isReplaced) continue;
+      const isRemoved = this.#moves.primaryOf(otherSite(name))?.removed.includes(disk.memberId);
+      if (!isRemoved || disk.isDiverged) throw new BrokenRule("volume", `the operator deletes ${metadata.name}`);
+    }
+  }
+
+  /** Voters start on their own volumes without a permit, so the operator must not give them pods. */
+  #checkResume(name) {
+    const { metadata, spec } = this.#simulation.objects.find("statefulSets", name) ?? {};
+    const hasStarted = this.#replicas.get(metadata?.uid) === 0 && spec.replicas > 0;
+    this.#replicas.set(metadata?.uid, spec?.replicas);
+    const rival = this.#visiblePrimary(otherSite(name));
+    const cluster = this.#moves.cluster(name);
+    const isVoter = ({ raft, memberId, incarnation }) =>
+      incarnation === (cluster.status.life ?? cluster.metadata.uid) && raft?.find(memberId)?.isLearner === false;
+    if (
+      hasStarted &&
+      rival &&
+      this.#disks(name).some((disk) => isVoter(disk) && disk.raft.clusterId !== rival.clusterId)
+    )
+      throw new BrokenRule("primary", `${name} resumes beside a primary`);
+  }
+
+  #wrongAdvice(name) {
+    const { conditions = [] } = this.#moves.cluster(name)?.status ?? {};
+    const advice = conditions.find(({ message }) => ADVICE_TO_START.test(message))?.message;
+    if (advice === undefined) return undefined;
+    if (this.#visiblePrimary(otherSite(name))) return `beside a primary, ${name} says "${advice}"`;
+    return this.#moves.isCut && !advice.includes("cannot see")
+      ? `without its partner, ${name} says "${advice}"`
+      : undefined;
+  }
+
+  #wrongStatus(name) {
+    const { status, spec } = this.#moves.cluster(name) ?? {};
+    if (!spec?.partner || !status) return undefined;
+    const primaries = SITES.flatMap((site) => this.#moves.primaryOf(site) ?? []);
+    const inSync = this.#moves.condition(name, "StandbyInSync");
+    if (
+      primaries.length === 2 &&
+      this.#visiblePrimary(otherSite(name)) &&
+      this.#visiblePrimary(name) &&
+      !status.restoring
+    )
+      if (inSync?.reason !== "TwoPrimaries") return `${name} reports two primaries as ${inSync?.reason}`;
+    const isApart = (disk) => primaries.some(({ history }) => !includesHistory(history, disk.history));
+    const isCurrent = (site) => (disk) => {
+      const cluster = this.#moves.cluster(site);
+      return cluster && disk.incarnation === (cluster.status?.life ?? cluster.metadata.uid);
+    };
+    if (!SITES.some((site) => this.#disks(site).filter(isCurrent(site)).some(isApart))) return undefined;
+    if (inSync?.status === "True") return `${name} is in sync`;
+    if (status.partner?.lagRevisions !== undefined) return `${name} has a lag of ${status.partner.lagRevisions}`;
+    const { message } = this.#moves.condition(name, "RecoveryPossible");
+    return message.includes("no recovery is needed") ? `${name} says "${message}"` : undefined;
+  }
+
+  #tolerate(rule, name, problem) {
+    const key = `${rule} ${name}`;
+    const rounds = problem === undefined ? 0 : (this.#roundsWrong.get(key) ?? 0) + 1;
+    this.#roundsWrong.set(key, rounds);
+    if (rounds > GRACE_ROUNDS) throw new BrokenRule(rule, problem);
+  }
+}
