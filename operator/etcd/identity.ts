@@ -1,7 +1,15 @@
 import type { FaultReport } from "../types/cluster/fault-report.ts";
 import { MEMBER_PROGRESS, type ProgressReport } from "../types/cluster/member-progress.ts";
 import type { HexId } from "../types/hex-id.ts";
-import type { LastEntry, MemberSpace, PeerCheck, PolicyReport, SiteReport } from "../types/cluster/running-member.ts";
+import {
+  PROMOTION_STATES,
+  type LastEntry,
+  type MemberSpace,
+  type PeerCheck,
+  type PolicyReport,
+  type PromotionReport,
+  type SiteReport,
+} from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { parseFaultReport } from "./parse-fault-report.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
@@ -43,6 +51,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly lastEntry?: LastEntry;
   readonly space?: MemberSpace;
   readonly site?: SiteReport;
+  readonly promotion?: PromotionReport;
   readonly policy?: PolicyReport;
   readonly peerChecks?: readonly PeerCheck[];
 }
@@ -90,6 +99,17 @@ export function requestVerification(
   sendRequest: PeerRequest,
 ): Promise<DeliveryResult> {
   return post(`${peerUrl}/kvorum/v1/verify`, { request }, sendRequest);
+}
+
+/** Asks a waiting pod to prepare its volume for a failover in place. Its identity reports the result. */
+export function requestPromotion(peerUrl: string, request: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/promote`, request, sendRequest);
+}
+
+/** Checks whether a pod's release can be a member of a standby. Returns undefined if the pod does not respond. */
+export async function supportsStandby(peerUrl: string, sendRequest: PeerRequest): Promise<boolean | undefined> {
+  const response = await sendRequest(`${peerUrl}/version`, { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
+  return response && isSuccess(response.status) ? parseJsonObject(response.text).standby === true : undefined;
 }
 
 async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
@@ -153,6 +173,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
     ...(isSiteReport(fields.site) && { site: fields.site }),
+    ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),
   };
@@ -189,9 +210,22 @@ function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, u
 }
 
 function isSiteReport(value: unknown): value is SiteReport {
-  const { role, switchovers, peerNames, autoCompaction } = (value ?? {}) as Partial<SiteReport>;
-  const hasSettings = Array.isArray(peerNames) && typeof autoCompaction === "string";
+  const {
+    role,
+    switchovers,
+    peerNames,
+    autoCompaction,
+    members = [],
+    removed = [],
+  } = (value ?? {}) as Partial<SiteReport>;
+  const hasSettings =
+    [peerNames, members, removed].every((list) => Array.isArray(list)) && typeof autoCompaction === "string";
   return isOneOf(PARTNER_STATUS.properties.role.enum, role) && Number.isSafeInteger(switchovers) && hasSettings;
+}
+
+function isPromotionReport(value: unknown): value is PromotionReport {
+  const { state, error = "", revision = 0 } = (value ?? {}) as Partial<PromotionReport>;
+  return isOneOf(PROMOTION_STATES, state) && typeof error === "string" && Number.isSafeInteger(revision);
 }
 
 function isPeerCheck(value: unknown): value is PeerCheck {
@@ -211,7 +245,7 @@ function parseErrorMessage(text: string): string | undefined {
   return typeof error === "string" ? error : undefined;
 }
 
-function parseJsonObject(text: string): Readonly<Partial<Record<keyof Identity | "error", unknown>>> {
+function parseJsonObject(text: string): Readonly<Partial<Record<keyof Identity | "error" | "standby", unknown>>> {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null ? value : {};

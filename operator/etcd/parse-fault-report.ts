@@ -13,7 +13,7 @@ type Fields<T> = Readonly<Partial<Record<keyof T, unknown>>>;
 
 /** Extracts the faults from a pod's identity. It ignores the fields that are malformed, or have an unknown value. */
 export function parseFaultReport(identity: Fields<FaultReport>): FaultReport {
-  const { damage, refusesToStart } = identity;
+  const { damage, refusesToStart, diverged } = identity;
   const [, impairment] = Object.entries(IMPAIRMENTS).find(([cause]) => cause === identity.impairment) ?? [];
   const verification = parseVerification(identity.verification);
   return {
@@ -21,6 +21,7 @@ export function parseFaultReport(identity: Fields<FaultReport>): FaultReport {
     ...(Array.isArray(damage) && { damage: damage.flatMap((finding) => parseFinding(finding) ?? []) }),
     ...(refusesToStart === true && { refusesToStart }),
     ...(verification && { verification }),
+    ...(diverged === true && { diverged }),
   };
 }
 

@@ -25,8 +25,10 @@ import { steadyState } from "./cluster/steady-state.ts";
 import { giveBackBeforeDeletion, noDataMessage } from "./cluster/takeover/give-back.ts";
 import { takeOver } from "./cluster/takeover/take-over.ts";
 import { dependsOnPartner } from "./cluster/partner/observed-partner.ts";
-import { followPartner, STANDBY_OVERRIDES } from "./cluster/partner/follow-partner.ts";
+import { followPartner, keepUnknownVolume, STANDBY_OVERRIDES } from "./cluster/partner/follow-partner.ts";
 import { dropStandby, leaveBeforeDeletion } from "./cluster/partner/leave-partner.ts";
+import { keepOldCopy } from "./cluster/partner/old-copy.ts";
+import { unlessSecondPrimary } from "./cluster/partner/second-primary.ts";
 import { switchOver } from "./cluster/partner/switch-over.ts";
 
 /**
@@ -47,12 +49,14 @@ export function plan(observation: Observation): Decision {
 
 /** Applies the rules for a cluster that is not being deleted. */
 function planLiving(observation: Observation): Decision {
-  return (
-    pause(observation) ??
-    addFinalizer(observation) ??
-    adoptObjects(observation) ??
-    applyObjectsFirst(observation, planPodsAndMembers(observation))
-  );
+  return pause(observation) ?? addFinalizer(observation) ?? planGuarded(observation);
+}
+
+/** Applies the remaining rules. None of them may make this site a second primary. */
+function planGuarded(observation: Observation): Decision {
+  const adoption = adoptObjects(observation);
+  const decision = unlessSecondPrimary(observation, adoption ?? planPodsAndMembers(observation));
+  return adoption ? decision : applyObjectsFirst(observation, decision);
 }
 
 /**
@@ -96,15 +100,15 @@ function planLifecycle(observation: Observation): Decision {
  */
 function planWithQuorum(observation: QuorateObservation): Decision {
   if (dependsOnPartner(observation)) return planStandby(observation);
-  return (
+  const decision =
     changeMembership(observation) ??
     renewVolumes(observation) ??
     planDisableAuth(observation) ??
     rollout(observation) ??
     dropStandby(observation) ??
     planEnableAuth(observation) ??
-    planSteadyState(observation)
-  );
+    planSteadyState(observation);
+  return keepOldCopy(observation, decision);
 }
 
 /** Applies the same rules to a standby, which leaves authentication to the primary. A switchover comes last. */
@@ -114,7 +118,9 @@ function planStandby(observation: QuorateObservation): Decision {
     renewVolumes(observation) ??
     rollout(observation) ??
     planSteadyState(observation);
-  return decision.reason === "AsWanted" ? (switchOver(observation) ?? decision) : decision;
+  return decision.reason === "AsWanted"
+    ? (switchOver(observation) ?? decision)
+    : keepUnknownVolume(observation, decision);
 }
 
 /** Reports the steady state. A cluster matches its spec only once its volumes have reached the desired size. */

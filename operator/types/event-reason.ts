@@ -65,6 +65,7 @@ export const EVENT_REASONS = {
   LoginRequired: { type: "Warning", meaning: "authentication is enabled, and the operator cannot log in" },
   AuthenticationEnabled: { type: "Normal", meaning: "the operator enabled authentication" },
   AuthenticationDisabled: { type: "Normal", meaning: "the operator disabled authentication" },
+  StandbyWithoutPrimary: { type: "Warning", meaning: "a primary that has a standby is being hibernated" },
   Recovering: { type: "Warning", meaning: "the cluster is being rebuilt from the member in spec.recovery" },
   RecoveryBlocked: { type: "Warning", meaning: "the recovery in spec.recovery cannot start; no data was changed" },
   VolumeNotBackedUp: { type: "Warning", meaning: "the volume of a stopped member is unreadable or unreachable" },

@@ -169,6 +169,10 @@ const verify: readonly Step[] = [
   { name: "object-stores", command: testFiles("test/stores/") },
   { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
   { name: "takeover-killed", command: withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")) },
+  {
+    name: "disasters-explored",
+    command: withRandomSeed(withEnv("KVORUM_DISASTER_COURSES=200", testFiles("disasters/exploration"))),
+  },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
   { name: "nodes-explored", command: suite("explore", "--nodes", "--members=3", "--faults=2", "--removed=tell") },
   { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },

@@ -247,6 +247,25 @@ groups:
           description: Recent writes cannot be restored. The condition Archiving of the cluster's EtcdBackupSchedule names the cause.
           runbook_url: docs/operator/point-in-time.md#when-the-archive-is-behind
 
+      - alert: KvorumTwoPrimaries
+        expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="StandbyInSync",reason="TwoPrimaries"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} and its partner both accept writes.
+          description: Each site lacks the other's writes. Stop one of them now.
+          runbook_url: docs/runbooks/partner-diverged.md
+
+      - alert: KvorumFailoverImpeded
+        expr: min by (namespace, cluster) (kvorum_cluster_condition{type="FailoverPossible"}) == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The standby {{ $labels.cluster }} could not serve writes after a failover.
+          description: The condition FailoverPossible names the cause and the remedy.
+          runbook_url: docs/operator/standby.md#watch-the-lag
+
       - alert: KvorumStandbyLagging
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1
         for: 5m

@@ -14,6 +14,11 @@ export function podAt({ pods }: Observation, ordinal: number | undefined): Pod |
   return pods.find((pod) => pod.ordinal === ordinal);
 }
 
+/** Returns the ordinal of the member that bootstraps the cluster. Only a failover in place chooses another than 0. */
+export function seedOrdinal({ inPlaceRestore }: Observation): number {
+  return inPlaceRestore?.inProgress?.promotion?.ordinal ?? 0;
+}
+
 /** Returns the ordinals for which the StatefulSet should have a pod but has none. */
 export function ordinalsWithoutPod(observation: Observation): readonly number[] {
   const ordinals = Array.from({ length: observation.statefulSet?.replicas ?? 0 }, (_, ordinal) => ordinal);
@@ -71,12 +76,12 @@ export function isOutOfReach(pod: Pod | undefined): boolean {
  * Checks whether the pod is waiting on a volume without member data. Only this state proves that a disk is lost. A pod
  * that does not respond may still have its data.
  */
-export function hasFreshVolume({ process }: Pod): boolean {
+export function hasFreshVolume({ process }: Pick<Pod, "process">): boolean {
   return process.kind === "Waiting" && ["Empty", "Granted", "Lost"].includes(process.volume);
 }
 
 /** Returns the ID of the member whose data is on the pod's volume, as reported by the pod's process. */
-export function volumeMemberId({ process }: Pod): HexId | undefined {
+export function volumeMemberId({ process }: Pick<Pod, "process">): HexId | undefined {
   if (process.kind === "Unreachable") return undefined;
   if (process.kind === "Waiting" && process.volume !== "Owned") return undefined;
   return process.memberId;

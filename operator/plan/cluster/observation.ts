@@ -3,7 +3,7 @@ import type { FaultReport } from "../../types/cluster/fault-report.ts";
 import type { ProgressReport } from "../../types/cluster/member-progress.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
-import type { PeerCheck, RunningMember } from "../../types/cluster/running-member.ts";
+import type { PeerCheck, PromotionReport, RunningMember } from "../../types/cluster/running-member.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
@@ -61,6 +61,8 @@ export interface Recovery {
   readonly member: string;
   /** Whether the request refers to the current outage. */
   readonly isCurrent: boolean;
+  /** Whether the request names no backup store, so that a standby promotes that member on its volume. */
+  readonly isInPlace?: boolean;
   readonly backups: readonly SurvivorBackup[];
   /** Set once the recovery has begun: the volumes that may hold more than the backups of the running members. */
   readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
@@ -98,7 +100,18 @@ export interface InPlaceRestore {
      * Whether the cluster can return to its former data. This is true unless an earlier restore has replaced that data.
      */
     readonly canRollBack: boolean;
+    readonly formerClusterId?: HexId;
+    /** Set for a failover in place, which needs no snapshot. */
+    readonly promotion?: Promotion;
   };
+}
+
+/** The volumes that a failover in place keeps. */
+export interface Promotion {
+  /** The member that becomes the seed. */
+  readonly ordinal: number;
+  /** The member whose volume stays until the new cluster has verified its data. */
+  readonly keptOrdinal?: number;
 }
 
 /** The progress of restoring a backup into the volume of the seed, which is the first member of a new cluster. */
@@ -247,6 +260,8 @@ export interface RecordedState {
   readonly operation?: Operation;
   /** `status.quorumLostAt`. */
   readonly quorumLostAt?: string;
+  /** `status.oldCopyUID`. */
+  readonly oldCopyUid?: string;
   /** `status.voters`. */
   readonly voters?: number;
   /** `status.learners`. */
@@ -351,7 +366,7 @@ export interface Unreachable {
 }
 
 /** The process is waiting for a permit to start. */
-export interface Waiting {
+export interface Waiting extends Pick<FaultReport, "diverged"> {
   readonly kind: "Waiting";
   readonly volume: Volume;
   /** The member that owns the volume's data or was permitted to start on the volume, if the process reports it. */
@@ -362,6 +377,7 @@ export interface Waiting {
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
   /** During the takeover of an etcd with peer TLS, the results of the pod's calls to that etcd. */
   readonly peerChecks?: readonly PeerCheck[];
+  readonly promotion?: PromotionReport;
   readonly message?: string;
 }
 

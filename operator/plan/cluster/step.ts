@@ -25,6 +25,7 @@ export type Step =
   | AbandonReplacement
   | EndReplacement
   | UseSurvivorVolume
+  | PromoteVolume
   | CreateSeedClaim
   | CreateRestoreJob
   | MarkFilled
@@ -113,6 +114,17 @@ export interface BeginReplacement {
   readonly survivor?: number;
   /** In a recovery: the ordinals whose volumes are backed up when all pods have stopped. */
   readonly volumes?: readonly number[];
+  /** In a failover in place: the ordinal that is promoted, and the one whose volume stays as the old copy. */
+  readonly promotion?: { readonly ordinal: number; readonly keptOrdinal?: number };
+}
+
+/** Ask a waiting pod to build a new cluster beside the data of this member of a standby. That data stays unchanged. */
+export interface PromoteVolume {
+  readonly kind: "PromoteVolume";
+  readonly pod: string;
+  readonly podUid: string;
+  readonly memberId: HexId;
+  readonly clusterId: HexId;
 }
 
 /** Record in the status that a recovery restores the backup of the survivor's volume, and not that of its member. */
@@ -128,7 +140,7 @@ export interface AbandonReplacement {
   readonly kind: "AbandonReplacement";
 }
 
-/** Record in the status that the in-place restore has finished. */
+/** Record in the status that the in-place restore has finished. After a failover in place, request a backup first. */
 export interface EndReplacement {
   readonly kind: "EndReplacement";
 }
@@ -190,6 +202,8 @@ export interface GrantSeed {
   readonly pod: string;
   readonly podUid: string;
   readonly mode: "New" | "Restore";
+  /** The revision at which a promoted member starts. It is recorded with the seed. */
+  readonly revision?: number;
 }
 
 /** Write `status.seed.started` = true. */

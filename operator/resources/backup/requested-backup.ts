@@ -111,6 +111,29 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume
   };
 }
 
+/**
+ * Builds the first backups of the cluster that a failover in place has started: one for each running schedule. Without a
+ * schedule, one goes to the store of the last backup, or else to that of the final backup, and remains until a user
+ * deletes it. Their names are fixed for this failover.
+ */
+export function failoverBackups(
+  { metadata, spec, status }: EtcdCluster,
+  schedules: readonly EtcdBackupSchedule[],
+  lastStoreRef: EtcdBackupSpec["storeRef"] | undefined,
+): readonly RequestedBackup[] {
+  const { startedAt = "", recoveryID = "" } = status?.restoring ?? {};
+  const annotations = { [ANNOTATIONS.takenFor]: "a failover has started a new cluster" };
+  const running = schedules.filter((schedule) => !schedule.spec.suspend && !schedule.spec.external);
+  if (running.length > 0)
+    return running.map((schedule) => unscheduledBackup(schedule, Date.parse(startedAt), annotations));
+  const storeRef = lastStoreRef ?? spec.finalBackup?.storeRef;
+  if (!storeRef) return [];
+  const { name, namespace, uid } = metadata;
+  const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
+  const backup = backupWithoutSpec(survivorBackupName(name, recoveryID, 0), namespace, { labels, annotations });
+  return [{ ...backup, spec: { clusterRef: { name }, storeRef, deletionPolicy: "Retain" } }];
+}
+
 function backupWithoutSpec(
   name: string,
   namespace: string,

@@ -9,7 +9,7 @@ export const CLUSTER_REASONS = {
   SurvivorFound: "the quorum is lost, and a surviving member has its data",
   NoSurvivor: "the quorum is lost, and no member reports its data",
   Recovering:
-    "the cluster is being rebuilt from the member in spec.recovery, after a backup of every member and volume",
+    "the cluster is being rebuilt from the member in spec.recovery: in place, or after a backup of every member and volume",
   RecoveryBlocked: "the recovery in spec.recovery cannot start; no data was changed",
   QuorumHealthy: "a majority of the voters is healthy",
   LoginRequired:
@@ -22,7 +22,7 @@ export const CLUSTER_REASONS = {
   RestoringVolume: "a backup is being restored to the first member's volume",
   RestoreFailed: "the backup could not be restored to the first member's volume; the operator retries",
   RestoreBlocked:
-    "an in-place restore or a recovery waits for a node that is down or cordoned, or for unreachable members",
+    "an in-place restore or a recovery waits for a node that is down or cordoned, for unreachable members, or for the partner to stop",
   BootstrapInterrupted: "the first pod was lost during bootstrap, and a second bootstrap could split the cluster",
   Adopting: "the cluster is adopting the members that a deleted EtcdCluster of the same name left behind",
   AdoptionBlocked: "the volumes in spec.bootstrap.adopt do not exist, or a majority of their members is not running",
@@ -54,7 +54,8 @@ export const CLUSTER_REASONS = {
   WaitingForPod: "a pod does not exist or does not respond yet",
   MembershipBlocked: "a membership change has to wait",
   ReplacingMember: "a member whose disk is lost or damaged is being replaced",
-  VerifyingData: "the other members verify their data, before a member with damaged data is replaced",
+  VerifyingData:
+    "members verify their data, before a member with damaged data or the old copy of a failover is replaced",
   RenewingVolume: "a member is being replaced to give it a new volume",
   RenewalBlocked: "a volume has to be replaced, and that needs manual intervention",
   ExpandingVolumes: "a volume is smaller than the spec asks for, and the operator waits for its expansion",

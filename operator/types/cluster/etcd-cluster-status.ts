@@ -190,6 +190,9 @@ export const ETCD_CLUSTER_STATUS = {
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
     ),
     restoring: RESTORING,
+    oldCopyUID: text(
+      "After a failover in place, the UID of the PVC that keeps the standby's data until the new cluster has verified its own.",
+    ),
     takeOver: TAKE_OVER_STATUS,
     partner: PARTNER_STATUS,
     highestRevision: int64(

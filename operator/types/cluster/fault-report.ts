@@ -10,6 +10,8 @@ export interface FaultReport {
   readonly refusesToStart?: true;
   /** The last complete pass over its data that the process was asked for. */
   readonly verification?: Verification;
+  /** Present if a standby's member has found that it has entries which the primary's history lacks. */
+  readonly diverged?: true;
 }
 
 /** Proof that a file does not hold what the member wrote. A failed system call is never a finding. */

@@ -17,6 +17,11 @@ export function incarnationAfterRestore(clusterUid: string, restoreUid: string):
   return `${clusterUid}.${restoreUid}`;
 }
 
+/** Checks whether no in-place restore or recovery has started this incarnation. */
+export function isFirstIncarnation(incarnation: string): boolean {
+  return !incarnation.includes(".");
+}
+
 /**
  * Returns the label that distinguishes the pods of this incarnation from earlier ones. The first incarnation has no
  * label.

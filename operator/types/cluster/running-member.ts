@@ -91,6 +91,22 @@ export interface SiteReport {
   readonly peerNames: readonly string[];
   /** Equal on members that would compact alike as the leader. */
   readonly autoCompaction: string;
+  /** The IDs of the current and of the removed members, as it has applied them. Absent in an older release. */
+  readonly members?: readonly HexId[];
+  readonly removed?: readonly HexId[];
+  /** Present if its release can fail over in place. */
+  readonly canPromote?: true;
+}
+
+/** The states in which a waiting pod builds a new cluster beside its member's data, for a failover in place. */
+export const PROMOTION_STATES = ["Running", "Prepared", "Failed"] as const;
+
+/** How far a pod has got in a failover in place. */
+export interface PromotionReport {
+  readonly state: (typeof PROMOTION_STATES)[number];
+  readonly error?: string;
+  /** The revision at which the new cluster starts. */
+  readonly revision?: number;
 }
 
 /** The state of a member's policy file. It has no fields if the member runs without one. */

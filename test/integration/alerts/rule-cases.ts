@@ -335,6 +335,16 @@ export const CASES: readonly RuleCase[] = [
     firing: [{ alert: "KvorumStandbyLagging", summary: "EtcdCluster db and its partner are not in sync." }],
   })),
   {
+    name: "both sites accept writes",
+    series: { [reasonSeries("StandbyInSync", "TwoPrimaries")]: constant(1) },
+    firing: [{ alert: "KvorumTwoPrimaries", summary: "EtcdCluster db and its partner both accept writes." }],
+  },
+  {
+    name: "a failover would not work",
+    series: { [clusterSeries("condition", ',type="FailoverPossible"')]: constant(0) },
+    firing: [{ alert: "KvorumFailoverImpeded", summary: "The standby db could not serve writes after a failover." }],
+  },
+  {
     name: "a rehearsal (a test restore of a backup) has failed",
     series: { [clusterSeries("restorable")]: constant(0) },
     firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],

@@ -157,6 +157,8 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
         write((world) => (world.recorded.seed = { podUid: step.podUid, started: false })),
         (world) => grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
       ];
+    case "PromoteVolume":
+      throw new Error("the explorer has no standby");
     case "BeginReplacement":
     case "UseSurvivorVolume":
     case "AbandonReplacement":

@@ -112,6 +112,8 @@ export function describeDecision({ step, reason }: Decision): string {
     case "UseSurvivorVolume":
     case "DeleteClaim":
       return `${step.kind} ${step.ordinal}`;
+    case "PromoteVolume":
+      return `${step.kind} ${step.pod}`;
     case "ApplyObject":
       return `${step.kind} ${step.object} ${step.name}`;
     case "AddFinalizer":

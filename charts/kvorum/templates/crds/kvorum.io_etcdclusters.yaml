@@ -2453,6 +2453,10 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
+                oldCopyUID:
+                  type: string
+                  maxLength: 4096
+                  description: After a failover in place, the UID of the PVC that keeps the standby's data until the new cluster has verified its own.
                 takeOver:
                   type: object
                   description: The state of the takeover. Absent until its checks have passed.
@@ -2558,7 +2562,7 @@ spec:
                     lagRevisions:
                       type: integer
                       format: int64
-                      description: How many revisions the standby's newest member was behind. Absent unless members of both sites respond.
+                      description: How many revisions the standby's newest member was behind. Absent unless members of both sites respond, and if their histories differ.
                     lastSyncTime:
                       type: string
                       format: date-time

@@ -94,7 +94,8 @@ export async function observeCluster(
   const clients = clusterClients(dependencies, cluster);
   const probedMs = dependencies.clock.unixMs();
   const probes = await probePods(dependencies, cluster, objects, { members: clients, prober });
-  const own = { probes, probedMs, members: await readMembers(clients, cluster.metadata, probes, recorded.clusterId) };
+  const listMembers = () => readMembers(clients, cluster.metadata, probes, recorded.clusterId);
+  const own = { probes, probedMs, listMembers, members: await listMembers() };
   const observedTakeover = await observeTakeOver(dependencies, cluster, objects, own.members);
   const observedPartner = await observePartner({ ...dependencies, prober }, cluster, own);
   const { members } = observedTakeover ?? observedPartner ?? own;
@@ -184,7 +185,7 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     ...renewalSettings(cluster, objects),
     ...(nodeGoneForMs !== undefined && { nodeGoneForMs }),
     ...(autoReplace?.damagedData === true && { replacesDamaged: true }),
-    restore: seedSnapshot(cluster) !== undefined,
+    restore: seedSnapshot(cluster) !== undefined || cluster.status?.restoring?.promotes !== undefined,
     ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
   };
 }
@@ -238,13 +239,14 @@ function isRefusalObsolete(objects: readonly ClusterObject[], refusedKey: Refusa
 function recordedState(cluster: EtcdCluster, objects: ClusterObjects): RecordedState {
   const { status } = cluster;
   const autoGrowSize = status?.autoGrowSize ?? adoptedRecord(cluster, objects).autoGrowSize;
-  const { clusterID, seed, operation, quorumLostAt, voters, learners, members } = status ?? {};
+  const { clusterID, seed, operation, quorumLostAt, oldCopyUID, voters, learners, members } = status ?? {};
   const ready = findCondition(status?.conditions, "Ready");
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
     ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
     ...(operation && { operation: parseOperation(operation) }),
     ...(quorumLostAt !== undefined && { quorumLostAt }),
+    ...(oldCopyUID !== undefined && { oldCopyUid: oldCopyUID }),
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),
     ...(members && { members }),

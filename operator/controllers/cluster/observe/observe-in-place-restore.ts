@@ -3,6 +3,7 @@ import type { InPlaceRestore } from "../../../plan/cluster/observation.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
 import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { ordinalOfPod } from "../../../types/names.ts";
 import type { EtcdRestore } from "../../../types/restore/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
@@ -25,7 +26,15 @@ export function observeInPlaceRestore(
     restoring.recoveryID === undefined
       ? restore?.status?.phase === "Failed" || isDeleted(restore)
       : restoring.recoveryID !== recoveryId(cluster);
-  return { isRequested, inProgress: { isAbandoned, canRollBack: restoring.formerClusterID !== undefined } };
+  const { formerClusterID: formerClusterId, promotes = "", keeps = "" } = restoring;
+  const [ordinal, keptOrdinal] = [promotes, keeps].map((pod) => ordinalOfPod(cluster.metadata.name, pod));
+  const inProgress = {
+    isAbandoned,
+    canRollBack: formerClusterId !== undefined,
+    ...(formerClusterId !== undefined && { formerClusterId }),
+    ...(ordinal !== undefined && { promotion: { ordinal, ...(keptOrdinal !== undefined && { keptOrdinal }) } }),
+  };
+  return { isRequested, inProgress };
 }
 
 /** Returns the oldest in-place restore that is waiting for the cluster to start it. */

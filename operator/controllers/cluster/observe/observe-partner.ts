@@ -1,25 +1,23 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
-import { fetchIdentity } from "../../../etcd/identity.ts";
+import { supportsStandby } from "../../../etcd/identity.ts";
 import { listMembers } from "../../../etcd/member-operations.ts";
+import { hasFreshVolume } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
-import type { Partner, PartnerPod } from "../../../plan/cluster/partner/observed-partner.ts";
-import { partnerOrdinal, siteView, type ProbedProcess } from "../../../plan/cluster/partner/site-view.ts";
+import { divergedPods, standbyVolume, type StandbyVolume } from "../../../plan/cluster/partner/divergence.ts";
+import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
+import { partnerOrdinal, siteView, type SiteView } from "../../../plan/cluster/partner/site-view.ts";
+import { runningProcesses } from "../../../plan/cluster/running-processes.ts";
 import { desiredEtcdRelease } from "../../../resources/pod/etcd-release.ts";
 import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
-import { memberCommonName } from "../../../resources/tls/cluster-certificates.ts";
 import { isTakingOver } from "../../../types/cluster-spec/takeover-schema.ts";
-import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
-import { memberClientUrl, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
+import { memberClientUrl, type ClusterAddress } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { partnerAccess } from "../cluster-clients.ts";
+import { clusterPeers, partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
-import { observedMembers, probeProcess, type ProbeDependencies } from "./probe-members.ts";
-import { runningProcesses } from "../../../plan/cluster/running-processes.ts";
-
-/** Every quorum includes one of these pods. */
-const FIRST_ORDINALS = Array.from({ length: Math.ceil(MAX_REPLICAS / 2) }, (_, ordinal) => ordinal);
+import { observedMembers, peerEndpoint, type ProbedPod } from "./probe-members.ts";
+import { probePartner, type ProbedPartnerPod } from "./probe-partner.ts";
 
 /** The other site, and this site's part of the member list. */
 export interface ObservedPartner {
@@ -31,9 +29,11 @@ export interface ObservedPartner {
 
 /** What the operator has learned from this site's own pods. */
 interface OwnProbes {
-  readonly probes: readonly ProbedProcess[];
+  readonly probes: readonly ProbedPod[];
   readonly members: readonly Member[] | undefined;
   readonly probedMs: number;
+  /** Reads `members` again. */
+  readonly listMembers: () => Promise<readonly Member[] | undefined>;
 }
 
 /** Observes the partner. Returns undefined if the spec has none, and no member of a former one remains. */
@@ -45,26 +45,29 @@ export async function observePartner(
   const { metadata, spec, status } = cluster;
   const address = spec.partner ?? status?.partner;
   const isAwaited = isAwaitingPartner(cluster);
-  if (!address || isTakingOver(status) || (status?.clusterID === undefined && !isAwaited)) return undefined;
+  if (!address || isTakingOver(status)) return undefined;
   const known = own.members?.flatMap((member) => partnerOrdinal(address, member) ?? []) ?? [];
   if (!spec.partner && own.members && known.length === 0) return undefined;
   const access = partnerAccess(dependencies, cluster, address.name);
-  const probed = await Promise.all(
-    [...new Set(known.length > 0 ? known : FIRST_ORDINALS)]
-      .toSorted((a, b) => a - b)
-      .map((ordinal) => probePartnerPod(access && { ...dependencies, ...access }, cluster, address, ordinal)),
-  );
+  const probed = await probePartner(access && { ...dependencies, ...access }, cluster, address, known);
   const serving = probed.find(
     ({ running }) =>
       running?.healthy === true && !running.isLearner && (isAwaited || running.clusterId === status?.clusterID),
   );
   const client = serving && access?.members.clientFor(memberClientUrl(address, serving.ordinal, true));
   const remoteList = own.members || !client ? undefined : await listMembers(client);
-  const listed = remoteList?.ok ? observedMembers(metadata, remoteList.value) : own.members;
-  const { role, members, misplaced } = siteView(cluster, address, own.probes, listed);
-  const pods = probed.map((pod) => {
-    return { ...pod, memberId: listed?.find((member) => partnerOrdinal(address, member) === pod.ordinal)?.id };
-  });
+  let sites = compareSites(
+    cluster,
+    address,
+    own,
+    probed,
+    remoteList?.ok ? observedMembers(metadata, remoteList.value) : own.members,
+  );
+  // The own list is older than the partner's probes, so a switchover or a new member may explain a contradiction.
+  const isContradicted = sites.diverged.length > 0 || (serving && serving.running?.site?.role !== "Standby");
+  if (own.members && sites.role === "Primary" && isContradicted)
+    sites = compareSites(cluster, address, own, probed, await own.listMembers());
+  const { role, members, misplaced, diverged, pods } = sites;
   const quotas = runningProcesses(own.probes).flatMap(({ dbSizeQuota }) => dbSizeQuota ?? []);
   const partner: Partner = {
     name: address.name,
@@ -72,6 +75,9 @@ export async function observePartner(
     role,
     isRequested: spec.partner !== undefined,
     isAwaited,
+    mayBootstrap: isAwaited && !spec.bootstrap?.restore && !spec.bootstrap?.takeOver,
+    diverged,
+    unfitPod: role === "Standby" ? await findUnfitPod(dependencies, cluster, own) : undefined,
     requestedSwitchover: spec.partner?.switchover ?? 0,
     quotaBytes: quotas.length > 0 ? Math.min(...quotas) : quotaBytes(spec),
     usedSwitchover: (isAwaited ? spec.partner?.switchover : status?.partner?.switchovers) ?? 0,
@@ -84,20 +90,63 @@ export async function observePartner(
   return { partner, members, primaryClient: role === "Standby" ? client : undefined };
 }
 
-async function probePartnerPod(
-  dependencies: ProbeDependencies | undefined,
-  { metadata }: EtcdCluster,
-  partner: ClusterAddress,
-  ordinal: number,
-): Promise<Omit<PartnerPod, "memberId">> {
-  const silent = { ordinal, name: podName(partner.name, ordinal), running: undefined, admitsMembers: false };
-  if (!dependencies) return { ...silent, problem: "the operator has no certificate yet" };
-  const urls = { peer: peerUrl(partner, ordinal, true), client: memberClientUrl(partner, ordinal, true) };
-  const target = { uid: `${metadata.uid} ${urls.peer}`, node: undefined };
-  const result = await dependencies.prober.probe(target, () => fetchIdentity(urls.peer, dependencies.requestPeer));
-  const process = result.kind === "Identity" ? await probeProcess(dependencies, result.identity, urls) : result;
-  const problem = ("message" in process ? process.message : undefined) ?? "it does not serve";
-  if (process.kind !== "Running") return { ...silent, problem };
-  const admitsMembers = process.site?.peerNames.includes(memberCommonName(metadata.name)) === true;
-  return { ...silent, running: process, admitsMembers, problem };
+/**
+ * Derives the roles from the member list, and compares the histories. The list of a primary that lacks a standby's
+ * writes is not that standby's list, so the standby then changes no member and deletes no volume.
+ */
+function compareSites(
+  cluster: EtcdCluster,
+  address: ClusterAddress,
+  own: OwnProbes,
+  probed: readonly ProbedPartnerPod[],
+  listed: readonly Member[] | undefined,
+): SiteView & Pick<Partner, "diverged" | "pods"> {
+  const pods = probed.map(({ volume: _volume, ...pod }) => {
+    return { ...pod, memberId: listed?.find((member) => partnerOrdinal(address, member) === pod.ordinal)?.id };
+  });
+  if (cluster.status?.clusterID === undefined && !isAwaitingPartner(cluster))
+    return { role: "Primary", members: own.members, misplaced: undefined, diverged: [], pods };
+  const view = siteView(cluster, address, own.probes, listed);
+  const isPrimary = view.role === "Primary";
+  const primary = isPrimary ? runningProcesses(own.probes) : probed.flatMap(({ running }) => running ?? []);
+  const reports = primary.flatMap(({ clusterId, site }) =>
+    clusterId === cluster.status?.clusterID && site ? [site] : [],
+  );
+  const volumes = isPrimary
+    ? probed.flatMap(({ volume }) => volume ?? [])
+    : ownVolumes(
+        cluster,
+        own,
+        reports.some(({ removed }) => removed),
+      );
+  const diverged = divergedPods(volumes, listed, reports);
+  const isCutOff = !isPrimary && diverged.length > 0;
+  return { ...view, ...(isCutOff && { members: undefined, misplaced: undefined }), diverged, pods };
+}
+
+/** Only the status knows the member of a silent pod. That suffices if the primary lists its removals. */
+function ownVolumes({ status }: EtcdCluster, { probes }: OwnProbes, listsRemovals: boolean): readonly StandbyVolume[] {
+  const reported = probes.flatMap(({ pod, process }) => standbyVolume(pod.metadata.name, process) ?? []);
+  const silent = (status?.members ?? []).filter(({ name }) => {
+    return (
+      listsRemovals &&
+      (probes.find(({ pod }) => pod.metadata.name === name)?.process.kind ?? "Unreachable") === "Unreachable"
+    );
+  });
+  return [
+    ...reported,
+    ...silent.map(({ name, id }) => ({ pod: name, memberId: id, isDiverged: false, wasToldOfRemoval: false })),
+  ];
+}
+
+async function findUnfitPod(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  { probes }: OwnProbes,
+): Promise<Partner["unfitPod"]> {
+  for (const { pod } of probes.filter(hasFreshVolume)) {
+    if ((await supportsStandby(peerEndpoint(pod) ?? "", clusterPeers(dependencies, cluster))) === false)
+      return { name: pod.metadata.name, image: pod.spec?.containers[0]?.image ?? "" };
+  }
+  return undefined;
 }

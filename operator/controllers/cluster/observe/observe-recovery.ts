@@ -34,7 +34,13 @@ export function observeRecovery(
     const backup = findSurvivorBackup(dependencies, cluster, ordinal, true);
     return { ordinal, backup: backup && observedBackup(cluster, ordinal, backup) };
   });
-  return { member: recovery.member, isCurrent: id !== undefined, backups, volumes };
+  return {
+    member: recovery.member,
+    isCurrent: id !== undefined,
+    ...(!recovery.storeRef && { isInPlace: true }),
+    backups,
+    volumes,
+  };
 }
 
 /** Returns the EtcdBackup that the current recovery has requested for this member, or for its volume. */

@@ -59,7 +59,7 @@ export async function probeProcess(
   identity: Identity,
   { peer, client }: { readonly peer: string; readonly client: string },
 ): Promise<Process> {
-  const { podUid: uid, phase, volume, memberId, message, task, peerChecks } = identity;
+  const { podUid: uid, phase, volume, memberId, message, task, peerChecks, promotion, diverged } = identity;
   const reported = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   const faults = faultReport(identity);
   switch (phase) {
@@ -70,6 +70,8 @@ export async function probeProcess(
         ...reported,
         ...formerOwner(identity),
         ...(peerChecks && { peerChecks }),
+        ...(promotion && { promotion }),
+        ...(diverged && { diverged }),
       };
     case "Starting":
       return { kind: "Starting", ...reported, ...faults, ...(task && { task }), ...counters(identity) };
@@ -96,12 +98,13 @@ function counters({ progress, appliedIndex }: Identity): Pick<Identity, "progres
   return { ...(progress !== undefined && { progress }), ...(appliedIndex !== undefined && { appliedIndex }) };
 }
 
-function faultReport({ impairment, damage, refusesToStart, verification }: Identity): FaultReport {
+function faultReport({ impairment, damage, refusesToStart, verification, diverged }: Identity): FaultReport {
   return {
     ...(impairment && { impairment }),
     ...(damage && { damage }),
     ...(refusesToStart && { refusesToStart }),
     ...(verification && { verification }),
+    ...(diverged && { diverged }),
   };
 }
 

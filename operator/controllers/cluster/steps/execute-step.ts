@@ -1,8 +1,6 @@
 import { failpoint } from "../../../config/failpoint.ts";
-import { isFault } from "../../../kube/kube-error.ts";
-import { backupKind } from "../../../kube/kvorum-kinds.ts";
 import type { GrantJoin, GrantSeed, Step } from "../../../plan/cluster/step.ts";
-import { finalBackup, survivorBackup, type RequestedBackup } from "../../../resources/backup/requested-backup.ts";
+import { finalBackup, survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -16,9 +14,8 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
 import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
-import { verifyData } from "./verify-data.ts";
-import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
-import { createObject } from "../../write-object.ts";
+import { promoteVolume, verifyData } from "./pod-requests.ts";
+import { requestBackup } from "./request-backup.ts";
 
 /**
  * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
@@ -31,7 +28,7 @@ export async function executeStep(
   observed: Observed,
 ): Promise<StepOutcome> {
   if (isSeedRestoreStep(step)) return restoreSeedVolume(dependencies, cluster, step, observed);
-  if (isInPlaceRestoreStep(step)) return executeRestoreInPlace(dependencies, cluster, step);
+  if (isInPlaceRestoreStep(step)) return executeRestoreInPlace(dependencies, cluster, step, observed);
   if (isMemberStep(step)) {
     const outcome = await changeMembers(dependencies, cluster, step, observed);
     await failpoint(FAILPOINT_BY_STEP[step.kind]);
@@ -79,6 +76,10 @@ export async function executeStep(
       await verifyData(dependencies, cluster, step, observed.objects);
       await failpoint("after-verify-data");
       return DONE;
+    case "PromoteVolume":
+      await promoteVolume(dependencies, cluster, step, observed.objects);
+      await failpoint("after-promote-volume");
+      return DONE;
     case "FinalBackup":
       await requestBackup(dependencies, cluster, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");
@@ -120,7 +121,12 @@ async function bootstrapCluster(
   { objects }: Observed,
 ): Promise<StepOutcome> {
   const seed = { podUid: step.podUid, grantedAt: timestamp(dependencies.clock.unixMs()), started: false };
-  const recorded = await recordStatus(dependencies, cluster, { seed });
+  // The member may serve clients and lose its disk before the operator observes its revision.
+  const { revision: highestRevision } = step;
+  const recorded = await recordStatus(dependencies, cluster, {
+    seed,
+    ...(highestRevision !== undefined && { highestRevision }),
+  });
   await failpoint("after-latch-seed");
   await grantSeed(dependencies, recorded, step, objects);
   await failpoint("after-grant-seed");
@@ -143,18 +149,4 @@ async function permitJoin(
 function seedStartedStatus({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
   if (!status?.seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
   return { seed: { ...status.seed, started: true } };
-}
-
-async function requestBackup(
-  { client, informers }: ControllerDependencies,
-  cluster: EtcdCluster,
-  desired: RequestedBackup | undefined,
-): Promise<void> {
-  if (!desired) throw new StepError("cannot take the backup: the spec has no storeRef");
-  try {
-    informers.backups.remember(await createObject({ client }, backupKind, desired, inheritedFrom(cluster.spec)));
-  } catch (error) {
-    // The backup may already exist, from an attempt before a crash.
-    if (!isFault(error, "AlreadyExists")) throw error;
-  }
 }

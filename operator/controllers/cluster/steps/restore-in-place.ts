@@ -1,6 +1,9 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
+import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
+import { claimAt } from "../../../plan/cluster/member-pod.ts";
+import type { Promotion } from "../../../plan/cluster/observation.ts";
 import type {
   AbandonReplacement,
   BeginReplacement,
@@ -9,14 +12,19 @@ import type {
   UseSurvivorVolume,
 } from "../../../plan/cluster/step.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
+import { failoverBackups } from "../../../resources/backup/requested-backup.ts";
 import { incarnationAfterRestore } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import { podName } from "../../../types/names.ts";
+import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import { findSurvivorBackup } from "../observe/observe-recovery.ts";
 import { pendingInPlaceRestore } from "../observe/observe-in-place-restore.ts";
+import type { Observed } from "../observe/observe-cluster.ts";
+import { requestBackup } from "./request-backup.ts";
 import { StepError } from "./step-error.ts";
 
 /** A step that begins, rolls back or finishes an in-place restore, or that changes its source. */
@@ -44,11 +52,24 @@ export async function executeRestoreInPlace(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: InPlaceRestoreStep,
+  { observation }: Observed,
 ): Promise<StepOutcome> {
-  const status = statusAfter(dependencies, cluster, step);
+  const promotion = step.kind === "EndReplacement" ? observation.inPlaceRestore?.inProgress?.promotion : undefined;
+  if (promotion) await backUpPromoted(dependencies, cluster);
+  const oldCopyUID = claimAt(observation, promotion?.keptOrdinal)?.uid;
+  const status = { ...statusAfter(dependencies, cluster, step), ...(oldCopyUID !== undefined && { oldCopyUID }) };
   await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
   await failpoint(FAILPOINT_BY_STEP[step.kind]);
   return DONE;
+}
+
+/** No earlier backup belongs to the cluster that a failover in place has started, so its archive has no base. */
+async function backUpPromoted(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+  const { schedules, backups } = dependencies.informers;
+  const { namespace } = cluster.metadata;
+  const last = backups.get(keyText({ namespace, name: cluster.status?.lastBackup?.name ?? "" }));
+  for (const backup of failoverBackups(cluster, schedules.byIndex(BY_CLUSTER_REF, keyOf(cluster)), last?.spec.storeRef))
+    await requestBackup(dependencies, cluster, backup);
 }
 
 function statusAfter(
@@ -72,10 +93,11 @@ function statusAfter(
 function startedStatus(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { survivor, volumes }: BeginReplacement,
+  { survivor, volumes, promotion }: BeginReplacement,
 ): EtcdClusterStatus {
-  const source =
-    survivor === undefined
+  const source = promotion
+    ? sourceFromVolume(cluster, promotion)
+    : survivor === undefined
       ? sourceFromRestore(dependencies, cluster)
       : sourceFromSurvivor(dependencies, cluster, survivor);
   const { clusterID, seed: _seed, life, restoring, ...otherFields } = cluster.status ?? {};
@@ -105,22 +127,35 @@ function sourceFromRestore(dependencies: ControllerDependencies, cluster: EtcdCl
   return { restoreUID: restore.metadata.uid, storeRef, key, ...(sha256 !== undefined && { sha256 }) };
 }
 
-/**
- * Returns the source of a recovery, which is the backup of a member that survived a loss of quorum. Its `restoreUID`
- * includes the spec's generation, so that a request that is withdrawn and then repeated does not resume the abandoned
- * incarnation.
- */
+/** Returns the source of a recovery, which is the backup of a member that survived a loss of quorum. */
 function sourceFromSurvivor(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   ordinal: number,
 ): Source | undefined {
   const backup = findSurvivorBackup(dependencies, cluster, ordinal);
-  const recoveryID = recoveryId(cluster);
+  const request = recoveryRequest(cluster);
   const { key, sha256 } = backup?.status ?? {};
-  if (!backup || recoveryID === undefined || key === undefined || sha256 === undefined) return undefined;
-  const restoreUID = `recovery-${String(cluster.metadata.generation)}`;
-  return { restoreUID, recoveryID, storeRef: backup.spec.storeRef, key, sha256 };
+  if (!backup || !request || key === undefined || sha256 === undefined) return undefined;
+  return { ...request, storeRef: backup.spec.storeRef, key, sha256 };
+}
+
+function sourceFromVolume(cluster: EtcdCluster, { ordinal, keptOrdinal }: Promotion): Source | undefined {
+  const { name } = cluster.metadata;
+  const request = recoveryRequest(cluster);
+  const kept = keptOrdinal !== undefined && { keeps: podName(name, keptOrdinal) };
+  return request && { ...request, promotes: podName(name, ordinal), ...kept };
+}
+
+/**
+ * Identifies the current recovery. Its `restoreUID` includes the spec's generation, so that a request that is withdrawn
+ * and then repeated does not resume the abandoned incarnation.
+ */
+function recoveryRequest(cluster: EtcdCluster): Source | undefined {
+  const recoveryID = recoveryId(cluster);
+  return recoveryID === undefined
+    ? undefined
+    : { restoreUID: `recovery-${String(cluster.metadata.generation)}`, recoveryID };
 }
 
 function endedStatus({ status }: EtcdCluster, kind: "AbandonReplacement" | "EndReplacement"): EtcdClusterStatus {

@@ -1,10 +1,10 @@
-import { claimName, podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { claimName } from "../../../types/names.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, unhealthyPodMessage, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
-import type { Operation } from "../operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 
@@ -206,10 +206,6 @@ function haveAllPodsResponded(observation: Observation): boolean {
 function describePods(observation: Observation): string {
   const ordinals = Array.from({ length: adoptedSize(observation) }, (_, ordinal) => ordinal);
   return ordinals.map((ordinal) => unhealthyPodMessage(observation, ordinal)).join("; ");
-}
-
-function bootstrapOperation(observation: Observation): Operation {
-  return operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
 }
 
 /** Builds the decision for an adoption step. Any other operation in progress continues and keeps its phase. */

@@ -1,9 +1,10 @@
-import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
-import { unhealthyPodMessage, podAt } from "../member-pod.ts";
+import { unhealthyPodMessage, podAt, seedOrdinal } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
+import { prepareSeed } from "../partner/promote-volume.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 
 /**
@@ -12,14 +13,14 @@ import { restartOutdated } from "./restart-outdated.ts";
  * a volume.
  *
  * Two seeds would form two clusters. Three rules prevent that:
- * - Only ordinal 0 gets the bootstrap permit.
+ * - Only one ordinal gets the bootstrap permit.
  * - The permit is recorded in the status before it is sent.
  * - No other volume gets the permit once the first volume may have used it.
  */
 export function bootstrap(observation: Observation): Decision | undefined {
   const { recorded, pods, cluster, statefulSet } = observation;
   if (recorded.clusterId !== undefined) return undefined;
-  const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
+  const bootstrapping = bootstrapOperation(observation);
   for (const { process, name, isForFormerData } of pods) {
     if (isForFormerData === true || !("clusterId" in process)) continue;
     const message = `${name} is running with cluster ID ${process.clusterId}`;
@@ -46,7 +47,7 @@ function blockOnEarlierCluster(observation: Observation): Decision | undefined {
   const usedPod = observation.pods.find(({ ordinal, process }) => {
     const isUsed =
       process.kind === "Waiting" ? USED_VOLUME_STATES.includes(process.volume) : process.kind === "Starting";
-    return ordinal > 0 && isUsed;
+    return ordinal !== seedOrdinal(observation) && isUsed;
   });
   return (
     usedPod &&
@@ -61,12 +62,12 @@ const USED_VOLUME_STATES: readonly string[] = ["Granted", "Owned", "Lost"];
 
 function startSeed(observation: Observation): Decision {
   const { seed } = observation.recorded;
-  const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  const pod = podAt(observation, 0);
+  const bootstrapping = bootstrapOperation(observation);
+  const pod = podAt(observation, seedOrdinal(observation));
   const process = pod?.process;
   if (!pod || !process || pod.terminating || process.kind === "Unreachable") return waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned")
-    return grantPermitIfSafe(observation, pod, process.volume);
+    return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume);
   if (!seed || seed.started) return waitForSeed(observation);
   return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is bootstrapping the cluster`, bootstrapping);
 }
@@ -81,18 +82,18 @@ function grantPermitIfSafe(
     case "Foreign":
       return wait(
         "ForeignVolume",
-        unhealthyPodMessage(observation, 0),
+        unhealthyPodMessage(observation, seedOrdinal(observation)),
         RETRY_MS.manualFix,
         observation.recorded.operation,
       );
     case "Lost":
-      return reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, 0));
+      return reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, seedOrdinal(observation)));
     case "Granted":
       // A process on this volume accepted the permit, possibly in an earlier pod, but never sent a Raft message.
       return grantPermit(observation, pod);
     case "Empty":
       return seed?.started
-        ? reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, 0))
+        ? reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, seedOrdinal(observation)))
         : grantPermit(observation, pod);
   }
 }
@@ -105,20 +106,26 @@ function grantPermit(observation: Observation, pod: Pod): Decision {
   const { recorded, cluster } = observation;
   const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;
   const mode = cluster.restore ? "Restore" : "New";
+  const { revision } = (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
   const message = isRetry
     ? `permitting ${pod.name} to bootstrap the cluster: the previous pod disappeared before it was seen running`
     : `permitting ${pod.name} to bootstrap the cluster`;
   return act(
-    { kind: "GrantSeed", pod: pod.name, podUid: pod.uid, mode },
+    { kind: "GrantSeed", pod: pod.name, podUid: pod.uid, mode, ...(revision !== undefined && { revision }) },
     isRetry ? "BootstrapInterrupted" : "Bootstrapping",
     message,
-    operationFor(observation, "Bootstrap", pod.name),
+    bootstrapOperation(observation),
   );
 }
 
 function waitForSeed(observation: Observation): Decision {
-  const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  return wait("Bootstrapping", unhealthyPodMessage(observation, 0), RETRY_MS.memberProcess, bootstrapping);
+  const bootstrapping = bootstrapOperation(observation);
+  return wait(
+    "Bootstrapping",
+    unhealthyPodMessage(observation, seedOrdinal(observation)),
+    RETRY_MS.memberProcess,
+    bootstrapping,
+  );
 }
 
 function reportInterruptedBootstrap(observation: Observation, cause: string): Decision {

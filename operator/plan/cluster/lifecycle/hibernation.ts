@@ -22,6 +22,12 @@ export function planHibernation(observation: Observation): Decision | undefined 
   return hasQuorum(observation) ? (planLearner(observation) ?? stopPods(observation)) : undefined;
 }
 
+/** Warns that a hibernated primary takes its standby out of service. */
+export function standbyWarning({ cluster, partner }: Observation): string | undefined {
+  if (cluster.desired > 0 || partner?.role !== "Primary" || !partner.isRequested) return undefined;
+  return `while this primary is hibernated, ${partner.name} serves no writes and takes it for lost: switch over first to keep the cluster available`;
+}
+
 /**
  * Waits for the pods to stop, and then reports the cluster as hibernated. An interrupted membership change stays in the
  * status, so that it continues when the cluster resumes.
@@ -39,7 +45,8 @@ function reportHibernation(observation: Observation): Decision {
       membershipChange ?? operationFor(observation, "Hibernate", cluster.name),
     );
   }
-  const message = "spec.replicas is 0: no pods are running, and the data is kept";
+  const warning = standbyWarning(observation);
+  const message = `spec.replicas is 0: no pods are running, and the data is kept${warning === undefined ? "" : `; ${warning}`}`;
   return {
     step: { kind: "None" },
     reason: "Hibernated",

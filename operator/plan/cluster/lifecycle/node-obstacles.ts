@@ -1,5 +1,5 @@
 import { claimName, podName } from "../../../types/names.ts";
-import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, podAt, seedOrdinal, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { ObservedNode } from "../observed-node.ts";
@@ -25,13 +25,16 @@ export function obstaclesBeforeStop(observation: Observation): readonly string[]
 
 /** Describes the nodes that hold up an in-place restore which has begun to stop the pods. */
 export function obstaclesAfterStop(observation: Observation): readonly string[] {
+  const seed = seedOrdinal(observation);
+  const isPromotion = observation.inPlaceRestore?.inProgress?.promotion !== undefined;
   const pods = observation.pods.filter(({ ordinal, node, terminating }) => {
+    if (isPromotion && ordinal !== seed) return false;
     // A pod that the kubelet fails to delete is the only sign of a dead node that the operator may not read.
     return (
       isNodeDown(node) || (terminating && node?.state === "Unknown" && nodeProblem(observation, ordinal) !== undefined)
     );
   });
-  const volume = podAt(observation, 0)?.node ? undefined : volumeObstacle(observation, 0);
+  const volume = podAt(observation, seed)?.node ? undefined : volumeObstacle(observation, seed);
   return [...pods.map((pod) => stuckPodMessage(observation, pod)), ...(volume === undefined ? [] : [volume])];
 }
 

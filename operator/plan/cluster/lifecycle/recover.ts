@@ -1,6 +1,7 @@
-import { claimName, podName } from "../../../types/names.ts";
+import { claimName } from "../../../types/names.ts";
 import { volumesNeedingBackup } from "./back-up-volumes.ts";
-import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage } from "../member-pod.ts";
@@ -8,7 +9,7 @@ import { stalledForMs } from "../member-progress.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
 import { type Survivor, isAhead, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
-import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { beginPromotion, promotionObstacle } from "../partner/promote-volume.ts";
 
 /** How long a starting member may make no progress. One that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
@@ -19,20 +20,16 @@ const STARTING_LIMIT_MS = 120_000;
  * its own, because only an administrator can confirm that the other members are permanently lost.
  *
  * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes that may hold more
- * than those backups, and restores the named member's newest backup in place.
+ * than those backups, and restores the named member's newest backup in place. A standby whose request names no store
+ * promotes that member on its volume instead.
  */
 export function recover(observation: Observation, decision: Decision): Decision {
   const { recovery, cluster } = observation;
   const isStuck =
-    decision.step.kind === "Wait" && ["QuorumLost", "Resuming", "PartnerUnreachable"].includes(decision.reason);
+    decision.step.kind === "Wait" &&
+    ["QuorumLost", "Resuming", "PartnerUnreachable", "PartnerDiverged"].includes(decision.reason);
   if (recovery?.isCurrent !== true || !isStuck || mayHaveQuorum(observation)) return decision;
   if (cluster.desired === 0) return blocked(observation, "spec.replicas is 0");
-  const serving = observation.partner?.pods.find(({ running }) => running?.healthy);
-  if (serving && dependsOnPartner(observation))
-    return blocked(
-      observation,
-      `${serving.name} serves clients, so there would be two primaries: stop that site first`,
-    );
   if (majoritySurvives(observation))
     return blocked(
       observation,
@@ -40,12 +37,19 @@ export function recover(observation: Observation, decision: Decision): Decision 
     );
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
+  if (recovery.isInPlace) return failOverInPlace(observation, chosen);
   return (
     blockOnNewerDamaged(observation, chosen) ??
     backUpRunningMembers(observation, recovery) ??
     awaitStarting(observation) ??
     beginRecovery(observation, chosen)
   );
+}
+
+function failOverInPlace(observation: Observation, chosen: Survivor): Decision {
+  const obstacle = promotionObstacle(observation, chosen);
+  if (obstacle !== undefined) return blocked(observation, obstacle);
+  return blockOnNewerDamaged(observation, chosen) ?? awaitStarting(observation) ?? beginPromotion(observation, chosen);
 }
 
 /** No backup can read a damaged member, so only the user may give up the writes that it alone has. */
@@ -116,10 +120,9 @@ function awaitStarting(observation: Observation): Decision | undefined {
 
 function beginRecovery(observation: Observation, { name, ordinal, process }: Survivor): Decision {
   const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name} and the rest of its log: stopping all pods first`;
-  const bootstrapping = operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
   const volumes = volumesNeedingBackup(observation);
   const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;
-  return act(step, "Recovering", message, bootstrapping);
+  return act(step, "Recovering", message, bootstrapOperation(observation));
 }
 
 function blocked({ recorded }: Observation, cause: string): Decision {

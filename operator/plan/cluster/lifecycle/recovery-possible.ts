@@ -10,7 +10,9 @@ import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
-import { partnerRunning } from "../partner/site-members.ts";
+import { promotionObstacle } from "../partner/promote-volume.ts";
+import { blindSpot, partnerPrimary, secondPrimaryMessage } from "../partner/second-primary.ts";
+import { hasDiverged, isHistoryUnknown, partnerProblem, partnerRunning } from "../partner/site-members.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -33,9 +35,12 @@ export function quorumLostAt(observation: Observation, { reason }: Decision): st
  */
 export function recoveryPossible(observation: Observation, decision: Decision): Update {
   const lostAt = quorumLostAt(observation, decision);
-  if (lostAt === undefined) return notNeeded(observation);
-  if (observation.inPlaceRestore?.inProgress)
+  if (lostAt !== undefined && observation.inPlaceRestore?.inProgress)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
+  const rival = partnerPrimary(observation);
+  if (rival && (lostAt !== undefined || decision.reason === "PartnerIsPrimary"))
+    return { type, status: "False", reason: "PartnerIsPrimary", message: secondPrimaryMessage(observation, rival) };
+  if (lostAt === undefined) return notNeeded(observation);
   const all = survivors(observation);
   const [best] = all;
   const unknown = silentMembers(observation, all.length);
@@ -45,17 +50,21 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
       type,
       status: "False",
       reason: "NoSurvivor",
-      message: newerPartner(observation, -1)[0] ?? noSurvivorMessage(observation),
+      message:
+        newerPartner(observation, -1)[0] ?? [noSurvivorMessage(observation), ...blindSpot(observation)].join(". "),
     };
   if (majoritySurvives(observation)) {
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
   }
+  const store = promotionObstacle(observation, best) === undefined ? "" : ", storeRef: {name: STORE}";
   const sentences = [
     ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
     ...newerPartner(observation, best.process.revision),
+    ...silentStandbyMembers(observation),
+    ...blindSpot(observation),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
-    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
+    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}"${store}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
@@ -69,9 +78,25 @@ function newerPartner(observation: Observation, ownRevision: number): readonly s
   ];
 }
 
+/** Returns a sentence about the members of a standby that a failover would leave behind without a comparison. */
+function silentStandbyMembers(observation: Observation): readonly string[] {
+  const silent = dependsOnPartner(observation)
+    ? observation.pods.filter(({ process }) => process.kind === "Unreachable")
+    : [];
+  return silent.length === 0
+    ? []
+    : [`${silent.map(({ name }) => name).join(", ")} may have later writes, but the operator gets no response`];
+}
+
 function notNeeded(observation: Observation): Update {
-  if (hasServingQuorum(observation) || unconfirmedQuorum(observation)?.reason !== "MembersUnreachable")
-    return { type, status: "False", reason: "QuorumHealthy", message: "no recovery is needed" };
+  if (hasDiverged(observation))
+    return { type, status: "False", reason: "PartnerDiverged", message: partnerProblem(observation) };
+  if (hasServingQuorum(observation) || unconfirmedQuorum(observation)?.reason !== "MembersUnreachable") {
+    const message = isHistoryUnknown(observation)
+      ? "the operator sees no loss of quorum, but it is unknown whether one site has writes that the other lacks"
+      : "no recovery is needed";
+    return { type, status: "False", reason: "QuorumHealthy", message };
+  }
   const message = "the operator cannot reach the members, but a majority of their pods is ready";
   return { type, status: "False", reason: "MembersUnreachable", message };
 }

@@ -1,13 +1,15 @@
-import { claimName, podName } from "../../../types/names.ts";
+import { claimName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { isNodeDown, obstaclesAfterStop, obstaclesBeforeStop } from "./node-obstacles.ts";
 import { recover } from "./recover.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
-import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
+import { claimAt, hasFreshVolume, podAt, seedOrdinal } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
+import { finishPromotion } from "../partner/promote-volume.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 
 /** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
@@ -38,7 +40,10 @@ export function replaceData(
     return act({ kind: "BeginReplacement" }, "RestoringVolume", message, bootstrapOperation(observation));
   }
   if (!inPlaceRestore.inProgress) return undefined;
-  if (recorded.clusterId !== undefined) return deleteFormerClaims(observation, planLifecycle);
+  const { promotion } = inPlaceRestore.inProgress;
+  if (recorded.clusterId !== undefined && !hasQuorum(observation)) return planLifecycle(asSingleMember(observation));
+  if (recorded.clusterId !== undefined)
+    return promotion ? finishPromotion(observation, promotion) : deleteFormerClaims(observation, planLifecycle);
   if (inPlaceRestore.inProgress.isAbandoned && canRollBack(observation)) return rollBack(observation);
   const isBootstrapped = observation.pods.some(
     ({ isForFormerData, process }) => isForFormerData !== true && process.kind === "Running",
@@ -90,8 +95,9 @@ function canRollBack({ inPlaceRestore, recorded }: Observation): boolean {
 
 /** Checks whether the restored data was lost before any other member could join and copy it. */
 function isRestoredDataLost(observation: Observation): boolean {
-  const pod = podAt(observation, 0);
-  return claimAt(observation, 0)?.isRestored !== true || (pod !== undefined && hasFreshVolume(pod));
+  const pod = podAt(observation, seedOrdinal(observation));
+  const isPromoted = observation.inPlaceRestore?.inProgress?.promotion !== undefined;
+  return (!isPromoted && claimAt(observation, 0)?.isRestored !== true) || (pod !== undefined && hasFreshVolume(pod));
 }
 
 /**
@@ -122,7 +128,12 @@ function isLeftBehind({ terminating, process, node }: Pod): boolean {
 
 /** Stops the pods that were started for the former data, so that they do not serve it under this cluster's name. */
 function stopFormerPods(observation: Observation): Decision | undefined {
-  const former = observation.pods.filter(({ isForFormerData }) => isForFormerData === true).map(({ name }) => name);
+  const { promotion } = observation.inPlaceRestore?.inProgress ?? {};
+  // A promotion needs only its own volume. A pod on a dead node is a learner of the former cluster, and is not ready.
+  const isAwaited = (pod: Pod): boolean => !promotion || pod.ordinal === promotion.ordinal || !isLeftBehind(pod);
+  const former = observation.pods
+    .filter((pod) => pod.isForFormerData === true && isAwaited(pod))
+    .map(({ name }) => name);
   if (former.length === 0) return undefined;
   const message = `stopping the pods that run with the previous data: ${former.join(", ")}`;
   return (observation.statefulSet?.replicas ?? 0) > 0
@@ -135,7 +146,6 @@ function stopFormerPods(observation: Observation): Decision | undefined {
  */
 function deleteFormerClaims(observation: Observation, planLifecycle: (observation: Observation) => Decision): Decision {
   const formerClaims = observation.claims.filter(({ ordinal }) => ordinal > 0);
-  if (!hasQuorum(observation)) return planLifecycle(asSingleMember(observation));
   if (formerClaims.length === 0)
     return act(
       { kind: "EndReplacement" },
@@ -150,16 +160,16 @@ function deleteFormerClaims(observation: Observation, planLifecycle: (observatio
   return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
-/** Returns the observation as if the cluster had only its first member and a desired size of one. */
+/**
+ * Returns the observation as if the cluster had only its seed. The pods below the seed's ordinal run too, but none of them
+ * joins before the replacement has ended.
+ */
 function asSingleMember(observation: Observation): Observation {
   const { cluster, claims } = observation;
+  const seed = seedOrdinal(observation);
   return {
     ...observation,
-    cluster: { ...cluster, desired: 1 },
-    claims: claims.filter(({ ordinal }) => ordinal === 0),
+    cluster: { ...cluster, desired: seed + 1 },
+    claims: claims.filter(({ ordinal }) => ordinal === seed),
   };
-}
-
-function bootstrapOperation(observation: Observation): ReturnType<typeof operationFor> {
-  return operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
 }

@@ -2,7 +2,8 @@ import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { strandedOn } from "../../backup/job-outcome.ts";
 import { backUpVolumes, useSurvivorVolume } from "./back-up-volumes.ts";
-import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
 import { fenceAdvice } from "../node-problem.ts";
@@ -173,8 +174,4 @@ function waitForRestore(observation: Observation, message: string): Decision {
 
 function seedClaimName({ cluster }: Observation): string {
   return claimName(cluster.name, 0);
-}
-
-function bootstrapOperation(observation: Observation): ReturnType<typeof operationFor> {
-  return operationFor(observation, "Bootstrap", podName(observation.cluster.name, 0));
 }

@@ -24,8 +24,12 @@ export function survivors(observation: Observation): readonly Survivor[] {
  * thesis 3.6.1). If a member does not report its log, the commit indexes decide. A member's current term comes last,
  * because a later term alone does not imply newer data.
  */
-export function runningMembers({ pods }: Observation): readonly Survivor[] {
-  const running = pods.filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating);
+export function runningMembers(observation: Observation): readonly Survivor[] {
+  const { pods, partner } = observation;
+  // Logs of two histories cannot be compared. A standby that has both fails over to the one that the primary lacks.
+  const diverged = dependsOnPartner(observation) ? (partner?.diverged ?? []) : [];
+  const candidates = diverged.length > 0 ? pods.filter(({ name }) => diverged.includes(name)) : pods;
+  const running = candidates.filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating);
   const areLogsKnown = running.every(({ process }) => process.lastEntry !== undefined);
   return running.toSorted(
     ({ process: a }, { process: b }) =>

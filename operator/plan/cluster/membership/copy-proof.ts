@@ -1,6 +1,6 @@
 import { memberDamage } from "../member-damage.ts";
 import { faultsOf, podAt } from "../member-pod.ts";
-import type { Member, Observation } from "../observation.ts";
+import type { Member, Observation, Pod } from "../observation.ts";
 import type { VerifyData } from "../step.ts";
 
 /** How long after its request a pass counts as proof. It is far longer than a pass over 100 GB takes. */
@@ -23,17 +23,26 @@ export type CopyProof =
  * continues where the last one stopped, and a restarted member is asked again.
  */
 export function copyProof(observation: Observation, damaged: Member, other: Member): CopyProof {
-  const pod = podAt(observation, other.ordinal);
+  const prefix = `${damaged.id}/${memberDamage(observation, damaged.ordinal)?.since ?? ""}/`;
+  const expected = other.id === damaged.id ? "Damaged" : "Clean";
+  return verificationProof(observation, podAt(observation, other.ordinal), prefix, expected);
+}
+
+/** Evaluates a pod's last verification. It counts only if its request's ID is `prefix` and the time of that request. */
+export function verificationProof(
+  observation: Observation,
+  pod: Pod | undefined,
+  prefix: string,
+  expected: "Clean" | "Damaged",
+): CopyProof {
   const { damage, verification } = faultsOf(pod);
   if (!pod || !damage) return { kind: "Unsupported" };
-  const prefix = `${damaged.id}/${memberDamage(observation, damaged.ordinal)?.since ?? ""}/`;
   const request = `${prefix}${String(observation.nowMs)}`;
   const due = { kind: "Due", step: { kind: "VerifyData", pod: pod.name, podUid: pod.uid, request } } as const;
   if (!verification?.request.startsWith(prefix)) return due;
   const ageMs = observation.nowMs - Number(verification.request.slice(prefix.length));
   const { state, error = state === "Clean" ? "it has found no damage" : "it has found damage" } = verification;
   if (state === "Running") return { kind: "Running" };
-  if (state === (other.id === damaged.id ? "Damaged" : "Clean"))
-    return ageMs < PROOF_LIFETIME_MS ? { kind: "Proven" } : due;
+  if (state === expected) return ageMs < PROOF_LIFETIME_MS ? { kind: "Proven" } : due;
   return ageMs < RETRY_FAILED_MS ? { kind: "Failed", error } : due;
 }

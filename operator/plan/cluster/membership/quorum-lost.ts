@@ -9,7 +9,7 @@ import { healthyVoters, majority, voters } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
-import { partnerProblem } from "../partner/site-members.ts";
+import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
 
 /** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
@@ -70,6 +70,8 @@ function restartCrashing(observation: Observation): Decision | undefined {
 function waitForQuorum(observation: Observation): Decision {
   const { pods, recorded } = observation;
   const inFlight = recorded.operation;
+  if (dependsOnPartner(observation) && hasDiverged(observation))
+    return wait("PartnerDiverged", partnerProblem(observation), RETRY_MS.pod, inFlight);
   const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
   if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
   const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;

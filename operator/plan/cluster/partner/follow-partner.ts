@@ -1,21 +1,27 @@
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { RuleOverrides } from "../membership/change-membership.ts";
+import { restartOutdated } from "../lifecycle/restart-outdated.ts";
+import { claimAt, hasFreshVolume, podAt, unhealthyPodMessage, volumeMemberId } from "../member-pod.ts";
+import { join } from "../membership/join.ts";
 import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
-import { dependsOnPartner, type Partner } from "./observed-partner.ts";
+import type { QuorateObservation } from "../quorum.ts";
+import { deleteDiskCommand } from "../volume-problem.ts";
+import { dependsOnPartner, isPaired, type Partner } from "./observed-partner.ts";
 import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
 
 /** How a standby differs from the ordinary membership rules. Its members have no vote that a replacement must keep. */
 export const STANDBY_OVERRIDES: RuleOverrides = {
   repair: (observation) => removeLostVoter(observation) ?? repair(observation),
+  join: (observation) => blockOnUnfitImage(observation) ?? join(observation),
 };
 
 /** Applies the rules that precede the ordinary lifecycle of a site with a partner. */
 export function followPartner(observation: Observation): Decision | undefined {
   const { partner, members, cluster, recorded } = observation;
-  if (!partner) return undefined;
+  if (!partner || !isPaired(observation)) return undefined;
   if (partner.isAwaited) return cluster.desired > 0 ? joinPartner(observation, partner) : undefined;
   if (!members) return undefined;
   if (partner.role === "Switching")
@@ -30,14 +36,33 @@ export function followPartner(observation: Observation): Decision | undefined {
   return problem ? blocked(observation, problem) : undefined;
 }
 
+/**
+ * Keeps the volume of a standby's pod that is no member and does not say what it holds. The primary may have come back
+ * from older volumes, and never have heard of that member. A smaller spec.replicas asks for the deletion.
+ */
+export function keepUnknownVolume(observation: QuorateObservation, decision: Decision): Decision {
+  const { step } = decision;
+  if (step.kind !== "DeleteClaim" || step.ordinal >= observation.cluster.desired) return decision;
+  const { ordinal } = step;
+  const pod = podAt(observation, ordinal);
+  const isKnown = pod !== undefined && (hasFreshVolume(pod) || volumeMemberId(pod) !== undefined);
+  const isMember = observation.members.some((member) => member.ordinal === ordinal);
+  const { memberId, target } = observation.recorded.operation ?? {};
+  const wasRemoved = memberId !== undefined && target === pod?.name;
+  if (isKnown || isMember || wasRemoved || claimAt(observation, ordinal)?.unbound) return decision;
+  const cause = `${unhealthyPodMessage(observation, ordinal)}, and its volume may have writes that the primary lacks`;
+  return blocked(observation, `${cause}: to give them up, run ${deleteDiskCommand(observation, ordinal)}`);
+}
+
 /** Records the partner's cluster ID. The pods come first, because a cluster with an ID gets no defaults of a new one. */
-function joinPartner(observation: Observation, partner: Partner): Decision {
+function joinPartner(observation: Observation, partner: Partner): Decision | undefined {
   const primary = partnerRunning(observation).find(({ healthy }) => healthy);
+  if (partner.mayBootstrap && partner.pods.every(({ hasData }) => hasData !== true))
+    return createPair(observation, partner);
   if (!primary || !observation.members || partner.role !== "Standby") {
-    const remedy =
-      partnerRunning(observation).length > 0
-        ? `${partner.name} has the data, so recover or fail over there`
-        : "only if neither site has ever had data, remove spec.partner until this one is ready";
+    const remedy = partner.pods.some(({ hasData }) => hasData)
+      ? `${partner.name} has the data, so recover or fail over there`
+      : "only if neither site has ever had data, remove spec.partner until this one is ready";
     return blocked(observation, `a new cluster joins its partner, but ${partnerProblem(observation)}; ${remedy}`);
   }
   const problem = admissionProblem(observation, partner) ?? fitProblem(observation);
@@ -46,6 +71,30 @@ function joinPartner(observation: Observation, partner: Partner): Decision {
   if (!observation.statefulSet)
     return grow({ ...observation, members: [] }) ?? wait("JoiningPartner", message, RETRY_MS.pod);
   return act({ kind: "LatchCluster", clusterId: primary.clusterId }, "JoiningPartner", message);
+}
+
+/**
+ * Creates a pair from two sites without data. Each starts its pods, so that the other can see their empty volumes. The
+ * site whose name sorts first then bootstraps as any cluster does, so no two manifests can disagree about it.
+ */
+function createPair(observation: Observation, { name, pods }: Partner): Decision | undefined {
+  const { cluster, statefulSet } = observation;
+  const scaling = (statefulSet?.replicas ?? 0) < cluster.desired ? grow({ ...observation, members: [] }) : undefined;
+  if (scaling) return scaling;
+  const silent = pods.find(({ ordinal, hasData }) => ordinal < cluster.desired && hasData === undefined);
+  if (silent) {
+    const cause = `a new cluster joins its partner, but the operator does not reach ${silent.name} (${silent.problem})`;
+    return blocked(observation, `${cause}; two new sites need the same spec.replicas to form a pair`);
+  }
+  if (cluster.name < name) return undefined;
+  return (
+    restartOutdated(observation) ?? wait("JoiningPartner", `waiting for ${name} to become the primary`, RETRY_MS.pod)
+  );
+}
+
+function blockOnUnfitImage(observation: Observation): Decision | undefined {
+  const pod = observation.partner?.unfitPod;
+  return pod && blocked(observation, `${pod.name} runs the image ${pod.image}, which cannot be a standby: upgrade it`);
 }
 
 function admissionProblem({ cluster }: Observation, { name, pods }: Partner): string | undefined {

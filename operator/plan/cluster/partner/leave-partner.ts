@@ -1,7 +1,7 @@
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
-import { divergedPod } from "./site-members.ts";
+import { hasDiverged } from "./site-members.ts";
 
 /** How long a deleted standby waits for a quorum that can remove its members. */
 const LEAVE_LIMIT_MS = 60_000;
@@ -18,7 +18,7 @@ export function leaveBeforeDeletion(
   const { deletion, ...cluster } = observation.cluster;
   if (!partner || !deletion || deletion.isOrphaning === true) return undefined;
   const hasBegun = recorded.operation?.type === "Delete";
-  if (hasBegun || recorded.clusterId === undefined || divergedPod(observation)) return undefined;
+  if (hasBegun || recorded.clusterId === undefined || hasDiverged(observation)) return undefined;
   if (partner.role === "Standby") {
     const [member] = members ?? [];
     const message = `leaving the cluster of ${partner.name}`;

@@ -14,6 +14,12 @@ export interface Partner extends ClusterAddress {
   readonly isRequested: boolean;
   /** Whether this site has no data yet, and must not bootstrap any. */
   readonly isAwaited: boolean;
+  /** Whether this site is awaited, and becomes the primary if neither site has data. */
+  readonly mayBootstrap: boolean;
+  /** The standby's pods whose history is not part of the primary's. A standby that has any gets no member list. */
+  readonly diverged: readonly string[];
+  /** An own pod that waits to join with an image that knows no standby. */
+  readonly unfitPod: { readonly name: string; readonly image: string } | undefined;
   /** `spec.partner.switchover`. */
   readonly requestedSwitchover: number;
   /** The highest number that the status knows, or that a new site's manifest brings along. A restore lowers the members'. */
@@ -40,10 +46,26 @@ export interface PartnerPod {
   readonly memberId: HexId | undefined;
   /** Undefined unless a member responds there. It may belong to another cluster. */
   readonly running: RunningMember | undefined;
+  /** Whether the pod's volume has data. Undefined if the pod does not respond. */
+  readonly hasData: boolean | undefined;
   /** Whether its peer port admits this site's members. */
   readonly admitsMembers: boolean;
   /** Why no member responds. */
   readonly problem: string;
+}
+
+/**
+ * Checks whether this site belongs to a cluster, or waits to join one. Otherwise it is bootstrapping, adopting volumes or
+ * replacing its data, and observes its partner only to avoid a second primary.
+ */
+export function isPaired({
+  partner,
+  recorded,
+}: {
+  readonly partner?: Partner;
+  readonly recorded: { readonly clusterId?: HexId };
+}): boolean {
+  return partner !== undefined && (partner.isAwaited || recorded.clusterId !== undefined);
 }
 
 /** Checks whether the partner has voters, so that this site's members cannot form a quorum by themselves. */

@@ -4,12 +4,17 @@ import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
-import { dependsOnPartner, type Partner } from "./observed-partner.ts";
-import { divergedPod, partnerProblem, partnerRunning, switchoverCount } from "./site-members.ts";
+import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";
+import { hasServingQuorum } from "../quorum.ts";
+import { failoverPossible } from "./failover-possible.ts";
+import { dependsOnPartner, isPaired, type Partner } from "./observed-partner.ts";
+import { partnerPrimary } from "./second-primary.ts";
+import { hasDiverged, isLevel, membersByRole, partnerProblem, switchoverCount } from "./site-members.ts";
 import { switchoverObstacle } from "./switch-over.ts";
-import { runningProcesses } from "../running-processes.ts";
 
-type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible"> & { readonly reason: ClusterReason };
+type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible" | "FailoverPossible"> & {
+  readonly reason: ClusterReason;
+};
 
 /** Each refresh of `lastSyncTime` costs a status write, which causes another reconcile. */
 const SYNC_REFRESH_MS = 10_000;
@@ -22,20 +27,24 @@ export function partnerStatus(
   previous: PartnerStatus | undefined,
   shouldRefreshStats: boolean,
 ): PartnerStatus | undefined {
-  if (!observation.partner) return observation.inPlaceRestore?.inProgress && previous;
+  if (!observation.partner || !isPaired(observation)) return observation.inPlaceRestore?.inProgress && previous;
   const { name, namespace, role, probedMs, lastSyncTime: recordedTime } = observation.partner;
   const { primary, standby } = membersByRole(observation);
   const isDue = recordedTime === undefined || Math.abs(probedMs - Date.parse(recordedTime)) >= SYNC_REFRESH_MS;
-  const isRefreshed = isDue && standby.some(isLevel);
+  const hasCommonHistory = !hasDiverged(observation) && standby.some(isLevel);
+  const isRefreshed = isDue && hasCommonHistory;
   const lastSyncTime = isRefreshed ? timestamp(probedMs) : recordedTime;
   const previousLag = isRefreshed || shouldRefreshStats ? undefined : previous?.lagRevisions;
-  const lagRevisions = previousLag ?? Math.max(0, newestRevision(primary) - newestRevision(standby));
+  const lead = newestRevision(primary) - newestRevision(standby);
+  const lagRevisions = previousLag ?? Math.max(0, lead);
+  // The sites are probed at different times, so a level standby can seem to be ahead. Any other one has no lag to report.
+  const hasLag = primary.length > 0 && standby.length > 0 && (hasCommonHistory || lead > 0);
   return {
     name,
     namespace,
     role,
     switchovers: switchoverCount(observation),
-    ...(primary.length > 0 && standby.length > 0 && { lagRevisions }),
+    ...(hasLag && { lagRevisions }),
     ...(lastSyncTime !== undefined && { lastSyncTime }),
   };
 }
@@ -43,15 +52,21 @@ export function partnerStatus(
 /** Computes the conditions that only a site with a partner has. */
 export function partnerConditions(observation: Observation, decision: Decision): readonly Update[] {
   const { partner } = observation;
-  if (!partner) return [];
+  if (!partner || !isPaired(observation)) return [];
   const inSync = { type: "StandbyInSync", ...syncState(observation, partner) } as const;
-  return partner.role === "Standby" ? [inSync, switchoverPossible(observation, decision)] : [inSync];
+  return partner.role === "Standby"
+    ? [inSync, switchoverPossible(observation, decision), failoverPossible(observation)]
+    : [inSync];
 }
 
-function syncState(observation: Observation, { pods, lastSyncTime }: Partner): Omit<Update, "type"> {
+function syncState(observation: Observation, { name, role, pods, lastSyncTime }: Partner): Omit<Update, "type"> {
   const { members } = observation;
   const { standby } = membersByRole(observation);
-  if (divergedPod(observation))
+  if (role === "Primary" && hasServingQuorum(observation) && partnerPrimary(observation)?.running?.healthy) {
+    const message = `${observation.cluster.name} and ${name} both accept writes: stop one of them now`;
+    return { status: "False", reason: "TwoPrimaries", message };
+  }
+  if (hasDiverged(observation))
     return { status: "False", reason: "PartnerDiverged", message: partnerProblem(observation) };
   const isStandby = dependsOnPartner(observation);
   const size = members && (isStandby ? members : pods.filter(({ memberId }) => memberId !== undefined)).length;
@@ -60,6 +75,11 @@ function syncState(observation: Observation, { pods, lastSyncTime }: Partner): O
   const count = `${String(level)} of the standby's ${String(size ?? standby.length)} members are level with the primary`;
   if (level > 0) return { status: "True", reason: "InSync", message: count };
   const age = lastSyncTime === undefined ? "" : `; the standby was last seen level at ${lastSyncTime}`;
+  const silent = isStandby ? observation.pods.find(isOutOfReach) : undefined;
+  if (silent) {
+    const message = unhealthyPodMessage(observation, silent.ordinal) + age;
+    return { status: "Unknown", reason: "MembersUnreachable", message };
+  }
   if (isStandby ? members : standby.length > 0)
     return { status: "False", reason: "StandbyBehind", message: count + age };
   // A standby that the primary's operator cannot reach may still receive the log.
@@ -76,16 +96,6 @@ function switchoverPossible(observation: Observation, { reason, message }: Decis
   if (obstacle !== undefined) return { type, status: "False", reason: "SwitchoverBlocked", message: obstacle };
   const next = String(switchoverCount(observation) + 1);
   return { type, status: "True", reason: "InSync", message: `to switch over, set spec.partner.switchover to ${next}` };
-}
-
-function membersByRole(observation: Observation): Record<"primary" | "standby", readonly RunningMember[]> {
-  const [own, other] = [runningProcesses(observation.pods), partnerRunning(observation)];
-  return dependsOnPartner(observation) ? { primary: other, standby: own } : { primary: own, standby: other };
-}
-
-/** A healthy member has just served a linearizable read. */
-function isLevel({ healthy, isLearner }: RunningMember): boolean {
-  return healthy && !isLearner;
 }
 
 function newestRevision(members: readonly RunningMember[]): number {

@@ -1,18 +1,40 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { formatBytes } from "../../../types/format-bytes.ts";
 import type { Observation } from "../observation.ts";
-import type { PartnerPod } from "./observed-partner.ts";
+import { dependsOnPartner } from "./observed-partner.ts";
 import { runningProcesses } from "../running-processes.ts";
 
-/** Returns the running members of the other site, except those of another cluster. */
+/** Returns the running members of the other site, except those of another cluster or history. */
 export function partnerRunning({ partner, recorded: { clusterId } }: Observation): readonly RunningMember[] {
-  const running = partner?.pods.flatMap((pod) => pod.running ?? []) ?? [];
+  const running = partner?.diverged.length === 0 ? partner.pods.flatMap((pod) => pod.running ?? []) : [];
   return running.filter((member) => member.clusterId === (clusterId ?? member.clusterId));
 }
 
-/** Finds a pod of the other site that runs a member of another cluster. */
-export function divergedPod({ partner, recorded: { clusterId } }: Observation): PartnerPod | undefined {
-  return partner?.pods.find(({ running }) => running && clusterId !== undefined && running.clusterId !== clusterId);
+/** Checks whether the sites are known to have different histories. */
+export function hasDiverged(observation: Observation): boolean {
+  return isOtherCluster(observation) || (observation.partner?.diverged.length ?? 0) > 0;
+}
+
+/** Returns the running members of each site. */
+export function membersByRole(observation: Observation): Record<"primary" | "standby", readonly RunningMember[]> {
+  const [own, other] = [runningProcesses(observation.pods), partnerRunning(observation)];
+  return dependsOnPartner(observation) ? { primary: other, standby: own } : { primary: own, standby: other };
+}
+
+/** Checks whether a member has just served a linearizable read. For a standby's, that proves a common history. */
+export function isLevel({ healthy, isLearner }: RunningMember): boolean {
+  return healthy && !isLearner;
+}
+
+/** Checks whether a site has a partner, and no evidence that both have one history. */
+export function isHistoryUnknown(observation: Observation): boolean {
+  return observation.partner !== undefined && !membersByRole(observation).standby.some(isLevel);
+}
+
+function isOtherCluster({ partner, recorded: { clusterId } }: Observation): boolean {
+  return (
+    clusterId !== undefined && partner?.pods.some(({ running }) => running && running.clusterId !== clusterId) === true
+  );
 }
 
 /** Returns the highest number that a switchover has used. */
@@ -25,8 +47,14 @@ export function switchoverCount(observation: Observation): number {
 
 /** Describes why no member of the other site serves. */
 export function partnerProblem(observation: Observation): string {
-  const { name = "", pods = [] } = observation.partner ?? {};
-  if (divergedPod(observation)) return `${name} has another cluster ID, so the sites exchange no data`;
+  const { name = "", pods = [], diverged = [] } = observation.partner ?? {};
+  if (isOtherCluster(observation)) return `${name} has another cluster ID, so the sites exchange no data`;
+  if (diverged.length > 0) {
+    const own = observation.cluster.name;
+    const [primary, standby] = dependsOnPartner(observation) ? [name, own] : [own, name];
+    const cause = `${standby} has newer data in ${diverged.join(", ")}, which ${primary} lacks, as after its return from older volumes`;
+    return `${cause}: to keep those writes, stop ${primary} and fail over to ${standby}`;
+  }
   if (partnerRunning(observation).length > 0) return `${name} responds, but has no quorum`;
   return `the operator reaches no member of ${name} (${pods[0]?.problem ?? "it has none"})`;
 }

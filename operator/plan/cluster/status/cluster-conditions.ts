@@ -26,7 +26,7 @@ import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { damageCondition, damagedMembersText } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
-import { partnerProblem } from "../partner/site-members.ts";
+import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
@@ -45,6 +45,8 @@ export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "StandbyBlocked",
   "SwitchoverBlocked",
   "PartnerUnreachable",
+  "PartnerDiverged",
+  "PartnerIsPrimary",
   "RestoreBlocked",
   "RestoreFailed",
   "RolloutStalled",
@@ -64,6 +66,8 @@ export const DEGRADED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "AdoptionBlocked",
   "TakeOverBlocked",
   "StandbyBlocked",
+  "PartnerDiverged",
+  "PartnerIsPrimary",
   "RestoreFailed",
   "RolloutStalled",
   "RenewalBlocked",
@@ -130,6 +134,12 @@ function available(observation: Observation): Update {
   }
   const quorum = quorumHealthy(observation);
   if (quorum.status === "False" || quorum.reason === "MembersUnreachable") return { ...quorum, type };
+  // The primary confirms a standby's quorum, which says nothing about the standby's own members.
+  const silent = dependsOnPartner(observation) ? observation.pods.find(isOutOfReach) : undefined;
+  if (silent) {
+    const message = unhealthyPodMessage(observation, silent.ordinal);
+    return { type, status: "Unknown", reason: "MembersUnreachable", message };
+  }
   const reason = currentLeader(observation) || dependsOnPartner(observation) ? "MemberUnhealthy" : "NoLeader";
   return { type, status: "False", reason, message: "no member serves linearizable reads" };
 }
@@ -222,7 +232,8 @@ function quorumHealthy(observation: Observation): Update {
   if (planned) return { type, status: "False", ...planned };
   const unconfirmed = unconfirmedQuorum(observation);
   if (!unconfirmed) {
-    const loss = dependsOnPartner(observation) ? "PartnerUnreachable" : "QuorumLost";
+    const withoutPrimary = hasDiverged(observation) ? "PartnerDiverged" : "PartnerUnreachable";
+    const loss = dependsOnPartner(observation) ? withoutPrimary : "QuorumLost";
     const reason = isResuming(observation) ? "Resuming" : loss;
     return { type, status: "False", reason, message: quorumText(observation) };
   }

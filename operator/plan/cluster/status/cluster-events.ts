@@ -6,6 +6,7 @@ import { impairmentMessage } from "../../../types/cluster/fault-report.ts";
 import type { EventReason } from "../../../types/event-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
+import { standbyWarning } from "../lifecycle/hibernation.ts";
 import { growthNote } from "../space/auto-grow.ts";
 import { damageMessage } from "./damage-condition.ts";
 
@@ -30,6 +31,7 @@ export function clusterEvents(
   const action = decision.step.kind;
   const events = [
     ...sizeEvents(observation, previousStatus),
+    ...hibernationEvents(observation, previousStatus),
     // Without a member list, it is unknown which members have joined or left.
     ...(observation.members ? memberEvents(previousStatus, newStatus.members ?? []) : []),
     ...conditionEvents(previousStatus, newStatus),
@@ -50,6 +52,11 @@ function sizeEvents({ cluster, takeOver }: Observation, previousStatus: EtcdClus
   if (takeOver || warning === undefined || previousStatus.observedGeneration === generation) return [];
   const note = `${warning}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
+}
+
+function hibernationEvents(observation: Observation, { observedGeneration }: EtcdClusterStatus): readonly EventEntry[] {
+  const warning = observedGeneration === observation.cluster.generation ? undefined : standbyWarning(observation);
+  return warning === undefined ? [] : [["StandbyWithoutPrimary", warning]];
 }
 
 function nodeEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {
@@ -162,7 +169,7 @@ function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClust
       // Report QuorumRestored only if the quorum was lost, not when it first forms.
       return type === "QuorumHealthy" && previous?.reason !== "QuorumLost" ? [] : [[whenTrue, current.message]];
     }
-    if (current.reason === "PartnerUnreachable") return [];
+    if (current.reason === "PartnerUnreachable" || current.reason === "PartnerDiverged") return [];
     return !previous || PLANNED_STOP_REASONS.includes(current.reason) ? [] : [[whenFalse, current.message]];
   });
 }

@@ -20,6 +20,7 @@ import { spaceCondition } from "../space/space-condition.ts";
 import { placementCondition } from "./placement-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
+import { oldCopy } from "../partner/old-copy.ts";
 import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
 import { runningProcesses } from "../running-processes.ts";
 
@@ -30,6 +31,7 @@ const OPTIONAL_CONDITIONS: readonly string[] = [
   "DataDamaged",
   "StandbyInSync",
   "SwitchoverPossible",
+  "FailoverPossible",
 ];
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
@@ -56,6 +58,7 @@ export function clusterStatus(
     operation: _operation,
     quorumLostAt: _lost,
     volumeSize: _size,
+    oldCopyUID,
     auth: previousAuth,
     partner: previousPartner,
     ...preserved
@@ -87,6 +90,7 @@ export function clusterStatus(
     ...(previousStatus.takeOver &&
       decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
     ...(partner && { partner }),
+    ...(oldCopyUID !== undefined && oldCopy(observation) && { oldCopyUID }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),

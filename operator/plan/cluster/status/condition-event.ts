@@ -8,6 +8,8 @@ const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "StandbyBlocked",
   "PartnerUnreachable",
   "PartnerDiverged",
+  "PartnerIsPrimary",
+  "TwoPrimaries",
   "QuotaAlmostReached",
   "QuotasOvercommitted",
   "HistoryUnbounded",

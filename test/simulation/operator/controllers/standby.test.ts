@@ -3,10 +3,12 @@ import { seededRandom } from "../../../../server/base/prng.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser } from "../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "./scenarios.ts";
+import { IMAGE_WITHOUT_STANDBY } from "./simulated-members.ts";
 import { Simulation } from "./simulation.ts";
 import {
   addStandby,
   createFirstSite,
+  createSharedCa,
   createSite,
   deleteSite,
   partnerOf,
@@ -69,6 +71,64 @@ test("a new site waits until its partner admits it and its quota suffices, and n
   expect(y).toMatchObject({ clusterID: x.clusterID, etcdVersion: x.etcdVersion, valueFiles: true, restricted: true });
 });
 
+test("two new sites form a pair once each sees all of the other's volumes empty", async () => {
+  await createSharedCa(simulation);
+  simulation.eventsPerReconcile = 4;
+  simulation.members.hiddenFromOperator.add("y-1");
+  for (const name of ["y", "x"]) createSite(simulation, name, { replicas: 2 });
+  await waitForMessage("x", "Ready", "does not reach y-1");
+  expect(simulation.members.rafts.size).toBe(0);
+  simulation.members.hiddenFromOperator.clear();
+  await waitForRoles(simulation, "Primary,Standby");
+  expect(simulation.members.allRafts).toHaveLength(1);
+});
+
+test("a site that is created again starts no cluster beside a standby that has data in its last pod", async () => {
+  await createFirstSite(simulation, ONE);
+  await addStandby(simulation, { replicas: 5 });
+  simulation.hasDisasters = true;
+  simulation.objects.patch("clusters", "x", { metadata: { finalizers: [] } });
+  await deleteSite(simulation, "x");
+  simulation.objects.delete("claims", "data-x-0");
+  for (const pod of ["y-0", "y-1", "y-2", "y-3"]) loseDisk(pod);
+  await simulation.runUntil("x has no volume", () => !simulation.objects.find("claims", "data-x-0"));
+  createSite(simulation, "x", ONE);
+  await waitForMessage("x", "Ready", "y has the data");
+});
+
+test("a standby whose image knows no standby is blocked, and joins once that is upgraded", async () => {
+  await createFirstSite(simulation, ONE);
+  patch("x", { partner: partnerOf("x") });
+  createSite(simulation, "y", { ...ONE, image: { repository: IMAGE_WITHOUT_STANDBY } });
+  await waitForMessage("y", "Ready", `runs the image ${IMAGE_WITHOUT_STANDBY}`);
+  expect([condition("y", "Ready").reason, simulation.members.allRafts[0].membersCreated]).toEqual([
+    "StandbyBlocked",
+    1,
+  ]);
+  patch("y", { image: { repository: null } });
+  await waitForRoles(simulation, "Primary,Standby");
+});
+
+test("hibernating a primary warns about its standby", async () => {
+  await createSites(ONE);
+  simulation.hasDisasters = true;
+  patch("x", { replicas: 0 });
+  await waitForMessage("x", "Progressing", "y serves no writes");
+  expect(simulation.objects.list("events").filter(({ reason }) => reason === "StandbyWithoutPrimary")).toMatchObject([
+    { type: "Warning", regarding: { name: "x" } },
+  ]);
+});
+
+test("an operator that is cut off from its standby's members reports Unknown", async () => {
+  await createSites(ONE);
+  simulation.hasDisasters = true;
+  simulation.members.hiddenFromOperator.add("y-0");
+  await waitForReason("y", "Available", "MembersUnreachable");
+  for (const type of ["Available", "StandbyInSync", "FailoverPossible"])
+    expect(condition("y", type).status).toBe("Unknown");
+  expect(condition("y", "RecoveryPossible").message).not.toContain("no recovery is needed");
+});
+
 test("a standby repairs all its disks, scales and rolls out, and the primary repairs and scales without its link", async () => {
   await createSites();
   for (const pod of ["y-0", "y-1", "y-2"]) loseDisk(pod);
@@ -112,7 +172,7 @@ test("after a failover, both sites report the other's return, and the old one re
   expect(condition("y", "RecoveryPossible").message).toContain("last level with the primary at 2026-");
   await waitUntilHealthy("y");
   raft.isCut = false;
-  for (const name of ["x", "y"]) await waitForReason(name, "StandbyInSync", "PartnerDiverged");
+  for (const name of ["x", "y"]) await waitForReason(name, "StandbyInSync", "TwoPrimaries");
   await deleteSite(simulation, "x");
   // The new cluster has had no switchover, as after the restore of an old backup.
   createSite(simulation, "x", { ...ONE, partner: { ...partnerOf("x"), switchover: 1 } });

@@ -15,8 +15,8 @@ function siteSpec(name, spec) {
   };
 }
 
-/** Creates the cluster x without a partner, and the CA of both sites. */
-export async function createFirstSite(simulation, spec = {}) {
+/** Creates the CA of both sites. */
+export async function createSharedCa(simulation) {
   const data = await issueSecret(caCertificate(etcdCluster()), {
     caSecret: undefined,
     former: undefined,
@@ -26,6 +26,11 @@ export async function createFirstSite(simulation, spec = {}) {
     const metadata = { name: `${name}-ca`, namespace: "ns", labels: { "kvorum.io/authority-of": name } };
     simulation.objects.create("secrets", { metadata, data });
   }
+}
+
+/** Creates the cluster x without a partner, and the CA of both sites. */
+export async function createFirstSite(simulation, spec = {}) {
+  await createSharedCa(simulation);
   await createHealthyCluster(simulation, siteSpec("x", spec));
   simulation.eventsPerReconcile = 4;
 }
@@ -66,5 +71,21 @@ export const MOVE_TO_STANDBY = {
     requestSwitchover(simulation, "y", 1);
     await waitForRoles(simulation, "Standby,Primary");
     await deleteSite(simulation, "x");
+  },
+};
+
+/** The scenario in which the standby's last member becomes the primary on its own volume. */
+export const FAIL_OVER_IN_PLACE = {
+  name: "a standby fails over in place",
+  prepare: async (simulation) => {
+    await createFirstSite(simulation, { replicas: 1 });
+    await addStandby(simulation, { replicas: 3 });
+    for (const raft of simulation.members.allRafts) raft.isCut = true;
+    await simulation.runUntil("y misses its primary", () => simulation.cluster("y").status.quorumLostAt !== undefined);
+  },
+  run: (simulation) => {
+    const { quorumLostAt } = simulation.cluster("y").status;
+    simulation.objects.patch("clusters", "y", { spec: { recovery: { member: "y-2", quorumLostAt, attempt: 1 } } });
+    return waitForRoles(simulation, "Primary,Primary");
   },
 };

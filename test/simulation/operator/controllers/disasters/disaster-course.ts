@@ -2,11 +2,11 @@ import { seededRandom } from "../../../../../server/base/prng.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";
 import { DisasterMoves, SITES } from "./disaster-moves.ts";
-import { DisasterRules } from "./disaster-rules.ts";
+import { DisasterRules, GRACE_ROUNDS } from "./disaster-rules.ts";
 
 const SPEC = { replicas: 2, deletionPolicy: "Retain" };
 /** Enough rounds for an adoption or a failover to end, and for the rules to judge the status. */
-const SETTLING_ROUNDS = 45;
+const SETTLING_ROUNDS = 80;
 
 /** A primary x and its standby y, with a copy of x's volumes from before y joined and one from afterwards. */
 export class DisasterCourse {
@@ -32,8 +32,10 @@ export class DisasterCourse {
     this.played.push(`${move}(${args.join()}) and ${rounds} rounds`);
     this.simulation.trace.push(`## ${this.played.at(-1)}`);
     try {
-      for (let round = 0; round < rounds; round++) {
+      for (let round = 0, quietRounds = 0; round < rounds && quietRounds <= GRACE_ROUNDS; round++) {
+        const { length } = this.simulation.trace;
         await this.simulation.runRound();
+        quietRounds = this.simulation.trace.length === length ? quietRounds + 1 : 0;
         this.rules.check();
       }
     } catch (error) {

@@ -132,7 +132,7 @@ export class DisasterMoves {
     if (!this.cluster(name) || !objects.find("statefulSets", name)) return false;
     const paused = !this.cluster(name).spec.paused;
     this.#patch(name, { paused });
-    return paused && objects.patch("statefulSets", name, { spec: { replicas: 0 } });
+    return !paused || objects.patch("statefulSets", name, { spec: { replicas: 0 } });
   }
 
   switchOver(name) {
@@ -168,7 +168,7 @@ export class DisasterMoves {
 
   restoreInPlace(name) {
     if (this.cluster(name)?.status?.clusterID === undefined) return false;
-    const spec = { clusterName: name, inPlace: true, source: { storeRef: { name: "s" }, key: "old" } };
+    const spec = { clusterName: name, inPlace: true, source: { snapshot: { storeRef: { name: "s" }, key: "old" } } };
     return this.#simulation.objects.create("restores", etcdRestore(spec, `r${++this.#restores}`));
   }
 

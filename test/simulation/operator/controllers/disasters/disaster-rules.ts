@@ -11,7 +11,7 @@ export class BrokenRule extends InvariantViolation {
 }
 
 /** How many rounds the operator gets to notice a change, and to issue the certificate with which it sees the partner. */
-const GRACE_ROUNDS = 12;
+export const GRACE_ROUNDS = 12;
 const ADVICE_TO_START = /set spec\.bootstrap\.adopt to|set spec\.recovery|restore a backup|remove spec\.partner until/;
 
 /** Checks what the operators of two sites may do and say. It judges by the volumes and the members, not by the status. */

@@ -1,0 +1,86 @@
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
+import type { Decision } from "../decision.ts";
+import { RETRY_MS, wait } from "../make-decision.ts";
+import type { Observation } from "../observation.ts";
+import { hasServingQuorum } from "../quorum.ts";
+import { dependsOnPartner, type PartnerPod } from "./observed-partner.ts";
+
+/**
+ * Keeps a site from becoming a second primary. Every decision passes this guard, so it covers the bootstrap, an adoption,
+ * a recovery, an in-place restore and the resumption of stopped voters, and also the advice to begin any of them.
+ */
+export function unlessSecondPrimary(observation: Observation, decision: Decision): Decision {
+  const rival = partnerPrimary(observation);
+  if (!rival) return withBlindSpot(observation, decision);
+  const reason = refusalReason(observation, decision, rival);
+  if (reason === undefined) return decision;
+  return wait(reason, secondPrimaryMessage(observation, rival), RETRY_MS.pod, observation.recorded.operation);
+}
+
+/**
+ * Finds a pod of the other site that serves as a primary. A primary of another cluster counts even without a quorum,
+ * because it needs nothing from this site to regain one.
+ */
+export function partnerPrimary({ partner, recorded, inPlaceRestore }: Observation): PartnerPod | undefined {
+  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
+  const voters = partner?.pods.filter(
+    ({ running }) => running?.isLearner === false && running.site?.role !== "Standby",
+  );
+  return (
+    voters?.find(({ running }) => running?.healthy) ??
+    voters?.find(({ running }) => ownId !== undefined && running?.clusterId !== ownId)
+  );
+}
+
+/** Explains why this site must not start a cluster, and how to continue. */
+export function secondPrimaryMessage(observation: Observation, { name: pod, running }: PartnerPod): string {
+  const { partner, recorded, inPlaceRestore, cluster } = observation;
+  const other = partner?.name ?? "";
+  const state = running?.healthy ? "serves clients as the primary" : "is a primary that may regain its quorum";
+  const isFollowing = running?.clusterId === recorded.clusterId && partner?.diverged.length === 0;
+  const alternative = inPlaceRestore?.inProgress
+    ? "otherwise, withdraw the request"
+    : isFollowing
+      ? "to swap the roles, switch over"
+      : `otherwise, rejoin as its standby on empty volumes with "kubectl kvorum rejoin ${cluster.name}"`;
+  return `${pod} ${state}, so there would be two primaries: to continue with this site's data, stop ${other} first; ${alternative}`;
+}
+
+/** Returns a warning for any advice that makes this site a primary, if the operator cannot tell what the partner does. */
+export function blindSpot({ partner }: Observation): readonly string[] {
+  if (!partner || partner.pods.some(({ running }) => running !== undefined)) return [];
+  return [`The operator cannot see ${partner.name}, so first make sure that it is not serving as the primary`];
+}
+
+function refusalReason(
+  observation: Observation,
+  { step, reason }: Decision,
+  rival: PartnerPod,
+): ClusterReason | undefined {
+  const { recorded, inPlaceRestore, recovery, cluster } = observation;
+  const isReplacing = ["BackUpSurvivor", "BeginReplacement", "PromoteVolume"].includes(step.kind);
+  if (isReplacing || (step.kind === "GrantSeed" && inPlaceRestore?.inProgress))
+    return recovery?.isCurrent === true ? "RecoveryBlocked" : "RestoreBlocked";
+  if (step.kind === "GrantSeed") return "PartnerIsPrimary";
+  if (step.kind === "GrantAdopt") {
+    // Until the first switchover, every volume of this site that has the primary's cluster ID is a learner's.
+    const isLearner = step.clusterId === rival.running?.clusterId && rival.running.site?.switchovers === 0;
+    return isLearner ? undefined : "PartnerIsPrimary";
+  }
+  if (recorded.clusterId === undefined) return ADVICE_REASONS.has(reason) ? "PartnerIsPrimary" : undefined;
+  const isStopped = !dependsOnPartner(observation) && !hasServingQuorum(observation);
+  return isStopped && cluster.desired > 0 ? "PartnerIsPrimary" : undefined;
+}
+
+/** The reasons with which a site that has no cluster ID advises to adopt volumes, or to restore a backup. */
+const ADVICE_REASONS: ReadonlySet<ClusterReason> = new Set([
+  "ForeignVolume",
+  "AdoptionBlocked",
+  "BootstrapInterrupted",
+]);
+
+function withBlindSpot(observation: Observation, decision: Decision): Decision {
+  const isAdvice = ADVICE_REASONS.has(decision.reason) || decision.reason === "StandbyBlocked";
+  if (!isAdvice || observation.recorded.clusterId !== undefined) return decision;
+  return { ...decision, message: [decision.message, ...blindSpot(observation)].join(". ") };
+}

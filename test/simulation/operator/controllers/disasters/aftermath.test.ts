@@ -1,0 +1,95 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { isClusterHealthy } from "../scenarios.ts";
+import { rolesOf } from "../two-sites.ts";
+import { DisasterCourse } from "./disaster-course.ts";
+
+const [BEFORE_JOIN, AFTER_JOIN] = [0, 1];
+let course;
+let moves;
+beforeEach(async () => {
+  course = await DisasterCourse.start();
+  ({ moves } = course);
+});
+afterEach(() => course.simulation.stop());
+
+/** Plays moves that must be possible, and checks the rules of the exploration throughout. */
+async function play(...script) {
+  for (const [move, ...args] of script) expect(await course.play(move, args), `${move} is possible`).toBe(true);
+}
+const reasonOf = (name, type) => moves.condition(name, type)?.reason;
+const claimUids = (name) => moves.claims(name).map(({ metadata }) => metadata.uid);
+const FAIL_OVER = [["toggleLink"], ["followAdvice", "y"]];
+
+test.each([
+  ["before", BEFORE_JOIN],
+  ["after", AFTER_JOIN],
+])("a primary returns from volumes of %s the standby joined, and the advice keeps every write", async (_when, age) => {
+  const [claims, { history }] = [claimUids("y"), moves.primaryOf("x")];
+  await play(["restoreVolumes", "x", age], ["followAdvice", "x"], ["write", "x"], ["write", "x"]);
+  expect(claimUids("y")).toEqual(claims);
+  for (const name of ["x", "y"]) {
+    expect(moves.condition(name, "StandbyInSync")).toMatchObject({ status: "False", reason: "PartnerDiverged" });
+    expect(moves.condition(name, "StandbyInSync").message).toContain("stop x and fail over to y");
+  }
+  await play(["recover", "y", false]);
+  expect(reasonOf("y", "Ready")).toBe("RecoveryBlocked");
+  await play(["toggleFence", "x"]);
+  expect(moves.primaryOf("y").history).toEqual(history);
+  await play(["toggleFence", "x"]);
+  expect(reasonOf("x", "Ready")).toBe("PartnerIsPrimary");
+  await play(["followAdvice", "x"]);
+  expect([rolesOf(course.simulation), reasonOf("x", "StandbyInSync")]).toEqual(["Standby,Primary", "InSync"]);
+});
+
+test("a standby that has both histories fails over to the one that the primary lacks", async () => {
+  const { history } = moves.primaryOf("x");
+  await play(["silencePod", "y", 1], ["loseDisk", "y", 0], ["restoreVolumes", "x", AFTER_JOIN], ["followAdvice", "x"]);
+  await play(["write", "x"], ["write", "x"], ["endSilence"], ["toggleFence", "x"], ["followAdvice", "y"]);
+  expect(moves.primaryOf("y").history).toEqual(history);
+});
+
+test("a standby keeps the volume of a silent pod that the primary has never heard of", async () => {
+  await play(["restoreVolumes", "x", BEFORE_JOIN], ["deleteSite", "y"], ["followAdvice", "x"], ["applyManifest", "y"]);
+  const [, kept] = claimUids("y");
+  course.simulation.members.hiddenFromOperator.add("y-1");
+  await play(["adopt", "y"], ["silencePod", "y", 1], ["loseDisk", "y", 0], ["silencePod", "y", 1]);
+  expect(claimUids("y")).toContain(kept);
+});
+
+test("an old primary that is applied again after a failover refuses to adopt its volumes", async () => {
+  await play(["deleteSite", "x"], ["followAdvice", "y"], ["applyManifest", "x"]);
+  expect(moves.condition("x", "Ready").message).toContain("kubectl kvorum rejoin x");
+  await play(["adopt", "x"]);
+  expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["PartnerIsPrimary", undefined]);
+});
+
+test("volumes from before a switchover are not adopted beside the new primary, but a standby's are", async () => {
+  await play(["deleteSite", "y"], ["applyManifest", "y"], ["adopt", "y"]);
+  expect(isClusterHealthy(course.simulation, "y")).toBe(true);
+  await play(["switchOver", "y"], ["restoreVolumes", "x", AFTER_JOIN], ["adopt", "x"]);
+  expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["PartnerIsPrimary", undefined]);
+});
+
+test("a primary without a quorum neither recovers nor restores after its standby has failed over", async () => {
+  await play(["loseDisk", "x", 0], ["followAdvice", "y"]);
+  expect(reasonOf("x", "RecoveryPossible")).toBe("PartnerIsPrimary");
+  await play(["recover", "x", true]);
+  expect(reasonOf("x", "Ready")).toBe("RecoveryBlocked");
+  await play(["withdraw", "x"], ["restoreInPlace", "x"]);
+  expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["RestoreBlocked", undefined]);
+});
+
+test("both sites report two primaries once the link returns after a failover", async () => {
+  await play(...FAIL_OVER, ["toggleLink"]);
+  expect(["x", "y"].map((name) => reasonOf(name, "StandbyInSync"))).toEqual(["TwoPrimaries", "TwoPrimaries"]);
+});
+
+test("a failover whose pods have stopped gets no permit once the primary is back, and can be withdrawn", async () => {
+  await play(["toggleLink"]);
+  await course.play("recover", ["y", false], 0);
+  while (!course.simulation.members.calls.includes("promote")) await course.simulation.runRound();
+  await play(["toggleLink"]);
+  expect(moves.condition("y", "Ready").message).toContain("withdraw the request");
+  await play(["withdraw", "y"]);
+  expect([rolesOf(course.simulation), reasonOf("y", "StandbyInSync")]).toEqual(["Primary,Standby", "InSync"]);
+});
