@@ -27,7 +27,7 @@ Kubernetes is shut down afterward, unless it was already running.`,
 )
   .option(
     "--all",
-    `every scenario except large-store and standby; otherwise the main ones (${MAIN_IDS.join(", ")})`,
+    `every scenario without a step of its own in verify; otherwise the main ones (${MAIN_IDS.join(", ")})`,
     false,
   )
   .option("--scenario <id,…>", "only these scenarios", (ids: string, earlier?: string[]) => [

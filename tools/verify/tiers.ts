@@ -190,6 +190,8 @@ const verify: readonly Step[] = [
   { name: "scenarios-plain", command: suite("e2e", "--plain"), parts: { flag: "--scenario" } },
   { name: "large-store", command: suite("e2e", "--scenario", "large-store"), notNightly: "judges time" },
   { name: "standby", command: suite("e2e", "--scenario", "standby") },
+  { name: "standby-disasters", command: suite("e2e", "--scenario", "standby-disasters") },
+  { name: "large-failover", command: suite("e2e", "--scenario", "large-failover"), notNightly: "judges time" },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "image-trust", command: testFiles("test/package/image-trust") },
   { name: "release", command: testFiles("test/package/publish") },

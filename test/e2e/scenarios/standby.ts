@@ -21,20 +21,14 @@ export const scenario: Scenario = {
   title: "a standby that is 40 ms away follows, outlasts a cut, switches over and fails over",
   needsS3: true,
   hasOwnStep: true,
-  run: async (test) => {
-    await using cleanUp = new AsyncDisposableStack();
-    const two = new TwoSites(test, cleanUp);
-    try {
+  run: (test) =>
+    TwoSites.run(test, async (two) => {
       await two.setUp();
       await switchBackAndForth(two);
       await followThroughCut(two);
       await failOver(two);
       await moveForGood(two);
-    } catch (error) {
-      await two.printDiagnostics();
-      throw error;
-    }
-  },
+    }),
 };
 
 async function switchBackAndForth(two) {

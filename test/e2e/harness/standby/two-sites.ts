@@ -19,8 +19,22 @@ import { provideLoadBalancers, serviceAddress } from "./site-link.ts";
 const PAGE = readFileSync(join(repositoryRoot, "docs/operator/standby.md"), "utf8");
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 
+export const otherSite = (name) => (name === "east" ? "west" : "east");
+
 /** The manual's sites `east` and `west`, as two namespaces with an operator and a kubectl context each. */
 export class TwoSites {
+  /** Runs a scenario's steps, and prints the state of both sites if they fail. */
+  static async run(test, steps) {
+    await using cleanUp = new AsyncDisposableStack();
+    const two = new TwoSites(test, cleanUp);
+    try {
+      await steps(two);
+    } catch (error) {
+      await two.printDiagnostics();
+      throw error;
+    }
+  }
+
   constructor(test, cleanUp) {
     this.test = test;
     this.cleanUp = cleanUp;
@@ -34,8 +48,8 @@ export class TwoSites {
     writeFileSync(join(this.folder, "kubeconfig"), JSON.stringify({ ...config, contexts, "current-context": "west" }));
   }
 
-  /** Follows the manual until the standby has its users. */
-  async setUp() {
+  /** Follows the manual until the standby has its users. Both sites get `spec` too. */
+  async setUp({ spec = {}, beforeStandby = async () => undefined } = {}) {
     const { test, cleanUp, sites } = this;
     await sites.east.open();
     cleanUp.defer(() => sites.east.remove());
@@ -49,36 +63,58 @@ export class TwoSites {
       apiVersion: API_VERSION,
       kind: "EtcdCluster",
       metadata,
-      spec: { auth: { enabled: true } },
+      spec: { auth: { enabled: true }, ...spec },
     });
     const permissions = [{ prefix: "/app/", access: "ReadWrite" }];
     await sites.east.applyKvorum("EtcdUser", "app", { clusterRef: { name: "east" }, login: "Password", permissions });
     await sites.east.kubectl("wait", "etcdcluster/east", "etcduser/app", "--for=condition=Ready", "--timeout=10m");
-    await Promise.all([this.follow("Add a standby"), provideLoadBalancers(cleanUp, sites)]);
+    await beforeStandby();
+    const fields = Object.entries(spec).map(([field, value]) => `\n  ${field}: ${JSON.stringify(value)}`);
+    const withSpec = (commands) => commands.replace("auth: { enabled: true }", (auth) => auth + fields.join(""));
+    await Promise.all([this.follow("Add a standby", withSpec), provideLoadBalancers(cleanUp, sites)]);
   }
 
-  /** Runs the commands under a heading of the manual, or at a link into the runbooks. Returns what they print. */
-  async follow(section, edit = (commands) => commands) {
+  /**
+   * Runs the commands under a heading of the manual, or at a link into the runbooks. `old` is the site that a runbook
+   * gives up. Returns what the commands print.
+   */
+  async follow(section, edit = (commands) => commands, old = "east") {
     const typed = RUNBOOK_COMMANDS.get(section) ?? /```sh\n([^]*?)```/.exec(PAGE.split(`## ${section}\n`)[1])[1];
     const commands = edit(typed).replaceAll(
       /(east|west), namespace: shop/g,
       (_, name) => `${name}, namespace: ${this.sites[name].namespace}`,
     );
+    const startMs = Date.now();
+    const inOtherSite = `kubectl config use-context ${otherSite(old)} >/dev/null\n`;
+    const { stdout, stderr } = await this.shell(inOtherSite + commands, old);
+    this.test.report(`"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);
+    return stderr + stdout;
+  }
+
+  /** Runs commands with the runbooks' variables, and answers their question with yes. */
+  shell(commands, old = "east") {
     const env = {
       HOME: this.folder,
       PATH: [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":"),
       KUBECONFIG: join(this.folder, "kubeconfig"),
-      NAME: "west",
-      OLD: "east",
-      OLD_CONTEXT: "east",
-      PRIMARY_CONTEXT: "west",
+      NAME: otherSite(old),
+      OLD: old,
+      OLD_CONTEXT: old,
+      PRIMARY_CONTEXT: otherSite(old),
     };
-    const startMs = Date.now();
-    const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 600_000 });
+    const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 1_800_000 });
     running.child.stdin.end("y\n");
-    const { stdout, stderr } = await running;
-    this.test.report(`"${section}" works as typed (${((Date.now() - startMs) / 1000).toFixed(0)} s)`);
-    return stderr + stdout;
+    return running;
+  }
+
+  patch(name, spec) {
+    return this.sites[name].kubectl(
+      "patch",
+      "etcdcluster",
+      name,
+      "--type=merge",
+      `--patch=${JSON.stringify({ spec })}`,
+    );
   }
 
   switchTo(name) {
@@ -95,8 +131,9 @@ export class TwoSites {
       const condition = findCondition(status.conditions, type);
       return condition?.reason === reason && status.observedGeneration === metadata.generation ? condition : undefined;
     };
-    const { status, message } = await waitUntil(`${type} of ${name} is ${reason}`, find, WAIT);
-    this.test.report(`${type} of ${name} is ${status} (${reason}): ${message}`);
+    const condition = await waitUntil(`${type} of ${name} is ${reason}`, find, WAIT);
+    this.test.report(`${type} of ${name} is ${condition.status} (${reason}): ${condition.message}`);
+    return condition;
   }
 
   /** Returns a client in a site, which logs in with the password of that site's Secret `app`. */
