@@ -24,9 +24,19 @@ const type = "RecoveryPossible";
  */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
   const { recorded, cluster, nowMs } = observation;
-  if (mayHaveQuorum(observation) || plannedStop(observation)) return undefined;
+  if (mayHaveQuorum(observation) || plannedStop(observation) || isOvertaken(observation)) return undefined;
   const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
   return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
+}
+
+/**
+ * Checks whether the partner serves as the primary before a recovery has had its permit. That cancels the recovery. If it
+ * only waited, it would continue unattended at the next cut of the link.
+ */
+function isOvertaken(observation: Observation): boolean {
+  const { inPlaceRestore, recorded } = observation;
+  const canRollBack = inPlaceRestore?.inProgress?.canRollBack === true && !recorded.seed;
+  return canRollBack && partnerPrimary(observation)?.running?.healthy === true;
 }
 
 /**

@@ -84,12 +84,11 @@ test("both sites report two primaries once the link returns after a failover", a
   expect(["x", "y"].map((name) => reasonOf(name, "StandbyInSync"))).toEqual(["TwoPrimaries", "TwoPrimaries"]);
 });
 
-test("a failover whose pods have stopped gets no permit once the primary is back, and can be withdrawn", async () => {
+test("a failover whose pods have stopped is canceled once the primary is back, and does not resume at the next cut", async () => {
   await play(["toggleLink"]);
   await course.play("recover", ["y", false], 0);
   while (!course.simulation.members.calls.includes("promote")) await course.simulation.runRound();
   await play(["toggleLink"]);
-  expect(moves.condition("y", "Ready").message).toContain("withdraw the request");
-  await play(["withdraw", "y"]);
+  await play(["toggleLink"], ["toggleLink"]);
   expect([rolesOf(course.simulation), reasonOf("y", "StandbyInSync")]).toEqual(["Primary,Standby", "InSync"]);
 });
