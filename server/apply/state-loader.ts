@@ -15,6 +15,7 @@ import type { AuthStore } from "../auth/auth-store.ts";
 import type { Membership } from "../cluster/membership.ts";
 import type { StorageVersion } from "../cluster/storage-version.ts";
 import type { Alarms } from "./alarms.ts";
+import type { AppliedTerms } from "./applied-terms.ts";
 import type { FailedEntries } from "./failed-entries.ts";
 import type { IndexMemory } from "./index-memory.ts";
 
@@ -36,6 +37,7 @@ export interface LoadTargets {
   readonly auth: AuthStore;
   readonly sizes: SizeAccounting;
   readonly failedEntries: FailedEntries;
+  readonly terms: AppliedTerms;
   readonly indexMemory: IndexMemory;
 }
 
@@ -115,6 +117,7 @@ export class StateLoader {
         if (decodeText(key) === decodeText(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
         else if (decodeText(key) === decodeText(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
         else if (decodeText(key) === decodeText(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
+        else if (decodeText(key) === decodeText(PRIVATE_ROWS.terms)) this.#targets.terms.load(value);
         else if (decodeText(key) === decodeText(PRIVATE_ROWS.memoryAlarm))
           this.#targets.indexMemory.loadCausedNoSpaceAlarm();
         return;
@@ -155,6 +158,7 @@ export class StateLoader {
       term: this.#metaCounter(META.term),
       confState: confState && parseConfState(confState),
     };
+    this.#targets.terms.finishLoading(recovered);
     this.#onFinish(recovered, this.#dbSize);
     return recovered;
   }

@@ -21,6 +21,7 @@ import { AuthStore } from "../auth/auth-store.ts";
 import { Membership } from "../cluster/membership.ts";
 import { StorageVersion } from "../cluster/storage-version.ts";
 import { Alarms } from "./alarms.ts";
+import { AppliedTerms } from "./applied-terms.ts";
 import { isEvaluated, EMPTY_RESULT } from "./applier.ts";
 import type { ApplyResult, Applier, ApplyContext } from "./applier.ts";
 import { authGuard } from "./auth-guard.ts";
@@ -88,6 +89,7 @@ export class StateMachine {
   readonly alarms: Alarms;
   readonly auth: AuthStore;
   readonly failedEntries = new FailedEntries(this.buffer);
+  readonly terms = new AppliedTerms(this.buffer);
   readonly memberId: NodeId;
   readonly compatibility: Compatibility;
   readonly quota: Quota;

@@ -72,6 +72,7 @@ export const PRIVATE_ROWS = {
   failedEntries: ascii("failedEntries"),
   divergedAt: ascii("divergedAt"),
   memoryAlarm: ascii("memoryAlarm"),
+  terms: ascii("terms"),
 } as const;
 
 /** Returns the store key of a row in a bucket. */

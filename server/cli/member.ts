@@ -166,19 +166,8 @@ async function superviseMember(
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, peerTls, ...links };
-    const run = await MemberRun.open({
-      recipient,
-      config,
-      auth,
-      logger,
-      metrics,
-      tracer,
-      policy,
-      ...ports,
-      guard,
-      onFatal,
-      onStep,
-    });
+    const services = { auth, logger, metrics, tracer, policy, guard };
+    const run = await MemberRun.open({ recipient, config, ...services, ...ports, onFatal, onStep });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);

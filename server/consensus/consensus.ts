@@ -39,6 +39,8 @@ import { ReadyLoop } from "./ready-loop.ts";
 import { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import { RemovalReports } from "./safeguards/removal-reports.ts";
 import { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
+import { ReleaseCheck } from "./safeguards/release-check.ts";
+import { StandbyGuard } from "./safeguards/standby-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
 import { ImpairmentDetector } from "./impairment-detector.ts";
 
@@ -70,6 +72,8 @@ export class Consensus implements Log {
   readonly #removalReports: RemovalReports;
   readonly #electionHold: ElectionHold;
   readonly #olderCopyGuard: OlderCopyGuard;
+  readonly #standbyGuard: StandbyGuard;
+  readonly #releaseCheck: ReleaseCheck;
   readonly #network: Network;
   readonly #leavingLeader: LeavingLeader;
   readonly #impairment: ImpairmentDetector;
@@ -124,6 +128,9 @@ export class Consensus implements Log {
       log: this.#log,
       members: this.#members,
     });
+    const fetchHistory: Network["fetchHistory"] = (id) => this.#network.fetchHistory(id);
+    this.#standbyGuard = new StandbyGuard({ ...options, raft: this.#raft, fetchHistory });
+    this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft });
     this.#firstElection = this.#makeFirstElection();
     this.#fastElection = this.#makeFastElection();
     this.#network = this.#connect();
@@ -228,6 +235,7 @@ export class Consensus implements Log {
   async stop(): Promise<void> {
     this.#ticker.cancel();
     this.#fastElection.stop();
+    this.#standbyGuard.stop();
     await this.#network.close();
     await this.#loop.stop();
   }
@@ -247,6 +255,8 @@ export class Consensus implements Log {
     this.#leadership.pauses.check();
     this.#electionHold.tick();
     this.#olderCopyGuard.tick();
+    this.#standbyGuard.tick();
+    this.#releaseCheck.tick();
     this.#impairment.tick();
     this.#retention.tick();
     // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
@@ -309,8 +319,9 @@ export class Consensus implements Log {
       ...this.#options,
       raft: this.#raft,
       probeLeader: () => void this.#leadership.confirmation.confirm().catch(() => undefined),
-      // etcd would only log the reports.
-      sendLossReports: (reports) => this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to))),
+      // etcd would only log the reports. A standby's count in no quorum, and their term could depose an older copy.
+      sendLossReports: (reports) =>
+        this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to) && !client.isStandby())),
       resign: (cause) => {
         if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
       },
@@ -365,6 +376,8 @@ export class Consensus implements Log {
       removalReports: this.#removalReports,
       electionHold: this.#electionHold,
       olderCopyGuard: this.#olderCopyGuard,
+      standbyGuard: this.#standbyGuard,
+      releaseCheck: this.#releaseCheck,
       catchUp: new CatchUpWindow(this.#raft),
       incompatiblePeers: new IncompatiblePeers({
         logger,

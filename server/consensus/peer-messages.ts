@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
 import { NO_NODE, type ClusterId, type NodeId } from "../base/ids.ts";
+import { parseTermHistory } from "../base/term-history.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LogClient } from "../ports/log.ts";
 import { pause } from "../ports/pause.ts";
@@ -16,6 +17,8 @@ import type { KnownMembers } from "./known-members.ts";
 import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import type { RemovalReports } from "./safeguards/removal-reports.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
+import type { ReleaseCheck } from "./safeguards/release-check.ts";
+import type { StandbyGuard } from "./safeguards/standby-guard.ts";
 
 /**
  * The interval and the maximum number of polls while waiting for this member to become a voter. Only a voter acts on
@@ -43,6 +46,8 @@ export interface PeerMessagesOptions {
   readonly removalReports: RemovalReports;
   readonly electionHold: ElectionHold;
   readonly olderCopyGuard: OlderCopyGuard;
+  readonly standbyGuard: StandbyGuard;
+  readonly releaseCheck: ReleaseCheck;
   readonly catchUp: CatchUpWindow;
   readonly fastElection: FastElection;
   readonly impairment: ImpairmentDetector;
@@ -59,7 +64,7 @@ export interface PeerMessagesOptions {
 /** Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
   const { selfId, clusterId, raft, members, leadership, client, removalReports, olderCopyGuard } = options;
-  const { clock, canPropose, onStepped } = options;
+  const { clock, canPropose, onStepped, standbyGuard, releaseCheck } = options;
   const proposals = new ForwardedProposals({
     clock,
     canPropose,
@@ -71,23 +76,25 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     mayHaveStaleLeader: () => leadership.confirmation.isOverdue,
     maxWaitMs: 1.5 * options.electionTimeoutMs,
   });
+  const deliver = (message: Message): void => handleMessage(options, proposals, message);
   return {
     ...client.requestHandlers,
     selfId,
     clusterId,
     comparison: olderCopyGuard,
+    history: () => standbyGuard.history(),
+    isStandby: () => client.isStandby(),
+    onPeerProcess(id, mayBeEmpty) {
+      standbyGuard.onPeerProcess(id);
+      releaseCheck.onPeerProcess(id, mayBeEmpty);
+    },
     checkForPause: () => {
       leadership.pauses.check();
     },
     onMessage(message) {
       // A removed member may still send messages, which must not disrupt the remaining members.
       if (members.isRemoved(message.from)) return;
-      options.impairment.contact.onMessage(message);
-      if (options.electionHold.shouldDrop(message.type) || olderCopyGuard.shouldDrop(message)) return;
-      if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
-      else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
-      else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
-      else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
+      if (!releaseCheck.shouldDrop(message.from)) standbyGuard.offer(message, deliver);
     },
     onSnapshot: (message, body, onProgress) => receiveSnapshot(options, message, body, onProgress),
     isSnapshotStillUseful: (incoming, offered) => isSnapshotStillUseful(raft, incoming, offered),
@@ -100,9 +107,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       raft.reportSnapshot(id, isDelivered);
       onStepped();
     },
-    onRemoved: (reporter) => {
-      removalReports.report(reporter);
-    },
+    onRemoved: (reporter) => standbyGuard.offerRemoval(reporter, () => removalReports.report(reporter)),
     onDataMismatch: (peer, mismatch) => {
       options.incompatiblePeers.report(peer, mismatch);
     },
@@ -122,6 +127,16 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     isKnown: (id) => members.isKnown(id),
     isRemoved: (id) => members.isRemoved(id),
   };
+}
+
+function handleMessage(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
+  const { raft, olderCopyGuard } = options;
+  options.impairment.contact.onMessage(message);
+  if (options.electionHold.shouldDrop(message.type) || olderCopyGuard.shouldDrop(message)) return;
+  if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
+  else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
+  else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
+  else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
 }
 
 /**
@@ -201,13 +216,16 @@ async function receiveSnapshot(
   body: AsyncIterable<Uint8Array>,
   onProgress?: () => void,
 ): Promise<void> {
-  const { client, raft } = options;
+  const { client, raft, standbyGuard } = options;
   const metadata = message.snapshot?.metadata;
   if (!metadata) throw new Error("the snapshot message has no metadata");
-  const store = await client.receiveSnapshot(metadata, body, onProgress);
+  const terms = message.context && parseTermHistory(new TextDecoder().decode(message.context));
+  if (standbyGuard.refusesSnapshot(terms)) throw new Error("this member holds entries that the snapshot lacks");
+  const store = await client.receiveSnapshot({ ...metadata, terms }, body, onProgress);
   await waitForLeader(options, message);
   const previousCommit = raft.basicStatus().commit;
-  step(options, message);
+  // Another leader may have extended the log during the transfer.
+  if (!standbyGuard.refusesSnapshot(terms)) step(options, message);
   // Raft ignores a snapshot that is no newer than its log, or that comes from a former leader.
   const isAccepted = previousCommit < metadata.index && raft.basicStatus().commit === metadata.index;
   if (!isAccepted) return client.dropSnapshot(store);

@@ -1,4 +1,5 @@
 import type { NodeId } from "../base/ids.ts";
+import { formatTermHistory } from "../base/term-history.ts";
 import type { LogClient } from "../ports/log.ts";
 import type { Network } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
@@ -47,13 +48,15 @@ export class SnapshotDispatcher {
       onStepped();
       return;
     }
-    const { data, metadata, sizeBytes } = snapshot;
+    const { data, metadata, sizeBytes, terms } = snapshot;
+    // etcd and older releases ignore the context of this message.
+    const context = new TextEncoder().encode(formatTermHistory(terms));
     const release = async (): Promise<void> => {
       finishTransfer();
       await snapshot.release();
     };
     network.sendSnapshot(
-      { ...message, index: retention.logBeginsAfter, snapshot: { data, metadata } },
+      { ...message, index: retention.logBeginsAfter, context, snapshot: { data, metadata } },
       { sizeBytes, read: () => snapshot.read(), release },
     );
   }

@@ -30,7 +30,7 @@ export async function updateFormat(options: RecoverOptions, member: RecoveredMem
   const format = await readFormat(disk, folder);
   if (format >= DataFormat.valueFiles) {
     if (valueFiles === "off") warnOfValueFiles(logger, folder.root, format);
-    return member;
+    return { ...member, format };
   }
   if (valueFiles !== "on") return member;
   await member.replica.store.close();

@@ -14,6 +14,7 @@ import {
   checkDataFolder,
   damagedFolderError,
   DataFolderError,
+  DataFormat,
   prepareDataFolder,
   removeLeftovers,
   storeFolder,
@@ -21,6 +22,7 @@ import {
   type DataFolder,
 } from "./data-folder.ts";
 import { openInFormat, updateFormat } from "./data-format.ts";
+import { DivergenceMarker, hasDivergenceMarker } from "./safeguards/divergence-marker.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
 import {
   checkLogPositions,
@@ -84,7 +86,8 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     // and --force-new-cluster overrides them.
     if (member.isFirstStart || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
-    return { ...member, removalMarker, lock: { release } };
+    const isDiverged = member.format === DataFormat.standby && (await hasDivergenceMarker(disk, folder));
+    return { ...member, removalMarker, divergence: new DivergenceMarker(options, isDiverged), lock: { release } };
   } catch (error) {
     await release();
     // These errors mean that the contents of the WAL or the store cannot be read.

@@ -9,7 +9,8 @@ import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { FindEarlyPeers, InitialCluster } from "./bootstrap/bootstrap.ts";
-import type { DataFolder } from "./data-folder.ts";
+import type { DataFolder, DataFormat } from "./data-folder.ts";
+import type { DivergenceMarker } from "./safeguards/divergence-marker.ts";
 import type { LogIdentity } from "./safeguards/identity-marker.ts";
 import type { RecoveredLog } from "../ports/log.ts";
 import type { RemovalMarker } from "./safeguards/removal-marker.ts";
@@ -62,6 +63,8 @@ export interface RecoveredMember {
   readonly peers: readonly RemoteMember[];
   /** Whether this start bootstrapped the member, rather than resuming it from existing data. */
   readonly isFirstStart: boolean;
+  /** The format in which a restarted member has found its data directory. */
+  readonly format?: DataFormat;
 }
 
 /**
@@ -70,5 +73,6 @@ export interface RecoveredMember {
  */
 export interface Recovered extends RecoveredMember {
   readonly removalMarker: RemovalMarker;
+  readonly divergence: DivergenceMarker;
   readonly lock: DiskLock;
 }

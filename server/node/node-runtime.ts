@@ -36,6 +36,7 @@ import { SnapshotTransfer } from "../replica/snapshots/snapshot-transfer.ts";
 import { SpaceAlarm } from "../replica/space-alarm.ts";
 import { makeStateComponents, type StateComponents } from "./state-components.ts";
 import { removalHandler } from "./removal-handler.ts";
+import { standbyClient } from "./standby-client.ts";
 import { VersionMonitor } from "../replica/members/version-monitor.ts";
 
 /** How long a removed member waits before it exits, so that the responses to its pending requests can be sent. */
@@ -169,6 +170,7 @@ export class NodeRuntime {
         return { leader, term, commitIndex: commit, appliedIndex: applied.value };
       },
       lastEntry: () => this.#log.lastEntry,
+      divergence: this.#recovered.divergence,
       propose: this.#propose,
       spaceAlarm: this.#spaceAlarm,
       transferLeader: (target) => this.#leaderTransfer.transferTo(target, this.#requests.requestTimeoutMs),
@@ -271,6 +273,7 @@ export class NodeRuntime {
     return {
       proposals,
       mayCommitEarly,
+      ...standbyClient(this.#recovered, this.#calls),
       onCommitted: (batch) => {
         this.#state.localSnapshotter.onCommitted(batch.entries);
         this.#applyQueue.push(batch);
@@ -414,7 +417,7 @@ export class NodeRuntime {
     this.#autoCompactor?.stop();
     this.#failPendingRequests();
     await this.#log.stop();
-    await this.#recovered.removalMarker.stop();
+    await Promise.all([this.#recovered.removalMarker.stop(), this.#recovered.divergence.stop()]);
     this.#failureCheck.stop();
     await this.#applyQueue.pauseWhenIdle();
     await this.#state.indexSaver.stop();

@@ -10,7 +10,7 @@ import type { Fetching } from "../mvcc/fetching.ts";
 import type { WatchTarget } from "../mvcc/watch-target.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { KnownDamage } from "../ports/known-damage.ts";
-import type { Log } from "../ports/log.ts";
+import type { Divergence, Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { AppliedIndex } from "../replica/applied-index.ts";
@@ -70,6 +70,7 @@ export interface NodeComponents {
   readonly openReads: () => number;
   readonly raftStatus: () => RaftStatus;
   readonly lastEntry: () => Log["lastEntry"];
+  readonly divergence: Divergence;
   readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<Outcome>;
   readonly spaceAlarm: SpaceAlarm;
   readonly transferLeader: (target: NodeId) => Promise<void>;
@@ -154,6 +155,11 @@ export class Node {
 
   get lastEntry(): Log["lastEntry"] {
     return this.#components.lastEntry();
+  }
+
+  /** Whether this member of a standby holds entries that its primary has lost. */
+  get divergence(): Pick<Divergence, "isFound"> {
+    return this.#components.divergence;
   }
 
   /**

@@ -1,4 +1,14 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
+import type { TermHistory } from "../base/term-history.ts";
+
+/** A description of a member's whole log, including the part that is compacted. */
+export interface LogHistory {
+  readonly memberId: NodeId;
+  /** It ends before `lastIndex` while the member installs a snapshot. */
+  readonly terms: TermHistory;
+  readonly commit: Index;
+  readonly lastIndex: Index;
+}
 
 /** The last entry of a member's log, together with the last entry that the member has applied. */
 export interface LogEnd {
@@ -26,7 +36,7 @@ export interface LogComparison {
    */
   appliedIndexToReport(): Index;
   /** Handles the applied index that a peer has recorded for this member. The peer need not be a known member. */
-  onRecordedIndex(peer: NodeId, applied: Index): void;
+  onRecordedIndex(peer: NodeId, applied: Index, isPeerStandby: boolean): void;
   /**
    * Checks whether this member's log conflicts with a peer's. The logs conflict if they hold different requests at the
    * same index and term, or have committed different entries at the same index.

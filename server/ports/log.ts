@@ -1,5 +1,6 @@
 import type { ClusterId, Index, NodeId, Term } from "../base/ids.ts";
 import type { ImpairmentCause } from "../base/impairment-cause.ts";
+import type { TermHistory } from "../base/term-history.ts";
 import type {
   ConfChange,
   ConfChangeV2,
@@ -120,7 +121,33 @@ export interface ApplyBatch {
 }
 
 /** A snapshot of this member's state, for a follower that is too far behind. */
-export interface OfferedSnapshot extends SnapshotBody, Snapshot {}
+export interface OfferedSnapshot extends SnapshotBody, Snapshot {
+  readonly terms: TermHistory;
+}
+
+/** The position of a snapshot from the leader, and the history up to it. etcd and older releases send no history. */
+export interface ReceivedSnapshot extends SnapshotMetadata {
+  readonly terms?: TermHistory | undefined;
+}
+
+/** The durable finding of a standby's member that it holds entries which its primary has lost. */
+export interface Divergence {
+  readonly isFound: boolean;
+  record(commit: Index): void;
+  clear(): void;
+}
+
+/** What the log needs from the state machine to protect a standby and its cluster. */
+export interface StandbyClient {
+  readonly divergence: Divergence;
+  /** Checks whether this member belongs to the standby, and has no vote. */
+  isStandby(): boolean;
+  appliedTerms(): TermHistory;
+  /** Checks whether a member must run a release that can apply the changes of a standby. */
+  needsStandbySupport(id: NodeId): boolean;
+  /** Asks a member whether it does. Rejects if the member does not respond. */
+  hasStandbySupport(id: NodeId): Promise<boolean>;
+}
 
 /** A batch of proposals for Raft. The log must call `settle` exactly once with the result. */
 export interface ProposalBatch {
@@ -141,7 +168,7 @@ export interface ProposalSource {
 }
 
 /** The interface through which the log uses the state machine. */
-export interface LogClient {
+export interface LogClient extends StandbyClient {
   readonly proposals: ProposalSource;
   /** Checks whether a follower may commit an entry with this data, and respond to its client, before the leader does. */
   readonly mayCommitEarly: (data: Uint8Array) => boolean;
@@ -158,7 +185,7 @@ export interface LogClient {
   offerSnapshot(isStillNeeded: () => boolean, to: NodeId): Promise<OfferedSnapshot | undefined>;
   /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
   receiveSnapshot(
-    metadata: SnapshotMetadata,
+    metadata: ReceivedSnapshot,
     body: AsyncIterable<Uint8Array>,
     onProgress?: () => void,
   ): Promise<string>;

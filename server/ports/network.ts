@@ -1,5 +1,6 @@
 import type { ClusterId, Index, LeaseId, NodeId, Revision, Term } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
+import type { LogHistory } from "./log-comparison.ts";
 
 /** A member's ID and the URLs at which its peers reach it. */
 export interface PeerAddress {
@@ -63,6 +64,8 @@ export interface Network {
   isEtcd(id: NodeId): boolean;
   /** Checks whether the peer has asked for announcements on its current connection. If not, `send` drops them. */
   acceptsAnnouncements(id: NodeId): boolean;
+  /** Requests the history of the member that responds at the peer's URLs. Rejects if no member of this cluster does. */
+  fetchHistory(id: NodeId): Promise<LogHistory | "unsupported">;
   close(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterId, Index, LeaseId, NodeId, Revision } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
-import type { LogComparison } from "./log-comparison.ts";
+import type { LogComparison, LogHistory } from "./log-comparison.ts";
 import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMember } from "./network.ts";
 
 /**
@@ -48,6 +48,11 @@ export interface PeerHandlers extends PeerRequestHandlers {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly comparison: LogComparison;
+  history(): LogHistory;
+  /** Checks whether this member belongs to the standby. */
+  isStandby(): boolean;
+  /** Called before the first message from each process of a peer. Its log may be empty unless it says otherwise. */
+  onPeerProcess(id: NodeId, mayBeEmpty: boolean): void;
   /**
    * Checks whether this process was paused, for example by a long garbage collection. Call it before deciding that a
    * peer has timed out.

@@ -1,6 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { NO_NODE } from "../base/ids.ts";
-import type { Index, NodeId } from "../base/ids.ts";
+import type { Index, NodeId, Term } from "../base/ids.ts";
 import { ConfChangeType, EntryType, MessageType } from "../proto/raft-message.ts";
 import type { ConfState, Entry, HardState, Message } from "../proto/raft-message.ts";
 import { entryOfConfChange } from "./conf-change.ts";
@@ -272,6 +272,16 @@ export class RawNode {
 
   get lastEntryId(): EntryId {
     return this.#raft.log.lastEntryId;
+  }
+
+  /** Returns the term of an entry, synced or not. Undefined if the log does not have it. */
+  termAt(index: Index): Term | undefined {
+    return this.#raft.log.term(index);
+  }
+
+  /** Returns an entry up to the last index, synced or not. Undefined if it is compacted. */
+  entryAt(index: Index): Entry | undefined {
+    return this.#raft.log.slice(index, index + 1, Infinity)?.[0];
   }
 
   get applied(): Index {

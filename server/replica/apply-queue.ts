@@ -168,6 +168,7 @@ export class ApplyQueue {
   }
 
   #apply(entry: Entry): Promise<void> | undefined {
+    this.#options.replica.machine.terms.record(entry);
     if (entry.type !== EntryType.Normal) {
       this.#applyConfChange(entry);
       return undefined;

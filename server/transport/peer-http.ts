@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerOptions, ServerResponse } from "node:http";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
+import { HISTORY_PATH, serveHistory } from "./history-call.ts";
 import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import {
   decodeRenewRequest,
@@ -60,6 +61,8 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
       if (!requireMethod(exchange, "GET")) return;
       response.setHeader("X-Etcd-Cluster-Id", clusterId);
       return serveDowngrade(exchange, options);
+    case HISTORY_PATH:
+      return serveHistory(exchange, options.handlers.clusterId, options.handlers.history());
     case "/members/hashkv":
       return serveHashKv(exchange, options);
     case "/leases":

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
+import type { LogHistory } from "../ports/log-comparison.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
 import type { Network, PeerAddress, SnapshotBody } from "../ports/network.ts";
@@ -10,6 +11,7 @@ import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confch
 import { EntryType, MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import { isLocalMessage, isLocalTarget } from "../raft/local-target.ts";
 import type { PeerSecurity } from "./dial-schemes.ts";
+import { fetchHistory } from "./history-call.ts";
 import { formatLivePeers, LIVE_PEERS_HEADER, type LivePeers } from "./live-peers.ts";
 import { EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
@@ -74,6 +76,8 @@ export class PeerNetwork implements Network {
     this.dataCheck = new PeerDataCheck({
       ...options,
       hasLeader: () => handlers.hasLeader(),
+      isStandby: () => handlers.isStandby(),
+      onPeerProcess: (id, mayBeEmpty) => handlers.onPeerProcess(id, mayBeEmpty),
       incarnation: randomUUID(),
       comparison: handlers.comparison,
       isKnown: (id) => handlers.isKnown(id),
@@ -170,6 +174,12 @@ export class PeerNetwork implements Network {
 
   reportedIndex(id: NodeId): Index {
     return this.#options.logs?.appliedIndex(id) ?? 0;
+  }
+
+  /** A member that was away may know a new leader only by the URLs that its requests name. */
+  fetchHistory(id: NodeId): Promise<LogHistory | "unsupported"> {
+    const urls = [...(this.#peers.get(id)?.urls ?? []), ...this.dataCheck.processes.advertisedUrls(id)];
+    return fetchHistory(this.#client, this.identity.clusterId, urls);
   }
 
   isEtcd(id: NodeId): boolean {

@@ -122,6 +122,10 @@ export class Peer {
     return this.#prober !== undefined;
   }
 
+  get urls(): readonly string[] {
+    return this.#urls.urls;
+  }
+
   get activeSinceMs(): number | undefined {
     return this.#status.activeSinceMs;
   }

@@ -1,6 +1,6 @@
-import { crc32c } from "../../base/crc32c.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, NO_NODE, type Index, type NodeId } from "../../base/ids.ts";
+import { entryFingerprint } from "../../base/term-history.ts";
 import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { EntryType, MessageType, type Message } from "../../proto/raft-message.ts";
@@ -12,11 +12,6 @@ import type { KnownMembers } from "../known-members.ts";
 
 /** The maximum number of peers whose reports are tracked. An unknown peer can use any ID, so the set needs a limit. */
 const MAX_REPORTERS = 32;
-/**
- * The number of bytes at each end of an entry that are hashed for its fingerprint. The request ID is at one of the
- * ends.
- */
-const FINGERPRINT_BYTES = 256;
 
 export interface OlderCopyGuardOptions {
   readonly raft: Pick<RawNode, "status" | "basicStatus" | "stableIndex" | "resetMemberProgress">;
@@ -119,13 +114,14 @@ export class OlderCopyGuard implements LogComparison {
       this.#mostAdvancedPeer = end;
   }
 
-  onRecordedIndex(peer: NodeId, applied: Index): void {
+  onRecordedIndex(peer: NodeId, applied: Index, isPeerStandby = false): void {
     const { raft, log, logger, members, onFailure } = this.#options;
     if (applied === 0 || members.isRemoved(peer)) return;
     // A leader that is the sole voter has a record of every member that ever followed it. An unknown peer therefore
-    // shows that this member elected itself on an older copy before that peer connected.
+    // shows that this member elected itself on an older copy before that peer connected. A standby protects itself,
+    // and must not stop the only site that serves.
     const isLeader = raft.basicStatus().role === "leader";
-    if (!members.isKnown(peer) && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
+    if (!members.isKnown(peer) && !isPeerStandby && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(soleVoterMessage(peer)));
     if (applied <= log.lastIndex() || this.#reporters.size >= MAX_REPORTERS) return;
     if (!this.#isActive) {
@@ -186,10 +182,7 @@ export class OlderCopyGuard implements LogComparison {
     const isInLog = index >= log.firstIndex() && index <= log.lastIndex();
     const entry = isInLog ? log.entries(index, index + 1, Infinity)?.[0] : undefined;
     const data = entry?.type === EntryType.Normal ? entry.data : undefined;
-    const fingerprint = data
-      ? crc32c(data.subarray(-FINGERPRINT_BYTES), crc32c(data.subarray(0, FINGERPRINT_BYTES)))
-      : 0;
-    return { index, term: log.term(index) ?? 0, fingerprint };
+    return { index, term: log.term(index) ?? 0, fingerprint: data ? entryFingerprint(data) : 0 };
   }
 
   /**

@@ -6,6 +6,7 @@ import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "./owner-file.ts";
 import { newDataFolder } from "../restore/replacement.ts";
 import { parseRestoredMarker, type RestoredMarker } from "../restore/restored-marker.ts";
+import { hasDivergenceMarker } from "../safeguards/divergence-marker.ts";
 import type { VolumeContents, VolumeFile } from "./volume-verdict.ts";
 
 /**
@@ -23,6 +24,7 @@ export async function readVolume(disk: Disk, folder: DataFolder): Promise<Volume
     restored: await readFile(disk, join(folder.root, RESTORED_FILE), parseRestoredMarker),
     data: await detectDataState(disk, folder),
     ...(preparedRestore && { preparedRestore }),
+    ...((await hasDivergenceMarker(disk, folder)) && { isDiverged: true }),
   };
 }
 

@@ -26,6 +26,8 @@ export interface VolumeContents {
    * data.
    */
   readonly preparedRestore?: RestoredMarker;
+  /** Present if the member has recorded that it holds entries which its primary has lost. */
+  readonly isDiverged?: true;
 }
 
 /**

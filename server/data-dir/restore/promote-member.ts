@@ -24,7 +24,12 @@ export type PromotionStep =
   "store-cloned" | "log-applied" | "store-promoted" | "promotion-built" | "promotion-prepared";
 
 /** The private rows that refer to the old log or the old member. A snapshot has none of them either. */
-const OBSOLETE_PRIVATE_ROWS = [PRIVATE_ROWS.dbSize, PRIVATE_ROWS.failedEntries, PRIVATE_ROWS.memoryAlarm];
+const OBSOLETE_PRIVATE_ROWS = [
+  PRIVATE_ROWS.dbSize,
+  PRIVATE_ROWS.failedEntries,
+  PRIVATE_ROWS.memoryAlarm,
+  PRIVATE_ROWS.terms,
+];
 
 export interface PromotionSource {
   /** The stopped member's data directory, which is only read. */

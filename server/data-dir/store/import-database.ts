@@ -1,7 +1,8 @@
-import { bucketKey, BUCKETS, META, type Bucket } from "../../backend/buckets.ts";
+import { bucketKey, BUCKETS, META, PRIVATE_BUCKET, PRIVATE_ROWS, type Bucket } from "../../backend/buckets.ts";
 import { confStateJson } from "../../backend/conf-state-json.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
 import { uint64Bytes } from "../../backend/uint64.ts";
+import { formatTermHistory, type TermHistory } from "../../base/term-history.ts";
 import type { SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import type { ImportLoader } from "./import-loader.ts";
@@ -70,6 +71,12 @@ export function positionRows({ index, term, confState }: SnapshotMetadata): read
     { key: bucketKey("meta", META.term), value: uint64Bytes(term) },
     { key: bucketKey("meta", META.confState), value: confStateJson(confState) },
   ];
+}
+
+/** Returns the row with the term history that came with a snapshot, if one did. */
+export function termRows(terms: TermHistory | undefined): readonly AddedRow[] {
+  if (!terms) return [];
+  return [{ key: bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.terms), value: Buffer.from(formatTermHistory(terms)) }];
 }
 
 function isBucket(name: string): name is Bucket {

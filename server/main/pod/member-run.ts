@@ -109,6 +109,8 @@ export class MemberRun {
   #node: Node | undefined;
   #catchUp: CatchUpStats | undefined;
   #dataFormat: DataFormat | undefined;
+  /** It outlives the node, whose finding is newer than `#contents`. */
+  #divergence: Node["divergence"] | undefined;
   #isStopping = false;
 
   private constructor(options: MemberRunOptions, folder: DataFolder, lock: DiskLock, contents: VolumeContents) {
@@ -141,12 +143,14 @@ export class MemberRun {
   }
 
   /** The fields of the pod's identity that describe the member's data. */
-  get report(): ProgressReport & Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion"> {
+  get report(): ProgressReport &
+    Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
     const { damage, requested } = this.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
     const dataFormat = this.#node?.machine.membership.hasSeenStandby ? DataFormat.standby : this.#dataFormat;
     const promotion = this.#promotion.report(this.#phase, this.#contents);
-    return { ...progress, dataFormat, damage, verification: requested, promotion };
+    const diverged = (this.#divergence?.isFound ?? this.#contents.isDiverged) || undefined;
+    return { ...progress, dataFormat, damage, verification: requested, promotion, diverged };
   }
 
   /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
@@ -287,6 +291,7 @@ export class MemberRun {
     try {
       const node = await startMember(this.#memberOptions(owner));
       this.#node = node;
+      this.#divergence = node.divergence;
       this.#dataFormat = await readFormat(nodeDisk, this.#folder);
       return node;
     } catch (error) {

@@ -74,6 +74,8 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly refusesToStart?: true;
   /** The last verification that this process was asked for. */
   readonly verification?: RequestedPass | undefined;
+  /** Present while the volume holds a member of a standby with entries that its primary has lost. */
+  readonly diverged?: true | undefined;
   /** The promotion of the volume's stopped member, until the new cluster's member starts. */
   readonly promotion?: PromotionReport | undefined;
 }

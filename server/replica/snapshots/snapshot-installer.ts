@@ -8,15 +8,16 @@ import type { Store } from "../../backend/store.ts";
 import { readUint64 } from "../../backend/uint64.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
+import type { ReceivedSnapshot } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
-import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
+import type { Snapshot } from "../../proto/raft-message.ts";
 import { storeFolder, type DataFolder } from "../../data-dir/data-folder.ts";
 import { warnOfUnreadableNames } from "../../data-dir/store/warn-of-unreadable-names.ts";
 import type { RowBatches } from "../../snapshot/database-stream.ts";
 import { incomingDatabase, type IncomingDatabase } from "../../snapshot/incoming-database.ts";
 import { ImportLoader } from "../../data-dir/store/import-loader.ts";
-import { importDatabase, positionRows } from "../../data-dir/store/import-database.ts";
+import { importDatabase, positionRows, termRows } from "../../data-dir/store/import-database.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import { writeStoreIdentity, type LogIdentity } from "../../data-dir/safeguards/identity-marker.ts";
 import type { StoreTask } from "../catch-up-stats.ts";
@@ -78,7 +79,7 @@ export class SnapshotInstaller {
    * store is complete and synced. The caller must pass the folder to `accept` or `discard`. File names are never
    * reused, because an abandoned transfer may still be writing to its file.
    */
-  async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
+  async receive(metadata: ReceivedSnapshot, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
     const { disk, folder, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.receivedSeconds);
     const name = `${metadata.index.toString(16).padStart(16, "0")}-${String(this.#nextFileNumber++)}`;
@@ -237,7 +238,7 @@ export class SnapshotInstaller {
   async #importSnapshot(
     newFolder: string,
     path: string,
-    metadata: SnapshotMetadata,
+    metadata: ReceivedSnapshot,
     body: AsyncIterable<Uint8Array>,
     onProgress?: () => void,
   ): Promise<void> {
@@ -269,7 +270,7 @@ export class SnapshotInstaller {
         },
         // The message gives a lower bound for the log position of this state. A snapshot from etcd may be slightly
         // ahead of it.
-        finish: () => positionRows({ ...metadata, index }),
+        finish: () => [...positionRows({ ...metadata, index }), ...termRows(metadata.terms)],
         sync: (write) => this.#stats.timed(this.#stats.disk.receivedSyncSeconds, write),
       });
     } finally {

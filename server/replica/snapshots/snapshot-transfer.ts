@@ -5,10 +5,10 @@ import type { AppliedIndex } from "../applied-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { isUnreadable } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
-import type { Log, LogClient, OfferedSnapshot } from "../../ports/log.ts";
+import type { Log, LogClient, OfferedSnapshot, ReceivedSnapshot } from "../../ports/log.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
-import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
+import type { Snapshot } from "../../proto/raft-message.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { ApplyQueue } from "../apply-queue.ts";
 import type { Compactor } from "../store/compactor.ts";
@@ -79,6 +79,7 @@ export class SnapshotTransfer implements Pick<
         ...snapshot,
         read: () => this.#read(snapshot),
         ...(this.#options.replica.machine.membership.isStandby(to) && this.#yieldNearQuota(snapshot)),
+        terms: this.#options.replica.machine.terms.upTo(index),
         metadata: { index, term, confState: must(confState, "the applied state includes a Raft configuration") },
       };
     } catch (error) {
@@ -119,7 +120,7 @@ export class SnapshotTransfer implements Pick<
   }
 
   async receiveSnapshot(
-    metadata: SnapshotMetadata,
+    metadata: ReceivedSnapshot,
     body: AsyncIterable<Uint8Array>,
     onProgress?: () => void,
   ): Promise<string> {

@@ -32,6 +32,7 @@ export interface PeerDataCheckOptions extends PeerProcessCheckOptions {
   readonly logs?: PeerLogs | undefined;
   /** Checks whether this member has a leader, which shows that its cluster works. */
   readonly hasLeader: () => boolean;
+  readonly isStandby: () => boolean;
   readonly onRejoined: (member: NodeId) => void;
   readonly isKnown: (id: NodeId) => boolean;
 }
@@ -52,6 +53,7 @@ const BOOTSTRAP_LOG_HEADER = "X-Kvorum-First-Log";
  */
 const KNOWN_APPLIED_HEADER = "X-Kvorum-Known-Applied";
 const HAS_LEADER_HEADER = "X-Kvorum-Is-Led";
+const IS_STANDBY_HEADER = "X-Kvorum-Is-Standby";
 
 /**
  * Compares this member's data with a peer's before Raft receives the peer's messages. An initial member writes the same
@@ -70,7 +72,7 @@ export class PeerDataCheck {
 
   /** Returns the headers that describe this member's data to a peer. */
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
-    const { selfId, dataOrigin, logId, logs, hasLeader } = this.#options;
+    const { selfId, dataOrigin, logId, logs, hasLeader, isStandby } = this.#options;
     const knownLog = peer === undefined ? undefined : logs?.logId(peer);
     const bootstrapLog = peer === undefined ? undefined : logs?.bootstrapLogId(peer);
     return {
@@ -86,6 +88,7 @@ export class PeerDataCheck {
           [KNOWN_APPLIED_HEADER]: String(logs?.appliedIndex(peer)),
         }),
       ...(hasLeader() && { [HAS_LEADER_HEADER]: "true" }),
+      ...(isStandby() && { [IS_STANDBY_HEADER]: "true" }),
     };
   }
 
@@ -114,11 +117,12 @@ export class PeerDataCheck {
   /** Runs `findMismatch` for a peer of this cluster, and then compares that peer's log with this member's. */
   checkPeer(peer: NodeId, headers: IncomingHttpHeaders): DataMismatch | undefined {
     const { selfId, comparison, isKnown } = this.#options;
+    this.processes.observe(peer, headers);
     const mismatch = this.findMismatch(headers);
     if (mismatch || parseLogHeader(headers, LOG_ID_HEADER)?.member !== peer) return mismatch;
     const applied = Number(getHeader(headers, KNOWN_APPLIED_HEADER));
     if (parseLogHeader(headers, KNOWN_LOG_HEADER)?.member === selfId && Number.isSafeInteger(applied))
-      comparison.onRecordedIndex(peer, applied);
+      comparison.onRecordedIndex(peer, applied, getHeader(headers, IS_STANDBY_HEADER) !== undefined);
     return !isKnown(peer) || this.processes.compareLogs(peer, headers) ? undefined : "diverged";
   }
 

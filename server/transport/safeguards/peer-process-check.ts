@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type NodeId } from "../../base/ids.ts";
 import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
-import { getHeader, parseHexId } from "../network-identity.ts";
+import type { PeerHandlers } from "../../ports/peer-handlers.ts";
+import { getHeader, parseHexId, senderUrls } from "../network-identity.ts";
 
 /** The header with the sender's incarnation, a random ID that identifies one process of a member. */
 const INCARNATION_HEADER = "X-Kvorum-Incarnation";
@@ -13,6 +14,9 @@ const VOTERS_HEADER = "X-Kvorum-Voters";
  * report this, because only the member with the longer log can detect the divergence.
  */
 const CONTRADICTED_HEADER = "X-Kvorum-Contradicted";
+
+/** An unknown peer can use any ID, so the map of processes needs a limit. */
+const MAX_PROCESSES = 256;
 
 /** The HTTP status with which a duplicate process is rejected. */
 export const DUPLICATE_PROCESS_STATUS = 409;
@@ -28,6 +32,7 @@ export interface PeerProcessCheckOptions {
    * Called when a member has lost entries. The messages that are queued for that member assume that it still has them.
    */
   readonly onEntriesLost: (member: NodeId) => void;
+  readonly onPeerProcess: PeerHandlers["onPeerProcess"];
 }
 
 /**
@@ -38,6 +43,8 @@ export class PeerProcessCheck {
   readonly #options: PeerProcessCheckOptions;
   /** The incarnations that currently respond at the members' own peer URLs. */
   readonly #responders = new Map<NodeId, string | undefined>();
+  /** The process that each peer, known or not, has last sent headers from. */
+  readonly #processes = new Map<NodeId, { readonly incarnation: string | undefined; urls: readonly string[] }>();
   readonly #comparedIncarnations = new Map<NodeId, string>();
   readonly #divergedIncarnations = new Map<NodeId, string>();
 
@@ -55,6 +62,24 @@ export class PeerProcessCheck {
       [VOTERS_HEADER]: voters.map(hexId).join(" "),
       ...(divergedIncarnation !== undefined && { [CONTRADICTED_HEADER]: divergedIncarnation }),
     };
+  }
+
+  /** Reports the sender of these headers if it is a new process. */
+  observe(member: NodeId, headers: IncomingHttpHeaders): void {
+    const [incarnation, urls] = [getHeader(headers, INCARNATION_HEADER), senderUrls(headers)];
+    const known = this.#processes.get(member);
+    if (known && known.incarnation === incarnation) {
+      if (urls.length > 0) known.urls = urls;
+      return;
+    }
+    if (this.#processes.size >= MAX_PROCESSES) this.#processes.clear();
+    this.#processes.set(member, { incarnation, urls });
+    this.#options.onPeerProcess(member, (parseLogEnd(headers)?.index ?? 0) === 0);
+  }
+
+  /** Returns the peer URLs that a member's current process has named in its requests. */
+  advertisedUrls(member: NodeId): readonly string[] {
+    return this.#processes.get(member)?.urls ?? [];
   }
 
   /**

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
+import { expectRefusedBesideStandby } from "../../support/members/refused-beside-standby.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 
 // Without this flag, a new cluster rejects member additions for its first few seconds.
@@ -33,3 +34,5 @@ test.each([
     expect(await driver.list()).toHaveLength(1);
   },
 );
+
+test("a cluster with a standby refuses an etcd member", () => expectRefusedBesideStandby(serverBinary("etcd-3.7")));

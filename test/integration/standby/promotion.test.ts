@@ -56,6 +56,8 @@ function storeFiles(member: string, suffix: string): readonly string[] {
   return readdirSync(store).flatMap((name) => (name.endsWith(suffix) ? [join(store, name)] : []));
 }
 
+const dbSizeInUse = async ({ server }: Pod) => (await server.client.status()).dbSizeInUse;
+
 function volumeEntries({ server }: Pod): readonly string[] {
   return readdirSync(server.dataDir).toSorted();
 }
@@ -89,7 +91,6 @@ test("a standby's member on ordinal 2 becomes a new cluster with the same data, 
   const second = await site.startPod("x-0");
   await site.operator.join(second);
   expect(await hashAgreement([pod.server, second.server])).toMatchObject({ isEqual: true });
-  const dbSizeInUse = async ({ server }: Pod) => (await server.client.status()).dbSizeInUse;
   await expect.poll(async () => (await dbSizeInUse(pod)) - (await dbSizeInUse(second))).toBe(0n);
   expect(await pod.post("verify", { request: "a" })).toEqual(ACCEPTED);
   await expect.poll(() => pod.identity()).toMatchObject({ verification: { state: "Clean" }, damage: [] });

@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-/** Bugs that give the votes to the wrong members. */
+/** Bugs that give the votes to the wrong members, or that lose a standby's data. */
 export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-repeat",
@@ -57,5 +57,85 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     find: "let isFormatRaised = false",
     replace: "let isFormatRaised = true",
     tests: "test/simulation/cluster/standby.test.ts",
+  },
+  {
+    name: "standby-any-leader",
+    rule: "A standby compares histories before it follows a leader.",
+    file: "server/consensus/safeguards/standby-guard.ts",
+    find: "if (!isDeposed) this.#afterComparison(from, term, () => deliver(message));",
+    replace: "deliver(message);",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-same-process",
+    rule: "A leader's new process is compared again, even in the same term.",
+    file: "server/consensus/safeguards/standby-guard.ts",
+    find: "    if (this.#acceptedLeader?.id === peer) this.#acceptedLeader = undefined;\n",
+    replace: "",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-any-snapshot",
+    rule: "A standby refuses a snapshot of another history.",
+    file: "server/consensus/safeguards/standby-guard.ts",
+    find: "(terms !== undefined && conflicts(own.terms, own.commit, terms))",
+    replace: "false",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-any-removal",
+    rule: "A standby ignores its removal by another history.",
+    file: "server/consensus/safeguards/standby-guard.ts",
+    find: "if (this.#isActive) this.#afterComparison(reporter, undefined, accept);",
+    replace: "if (this.#isActive) accept();",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-no-fingerprint",
+    rule: "Two histories with the same terms differ in their requests.",
+    file: "server/base/term-history.ts",
+    find: "a.fingerprint !== b.fingerprint",
+    replace: "false",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-snapshot-without-terms",
+    rule: "A snapshot passes on the term history.",
+    file: "server/replica/snapshots/snapshot-installer.ts",
+    find: ", ...termRows(metadata.terms)",
+    replace: "",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-forget-divergence",
+    rule: "A divergence survives a restart.",
+    file: "server/data-dir/recover.ts",
+    find: "new DivergenceMarker(options, isDiverged)",
+    replace: "new DivergenceMarker(options, false)",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-lagging-voter",
+    rule: "A voter that lags is no divergence.",
+    file: "server/consensus/safeguards/history-verdict.ts",
+    find: "if (voters.every(([id, peer]) => isHistory(peer)",
+    replace: "if (voters.some(([id, peer]) => isHistory(peer)",
+    tests: "test/simulation/cluster/divergence.test.ts",
+  },
+  {
+    name: "standby-deposed-leader",
+    rule: "A deposed leader's uncommitted entries are no divergence.",
+    file: "server/consensus/safeguards/history-verdict.ts",
+    find: "Math.min(peer.commit, peer.terms.lastIndex)",
+    replace: "peer.terms.lastIndex",
+    tests: "test/unit/base/term-history.test.ts",
+  },
+  {
+    name: "standby-older-release",
+    rule: "A release without standbys gets no entries.",
+    file: "server/consensus/peer-messages.ts",
+    find: "if (!releaseCheck.shouldDrop(message.from)) ",
+    replace: "",
+    tests: "test/simulation/cluster/divergence.test.ts",
   },
 ];

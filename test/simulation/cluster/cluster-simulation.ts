@@ -254,6 +254,8 @@ export class ClusterSimulation {
     await this.#time.run(this.#time.nowMs + lengthMs, () => {
       const failure = this.#violation ?? this.#workload.unexpectedError ?? driver.unexpectedError;
       if (failure !== undefined) throw failure;
+      const diverged = this.#members.find(({ node }) => node?.divergence.isFound);
+      if (diverged) throw new Violation(`${diverged.name} has found a divergence, although no entry was lost`);
     });
   }
 

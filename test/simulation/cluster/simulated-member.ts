@@ -74,7 +74,7 @@ export class SimulatedMember {
   readonly #skew: ClockSkew;
   /** Most members write value files from the beginning. Some begin to after a restart, and some never do. */
   readonly #firstStartWithValueFiles: number;
-  readonly #stores = new SimulatedStores();
+  #stores = new SimulatedStores();
   #disk = new SimulatedDisk();
   #process: SimulatedProcess | undefined;
   #node: Node | undefined;
@@ -161,6 +161,15 @@ export class SimulatedMember {
     this.kill();
     this.#disk = this.#disk.cutPower(this.#world.random);
     this.#stores.cutPower(this.#world.random);
+  }
+
+  /** Copies the volume. The returned function kills the process, and replaces the volume with that copy. */
+  copyVolume(): () => void {
+    const [disk, stores] = [this.#disk.copy(), this.#stores.copy()];
+    return () => {
+      this.kill();
+      [this.#disk, this.#stores] = [disk.copy(), stores.copy()];
+    };
   }
 
   /** Makes the process crash after the given number of disk calls, regardless of their kind. */

@@ -4,6 +4,7 @@ import type { Network, PeerAddress, PeerCalls, SnapshotBody } from "../../../ser
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerHandlers } from "../../../server/ports/peer-handlers.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "../../../server/raft/make-message.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
@@ -19,6 +20,8 @@ interface ConnectedListener extends Listener {
   readonly peers: Set<NodeId>;
   /** How often the process has withdrawn its proposals from each peer. */
   readonly withdrawals: Map<NodeId, number>;
+  /** The process of each peer from which the last message has come. */
+  readonly senders: Map<NodeId, Listener>;
 }
 
 /**
@@ -33,6 +36,7 @@ export interface NetworkConditions {
 
 const LINK_LATENCY_MS = 3;
 const REPORT_INTERVAL_MS = 2000;
+const HISTORY_TIMEOUT_MS = 3000;
 /** TCP's first retransmission timeout. Each later one is twice as long. */
 const RETRANSMISSION_MS = 200;
 
@@ -41,6 +45,7 @@ export class SimulatedNetwork {
   readonly #time: VirtualTime;
   readonly #random: Random;
   readonly #listeners = new Map<NodeId, ConnectedListener>();
+  readonly #urls = new Map<NodeId, readonly string[]>();
   /**
    * The time since which each directed link has been up, keyed by the URLs of its two ends. Infinity means that the
    * link is down.
@@ -57,6 +62,8 @@ export class SimulatedNetwork {
   extraLatencyMs = 0;
   /** Selects messages that are lost in addition to the random ones. */
   isDropped: (message: Message) => boolean = () => false;
+  /** The peer URLs of the members that report a release without standbys. */
+  readonly olderReleases = new Set<string>();
   sent = 0;
   lost = 0;
   snapshots = 0;
@@ -88,6 +95,16 @@ export class SimulatedNetwork {
     if (caller && callee) this.#reportGone(caller, callee);
   }
 
+  /** Tells a member that a peer has refused its stream, because that peer has removed it. */
+  reportRemoval(removed: NodeId, reporter: NodeId): void {
+    this.#listeners.get(removed)?.handlers.onRemoved(reporter);
+  }
+
+  /** Delivers a message that no member has just sent. */
+  inject(fields: MessageFields): void {
+    this.#listeners.get(fields.to)?.handlers.onMessage(makeMessage(fields));
+  }
+
   onPowerCut(process: SimulatedProcess | undefined): void {
     if (process) this.#vanished.add(process);
   }
@@ -99,8 +116,9 @@ export class SimulatedNetwork {
 
   connect(newListener: Listener, knownPeers: readonly PeerAddress[]): Network {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
-    const listener: ConnectedListener = { ...newListener, peers, withdrawals: new Map() };
+    const listener: ConnectedListener = { ...newListener, peers, withdrawals: new Map(), senders: new Map() };
     this.#listeners.set(listener.handlers.selfId, listener);
+    this.#urls.set(listener.handlers.selfId, listener.peerUrls);
     for (const id of peers) void this.#openStreams(listener, id);
     listener.process.death.catch(() => {
       if (this.#vanished.has(listener.process)) return;
@@ -125,6 +143,10 @@ export class SimulatedNetwork {
       reportedIndex: (id) => this.#reportedIndex(listener, id),
       isEtcd: () => false,
       acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
+      fetchHistory: (id) =>
+        this.#call(listener.process, listener.peerUrls, this.#urls.get(id) ?? [], HISTORY_TIMEOUT_MS, (handlers) =>
+          Promise.resolve(handlers.history()),
+        ),
       isSeenSincePause: () => true,
       close: () => {
         this.#listeners.delete(listener.handlers.selfId);
@@ -146,7 +168,12 @@ export class SimulatedNetwork {
       request: (handlers: PeerHandlers) => Promise<T>,
     ): Promise<T> => this.#call(process, ownUrls, urls, timeoutMs, request);
     return {
-      version: (urls, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.version()),
+      version: (urls, timeoutMs) =>
+        call(urls, timeoutMs, (handlers) =>
+          this.olderReleases.has(urls[0] ?? "")
+            ? Promise.resolve({ etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0", kvorum: "0.1.0" })
+            : handlers.version(),
+        ),
       members: (urls, timeoutMs) =>
         call(urls, timeoutMs, async (handlers) => ({
           clusterId: handlers.clusterId,
@@ -264,6 +291,9 @@ export class SimulatedNetwork {
     }
     // Allow replies to any sender, because the target may not have learned the membership from the log yet.
     target.peers.add(sender);
+    if (target.senders.get(sender) !== from)
+      target.handlers.onPeerProcess(sender, from.handlers.comparison.end().index === 0);
+    target.senders.set(sender, from);
     target.handlers.onMessage(message);
   }
 

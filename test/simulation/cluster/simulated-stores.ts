@@ -39,6 +39,15 @@ export class SimulatedStores {
     }
   }
 
+  /** Returns an independent copy of the stores. */
+  copy(): SimulatedStores {
+    const copy = new SimulatedStores();
+    for (const [id, { rows, unsynced }] of this.#stores)
+      copy.#stores.set(id, { rows: new Map(rows), unsynced: [...unsynced] });
+    copy.#lastId = this.#lastId;
+    return copy;
+  }
+
   /** Opens or creates the store in a folder, for one process. */
   async open(disk: Disk, process: SimulatedProcess, folder: string, faults: StoreFaults): Promise<RowStore> {
     const idPath = join(folder, ID_FILE);

@@ -1,3 +1,5 @@
+import { historyFrom } from "../../../server/base/term-history.ts";
+import type { LogHistory } from "../../../server/ports/log-comparison.ts";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer, type ServerOptions as TlsServerOptions } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
@@ -101,6 +103,13 @@ export class RecordingHandlers implements PeerHandlers {
   readonly gone: NodeId[] = [];
   onPeerGone(id: NodeId): void {
     this.gone.push(id);
+  }
+  onPeerProcess(): void {}
+  isStandby(): boolean {
+    return false;
+  }
+  history(): LogHistory {
+    return { memberId: this.selfId, terms: historyFrom({ index: 7, term: 2 }), commit: 5, lastIndex: 7 };
   }
   hasLeader(): boolean {
     return false;

@@ -57,6 +57,11 @@ export class SimulatedDisk implements Disk {
     return new SimulatedDisk(this.#root);
   }
 
+  /** Returns an independent copy of the disk. */
+  copy(): SimulatedDisk {
+    return new SimulatedDisk(structuredClone(this.#root));
+  }
+
   /** Returns the size of each file in a folder by its path. It does not run the hook. */
   fileSizes(path: string): Map<string, number> {
     const entries = [...this.#folder("list", path).current];

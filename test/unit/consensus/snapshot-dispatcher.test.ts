@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { historyFrom } from "../../../server/base/term-history.ts";
 import { SnapshotDispatcher } from "../../../server/consensus/snapshot-dispatcher.ts";
 import type { OfferedSnapshot } from "../../../server/ports/log.ts";
 import type { SnapshotBody } from "../../../server/ports/network.ts";
@@ -34,6 +35,7 @@ test("reports a failed delivery if no snapshot is available", async () => {
 test("sends a follower one snapshot at a time, even if the leader is re-elected meanwhile", async () => {
   const { dispatcher, sent } = createDispatcher({
     metadata: { index: 9, term: 2, confState },
+    terms: historyFrom({ index: 9, term: 2 }),
     data: undefined,
     sizeBytes: 1,
     read: async function* () {},

@@ -11,7 +11,7 @@ test.each([
     const timers = new Set<() => void>();
     const clock = { every: (_, run) => timers.add(run) && { cancel: () => timers.delete(run) } };
     const snapshot = { position: { confState: {} }, unpin: vi.fn(), release: vi.fn() };
-    const machine = { membership: { isStandby: () => isStandby }, quota: { usedShare } };
+    const machine = { membership: { isStandby: () => isStandby }, quota: { usedShare }, terms: { upTo: vi.fn() } };
     const transfer = new SnapshotTransfer({
       clock,
       replica: { machine },

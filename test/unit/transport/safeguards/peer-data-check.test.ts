@@ -32,6 +32,8 @@ function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overri
     comparison: { ...emptyLog, onRecordedIndex: (_, applied) => void recordedIndexes.push(applied) },
     ...overrides,
     hasLeader: () => isLed,
+    isStandby: () => false,
+    onPeerProcess: () => undefined,
     onRejoined: (id) => void rejoined.push(id),
     logs: {
       bootstrapLogId: (id) => knownLogs.find(([known]) => known === id)?.[1],

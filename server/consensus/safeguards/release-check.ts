@@ -1,0 +1,59 @@
+import { hexId, type NodeId } from "../../base/ids.ts";
+import type { LogClient } from "../../ports/log.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { RawNode } from "../../raft/raw-node.ts";
+
+/** An unknown peer can use any ID, so the map needs a limit. */
+const MAX_UNCHECKED_PEERS = 256;
+
+const REFUSAL_MESSAGE =
+  "ignoring a member that runs etcd or a release without standbys, because it would apply the changes of a standby " +
+  "differently. Start it with this release of Kvorum and an empty data directory, or remove it";
+
+export interface ReleaseCheckOptions {
+  readonly raft: Pick<RawNode, "status">;
+  readonly client: Pick<LogClient, "needsStandbySupport" | "hasStandbySupport">;
+  readonly logger: Logger;
+}
+
+/**
+ * Keeps etcd and releases without standbys from joining a cluster that has one. They would reject membership changes
+ * that the others apply. Only a process with an empty log can be such a member, because they refuse format 3. The
+ * leader ignores it until it has shown its release, so it gets no entries and no snapshot.
+ */
+export class ReleaseCheck {
+  readonly #options: ReleaseCheckOptions;
+  readonly #peers = new Map<NodeId, { state: "unchecked" | "checking" | "refused" }>();
+
+  constructor(options: ReleaseCheckOptions) {
+    this.#options = options;
+  }
+
+  onPeerProcess(peer: NodeId, mayBeEmpty: boolean): void {
+    this.#peers.delete(peer);
+    if (mayBeEmpty && this.#peers.size < MAX_UNCHECKED_PEERS) this.#peers.set(peer, { state: "unchecked" });
+  }
+
+  /** Checks whether a message from this peer must be dropped before it reaches Raft. */
+  shouldDrop(peer: NodeId): boolean {
+    const { raft, client } = this.#options;
+    return this.#peers.has(peer) && client.needsStandbySupport(peer) && raft.status().progress.get(peer)?.match === 0;
+  }
+
+  /** Followers check too, so that a new leader need not wait. */
+  tick(): void {
+    const { client, logger } = this.#options;
+    for (const [peer, check] of this.#peers) {
+      if (check.state !== "unchecked" || !client.needsStandbySupport(peer)) continue;
+      check.state = "checking";
+      client.hasStandbySupport(peer).then(
+        (isSupported) => {
+          check.state = "refused";
+          if (!isSupported) logger.error(REFUSAL_MESSAGE, { "remote-peer-id": hexId(peer) });
+          else if (this.#peers.get(peer) === check) this.#peers.delete(peer);
+        },
+        () => (check.state = "unchecked"),
+      );
+    }
+  }
+}
