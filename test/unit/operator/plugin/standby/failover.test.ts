@@ -21,6 +21,11 @@ function promote(conditions, dbSizeBytes) {
   west.report({ clusterID: "c2", quorumLostAt: null, partner: { role: "Primary" }, members, conditions });
 }
 
+const replace = () => {
+  west.objects.patch("clusters", "west", { spec: { recovery: { member: "west-1" } } });
+  promote(SERVING, 10);
+};
+
 describe("the request of a failover", () => {
   test.each(["Standby", "Switching"])("names no store for the role %s, although an earlier one did", async (role) => {
     loseQuorum(role, CUT_OFF, { recovery: { member: "west-1", quorumLostAt, storeRef: { name: "s" }, attempt: 1 } });
@@ -54,10 +59,6 @@ describe("the exit code of recover", () => {
   const noSpace = ["Ready", "Available"].map((type) => condition(type, "False", "NoSpace"));
   const blocked = [condition("Ready", "False", "PartnerIsPrimary")];
   const restoring = { restoreUID: "u", storeRef: { name: "s" }, key: "k", startedAt: quorumLostAt };
-  const replace = () => {
-    west.objects.patch("clusters", "west", { spec: { recovery: { member: "west-1" } } });
-    promote(SERVING, 10);
-  };
   test.each([
     ["the standby is promoted", 0, "west is recovered", () => promote(SERVING, QUOTA_BYTES - 1)],
     ["the link returns", 1, "still the standby", () => west.report({ quorumLostAt: null, conditions: SERVING })],

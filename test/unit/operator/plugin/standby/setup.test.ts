@@ -122,6 +122,7 @@ describe("copy-users", () => {
     createPair();
     west.after("create", () => issuePassword(west, "wrong"));
     expect([(await run(COPY)).code, password()]).toEqual([1, "right"]);
+    expect((await run(COPY)).code).toBe(1);
     reportUser("True", "UserReady");
     expect((await run(COPY)).code).toBe(0);
     expect(west.objects.list("users").map(({ spec }) => spec.clusterRef.name)).toEqual(["west"]);
