@@ -10,9 +10,8 @@ import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { FindEarlyPeers, InitialCluster } from "./bootstrap/bootstrap.ts";
 import type { DataFolder, DataFormat } from "./data-folder.ts";
-import type { DivergenceMarker } from "./safeguards/divergence-marker.ts";
 import type { LogIdentity } from "./safeguards/identity-marker.ts";
-import type { RecoveredLog } from "../ports/log.ts";
+import type { Divergence, RecoveredLog } from "../ports/log.ts";
 import type { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
@@ -73,6 +72,6 @@ export interface RecoveredMember {
  */
 export interface Recovered extends RecoveredMember {
   readonly removalMarker: RemovalMarker;
-  readonly divergence: DivergenceMarker;
+  readonly divergence: Divergence & { stop(): Promise<void> };
   readonly lock: DiskLock;
 }

@@ -199,6 +199,7 @@ const verify: readonly Step[] = [
   { name: "demo", command: testFiles("test/package/demo") },
   { name: "memory-limit", command: suite("memory-limit"), notNightly: "needs cgroup v1" },
   { name: "foreign-data-dir", command: testFiles("test/package/foreign-data-dir") },
+  { name: "full-promotion", command: testFiles("test/package/full-promotion") },
   { name: "full-disk", command: suite("full-disk") },
   { name: "models", command: suite("models") },
   { name: "mutants", command: suite("mutants") },

@@ -1,5 +1,4 @@
-import { spawnSync } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { MemberStep } from "../../../server/main/pod/member-run.ts";
@@ -15,41 +14,10 @@ import {
 } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import type { Pod } from "../../support/operator/pod.ts";
+import { LEASE, lostPrimary, memberFolder, volumeEntries } from "./lost-primary.ts";
 import { ACCEPTED, BUMP, fileHashes, localKeys, Site } from "./sites.ts";
-
-const LEASE = 77n;
-/** With this many values of 128 KiB, a store has closed value files. */
-const LARGE_VALUES = 80;
-
-/** Starts a primary with one member and a standby with x-2, and kills both right after the last write. */
-async function lostPrimary() {
-  const [east, west] = [new Site("east"), new Site("west")];
-  const primary = await east.bootstrap("east-0");
-  const standby = await west.joinAsStandby("x-2", east);
-  const { client } = primary.server;
-  for (let i = 0; i < LARGE_VALUES; i++) await client.put(`large/${String(i)}`, String(i).padEnd(128 * 1024, "v"));
-  await client.call(Lease.method.leaseGrant, { ID: LEASE, TTL: 3600n });
-  await client.call(KV.method.put, { key: bytes("leased"), value: bytes("v"), lease: LEASE });
-  await client.call(Auth.method.userAdd, { name: "shop", options: { noPassword: true } });
-  // The restart moves the rows into a table.
-  await standby.server.stop();
-  await (await standby.start()).reaches("Running");
-  await client.call(KV.method.deleteRange, { key: bytes("large/3") });
-  await client.put("large/4", "replaced");
-  const revision = Number((await client.put("last", "write")).header?.revision);
-  await standby.server.client.range({ key: bytes("last") });
-  const [keys, identity] = [await localKeys(standby), await standby.identity()];
-  await Promise.all([standby.server.kill(), primary.server.kill()]);
-  return { west, standby, keys, identity, revision };
-}
-
-function memberFolder({ server }: Pod, ...parents: readonly string[]): string {
-  return join(server.dataDir, ...parents, "member");
-}
 
 function storeFiles(member: string, suffix: string): readonly string[] {
   const store = join(member, readdirSync(member).findLast((name) => name.startsWith("store-")) ?? "");
@@ -57,10 +25,6 @@ function storeFiles(member: string, suffix: string): readonly string[] {
 }
 
 const dbSizeInUse = async ({ server }: Pod) => (await server.client.status()).dbSizeInUse;
-
-function volumeEntries({ server }: Pod): readonly string[] {
-  return readdirSync(server.dataDir).toSorted();
-}
 
 test("a standby's member on ordinal 2 becomes a new cluster with the same data, which grows and verifies", async () => {
   const { standby, keys, identity, revision } = await lostPrimary();
@@ -178,9 +142,9 @@ test("a pod refuses to promote another member, and a damaged volume fails withou
   const { standby, identity } = await lostPrimary();
   const site = new Site("west-2");
   const request = { ...identity, bumpRevision: BUMP, seenRevision: 0 };
-  const stranger = await site.takeVolume(standby, { name: "x-1" }).start();
-  expect(await stranger.post("promote", request)).toMatchObject({ status: 409 });
-  await stranger.server.kill();
+  const misnamed = await site.takeVolume(standby, { name: "x-1" }).start();
+  expect(await misnamed.post("promote", request)).toMatchObject({ status: 409 });
+  await misnamed.server.kill();
   const pod = await site.takeVolume(standby).start();
   expect(await pod.post("promote", { ...request, memberId: "1" })).toMatchObject({ status: 409 });
   expect(await pod.post("promote", { ...request, etcdClusterId: "1" })).toMatchObject({ status: 409 });
@@ -201,28 +165,32 @@ test("a pod refuses to promote another member, and a damaged volume fails withou
   expect(await site.promote(pod)).toMatchObject({ state: "Prepared" });
 });
 
-test.runIf(process.geteuid?.() === 0)("a full volume fails without a change, and works once it has space", async () => {
-  const { standby, keys } = await lostPrimary();
-  const { dataDir } = standby.server;
-  const copy = tempFolder();
-  cpSync(dataDir, copy, { recursive: true });
-  expect(spawnSync("mount", ["-t", "tmpfs", "-o", "size=400m", "tmpfs", dataDir]).status).toBe(0);
-  atEnd(() => void spawnSync("umount", ["--lazy", dataDir]));
-  cpSync(copy, dataDir, { recursive: true });
-  const site = new Site("west-2");
-  const pod = await site.takeVolume(standby).start();
-  const before = fileHashes(memberFolder(pod));
-  const filler = join(dataDir, "lost+found");
-  expect(() => writeFileSync(filler, Buffer.alloc(400 * 1024 * 1024))).toThrow("ENOSPC");
-  for (const freedBytes of [0, 100_000, 1_000_000]) {
-    writeFileSync(filler, Buffer.alloc(statSync(filler).size - freedBytes));
-    const error = expect.stringMatching(/volume is full.*Expand the volume/) as string;
-    expect(await site.promote(pod)).toEqual({ state: "Failed", error });
-    expect(volumeEntries(pod)).toEqual(["lock", "lost+found", "member", "owner.json"]);
-  }
-  expect(fileHashes(memberFolder(pod))).toEqual(before);
-  rmSync(filler);
-  expect(await site.promote(pod)).toMatchObject({ state: "Prepared" });
-  await site.permitRestore(pod);
+test("a promotion extends the saved index and reads no old record, but refuses damage that the member has found", async () => {
+  const { standby } = await lostPrimary();
+  const [second, third, fourth] = [new Site("west-2"), new Site("west-3"), new Site("west-4")];
+  const indexed = await second.takeVolume(standby).start();
+  await second.promote(indexed);
+  await second.permitRestore(indexed);
+  await indexed.server.client.call(KV.method.deleteRange, { key: bytes("large/5") });
+  await indexed.server.client.put("leased", "no more");
+  const keys = await localKeys(indexed);
+  await indexed.server.kill();
+  // The file keeps this path in the next promotion.
+  const path = storeFiles(memberFolder(indexed), ".val")[1] ?? "";
+  const intact = readFileSync(path);
+  const damaged = intact.with(1_000_000, 0);
+  writeFileSync(path, damaged);
+
+  const pod = await third.takeVolume(standby).start();
+  expect(await third.promote(pod)).toMatchObject({ state: "Prepared" });
+  await third.permitRestore(pod);
+  writeFileSync(path, intact, { flag: "r+" });
   expect(await localKeys(pod)).toEqual(keys);
+  expect((await pod.server.client.call(Lease.method.leaseTimeToLive, { ID: LEASE, keys: true })).keys).toEqual([]);
+  writeFileSync(path, damaged, { flag: "r+" });
+  await pod.post("verify", { request: "a" });
+  await expect.poll(async () => (await pod.identity()).verification?.state).toBe("Damaged");
+  await pod.server.stop();
+  const refusal = { state: "Failed", error: expect.stringContaining(".val is damaged") as string };
+  expect(await fourth.promote(await fourth.takeVolume(standby).start())).toEqual(refusal);
 });

@@ -138,4 +138,12 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     replace: "",
     tests: "test/simulation/cluster/divergence.test.ts",
   },
+  {
+    name: "standby-stops-primary",
+    rule: "A standby that an older copy does not know does not make it exit.",
+    file: "server/consensus/safeguards/older-copy-guard.ts",
+    find: " && !isPeerStandby",
+    replace: "",
+    tests: "test/unit/consensus/safeguards/older-copy-guard.test.ts",
+  },
 ];

@@ -154,7 +154,7 @@ test("a peer's term conflicts with the local log only if it differs at an index 
   ]);
 });
 
-test("an older copy that has elected itself as sole voter exits when an unknown member connects", () => {
+test("an older copy that has elected itself as sole voter exits when an unknown member connects, unless it is a standby", () => {
   const { guards, removed, failures, run: runElections } = groupWithOlderCopies([1n], [1n]);
   removed.add(REPORTING_PEER);
   runElections([]);
@@ -164,5 +164,6 @@ test("an older copy that has elected itself as sole voter exits when an unknown 
     [8n, 1],
   ] as const)
     guards.get(1n)?.onRecordedIndex(peer, applied);
+  guards.get(1n)?.onRecordedIndex(6n, 1, true);
   expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
 });

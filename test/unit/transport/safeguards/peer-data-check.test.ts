@@ -29,11 +29,11 @@ function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overri
     incarnation: String(selfId),
     isKnown: () => true,
     onEntriesLost: () => undefined,
+    isStandby: () => false,
+    onPeerProcess: () => undefined,
     comparison: { ...emptyLog, onRecordedIndex: (_, applied) => void recordedIndexes.push(applied) },
     ...overrides,
     hasLeader: () => isLed,
-    isStandby: () => false,
-    onPeerProcess: () => undefined,
     onRejoined: (id) => void rejoined.push(id),
     logs: {
       bootstrapLogId: (id) => knownLogs.find(([known]) => known === id)?.[1],
@@ -197,4 +197,19 @@ test("checks once for each peer process whether the peer has lost entries that i
   for (const incarnation of ["x", "x", "y"])
     check.checkPeer(MEMBER_2, asReceived(createMember(MEMBER_2, { incarnation }).check.headersFor(MEMBER_1)));
   expect(peersWithLostEntries).toEqual([MEMBER_2, MEMBER_2]);
+});
+
+test("each process of a peer is reported once, even if the peer is unknown, and a standby identifies itself", () => {
+  const calls: unknown[] = [];
+  const { check } = createMember(MEMBER_1, {
+    isKnown: () => false,
+    onPeerProcess: (peer) => void calls.push(peer),
+    comparison: { ...emptyLog, onRecordedIndex: (_peer, _applied, isStandby) => void calls.push(isStandby) },
+  });
+  for (const incarnation of ["a", "a", "b"]) {
+    const isStandby = () => incarnation === "b";
+    const peer = createMember(MEMBER_2, { incarnation, isStandby, knownLogs: [[MEMBER_1, "a1"]] });
+    check.checkPeer(MEMBER_2, asReceived(peer.check.headersFor(MEMBER_1)));
+  }
+  expect(calls).toEqual([MEMBER_2, false, false, MEMBER_2, true]);
 });

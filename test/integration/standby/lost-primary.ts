@@ -1,0 +1,40 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import type { Pod } from "../../support/operator/pod.ts";
+import { localKeys, Site } from "./sites.ts";
+
+export const LEASE = 77n;
+/** With this many values of 128 KiB, a store has closed value files. */
+const LARGE_VALUES = 80;
+
+/** Starts a primary with one member and a standby with x-2, and kills both right after the last write. */
+export async function lostPrimary() {
+  const [east, west] = [new Site("east"), new Site("west")];
+  const primary = await east.bootstrap("east-0");
+  const standby = await west.joinAsStandby("x-2", east);
+  const { client } = primary.server;
+  for (let i = 0; i < LARGE_VALUES; i++) await client.put(`large/${String(i)}`, String(i).padEnd(128 * 1024, "v"));
+  await client.call(Lease.method.leaseGrant, { ID: LEASE, TTL: 3600n });
+  await client.call(KV.method.put, { key: bytes("leased"), value: bytes("v"), lease: LEASE });
+  await client.call(Auth.method.userAdd, { name: "shop", options: { noPassword: true } });
+  // The restart moves the rows into a table.
+  await standby.server.stop();
+  await (await standby.start()).reaches("Running");
+  await client.call(KV.method.deleteRange, { key: bytes("large/3") });
+  await client.put("large/4", "replaced");
+  const revision = Number((await client.put("last", "write")).header?.revision);
+  await standby.server.client.range({ key: bytes("last") });
+  const [keys, identity] = [await localKeys(standby), await standby.identity()];
+  await Promise.all([standby.server.kill(), primary.server.kill()]);
+  return { west, standby, keys, identity, revision };
+}
+
+export function memberFolder({ server }: Pod, ...parents: readonly string[]): string {
+  return join(server.dataDir, ...parents, "member");
+}
+
+export function volumeEntries({ server }: Pod): readonly string[] {
+  return readdirSync(server.dataDir).toSorted();
+}
