@@ -1,20 +1,30 @@
 import { stat } from "node:fs/promises";
-import { bucketKey, KEY_PREFIX, META } from "../../backend/buckets.ts";
+import { AUTH, bucketKey, bucketRange, KEY_PREFIX, META } from "../../backend/buckets.ts";
 import { overlaps, type DamagedRows } from "../../backend/damaged-rows.ts";
 import { decodeRevision } from "../../backend/revision.ts";
 import type { RowStore, StoreOperation } from "../../backend/store.ts";
+import { readUint64 } from "../../backend/uint64.ts";
 import { must } from "../../base/assert.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { compareBytes, equalBytes } from "../../base/bytes.ts";
 import type { Damage } from "../../ports/damage-error.ts";
 import { KEPT_TABLE_SUFFIX } from "./damaged-rows-file.ts";
+import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { blockEntries } from "./leveldb-table.ts";
 import { operationOf, readTableRows, type CorrectedBlock, type TableEntry, type TableRows } from "./read-table-rows.ts";
 
-/** A record that LevelDB has not copied, because a flipped bit changed its key. */
-interface MissedRecord extends StoreOperation {
+const AUTH_REVISION_KEY = bucketKey("auth", AUTH.revision);
+const USER_AND_ROLE_PREFIXES = new Set([bucketRange("authUsers").from[0], bucketRange("authRoles").from[0]]);
+
+/** A row that LevelDB has not copied, because a flipped bit changed its key. */
+interface MissedRow extends StoreOperation {
   readonly value: Uint8Array;
   readonly damage: Damage;
+  readonly sequence: bigint;
+  /** The revision of the users and roles in the row's table. */
+  readonly authRevision: number;
+  /** Whether a live table has a later write of the row. */
+  isReplaced: boolean;
 }
 
 /**
@@ -26,7 +36,7 @@ interface MissedRecord extends StoreOperation {
 export class RewrittenTables {
   readonly corrected: Damage[] = [];
   readonly #lost: DamagedRows[] = [];
-  readonly #missed: MissedRecord[] = [];
+  readonly #missed: MissedRow[] = [];
   /** The wrong entries by their keys. One without a true value has a wrong key. */
   readonly #wrongEntries = new Map<
     ByteString,
@@ -50,25 +60,34 @@ export class RewrittenTables {
   /** Returns the true form of an entry of a live table, or undefined if the entry was never written. */
   correct(entry: TableEntry): TableEntry | undefined {
     const wrong = this.#wrongEntries.size > 0 ? this.#wrongEntries.get(byteString(entry[0])) : undefined;
-    if (!wrong || !equalBytes(wrong.value, entry[1])) return entry;
-    return wrong.trueValue && [entry[0], wrong.trueValue];
+    const real =
+      wrong && equalBytes(wrong.value, entry[1]) ? wrong.trueValue && ([entry[0], wrong.trueValue] as const) : entry;
+    for (const row of real ? this.#missed : [])
+      row.isReplaced ||= equalBytes(row.key, operationOf(entry).key) && sequenceOf(entry) > row.sequence;
+    return real;
   }
 
   /**
-   * Writes the missed records to the copy of the live tables, and returns the rows that stay lost. A missed record that
-   * a compaction may have deleted stays lost, because it could bring back a deleted key.
+   * Writes the missed rows to the copy of the live tables, and returns the rows that stay lost. LevelDB may have dropped
+   * the deletion of a missed row. A record that a compaction may have deleted therefore stays lost, and so does a user or
+   * a role if any of those has changed since. A deleted row of another kind, such as a lease, can come back without harm.
    */
   async restoreMissedRows(copy: RowStore): Promise<readonly DamagedRows[]> {
     const lost = [...this.#lost];
-    const [compactionRow, ...rows] = await copy.getMany([
+    const [compactionRow, authRevisionRow, ...rows] = await copy.getMany([
       bucketKey("meta", META.scheduledCompactRevision),
+      AUTH_REVISION_KEY,
       ...this.#missed.map(({ key }) => key),
     ]);
     const compactedRevision = (compactionRow && decodeRevision(compactionRow)?.main) ?? 0;
-    for (const [index, { key, value, damage }] of this.#missed.entries()) {
-      if (rows[index]) continue;
-      if (must(decodeRevision(key, 1)).main > compactedRevision) await copy.write([{ key, value }], { sync: false });
-      else lost.push({ damage, first: key, last: key, doubtfulValue: value });
+    for (const [index, { key, value, damage, authRevision, isReplaced }] of this.#missed.entries()) {
+      const isRecord = key[0] === KEY_PREFIX;
+      if (isReplaced || (isRecord && rows[index])) continue;
+      const mayBeDeleted = isRecord
+        ? must(decodeRevision(key, 1)).main <= compactedRevision
+        : USER_AND_ROLE_PREFIXES.has(key[0]) && authRevisionOf(authRevisionRow) > authRevision;
+      if (mayBeDeleted) lost.push({ damage, first: key, last: key, doubtfulValue: value });
+      else await copy.write([{ key, value }], { sync: false });
     }
     return lost;
   }
@@ -84,16 +103,33 @@ export class RewrittenTables {
       this.#wrongEntries.set(key, { value: entry[1], trueValue });
       if (!trueValue) invented.push(operationOf(entry));
     }
+    const authRevision = authRevisionOf(newestValue(kept, AUTH_REVISION_KEY));
     for (const [internalKey, entry] of real) {
       const { key, value } = operationOf(entry);
       // LevelDB takes an invented entry for a newer version of the real one with the same key.
-      if (seen.has(internalKey) && !invented.some((other) => equalBytes(other.key, key))) continue;
-      if (!value || key[0] !== KEY_PREFIX) return false;
-      const newest = kept.operations.find((operation) => equalBytes(operation.key, key))?.value;
-      if (newest && equalBytes(newest, value)) this.#missed.push({ key, value, damage });
+      const isShadowed = invented.some((other) => equalBytes(other.key, key));
+      if (seen.has(internalKey) && !isShadowed) continue;
+      // It may then have dropped later writes too. A record has none, and the auth revision shows those of a user or role.
+      if (!value || (isShadowed && key[0] !== KEY_PREFIX && !USER_AND_ROLE_PREFIXES.has(key[0]))) return false;
+      const newest = newestValue(kept, key);
+      if (newest && equalBytes(newest, value))
+        this.#missed.push({ key, value, damage, sequence: sequenceOf(entry), authRevision, isReplaced: false });
     }
     return true;
   }
+}
+
+function newestValue({ operations }: TableRows, key: Uint8Array): Uint8Array | undefined {
+  return operations.find((operation) => equalBytes(operation.key, key))?.value;
+}
+
+function authRevisionOf(row: Uint8Array | undefined): number {
+  return row ? readUint64(row) : 0;
+}
+
+/** LevelDB's suffix is little-endian, and has the entry's type in its lowest byte. */
+function sequenceOf([key]: TableEntry): bigint {
+  return new DataView(key.buffer, key.byteOffset).getBigUint64(key.length - KEY_SUFFIX_BYTES, true) >> 8n;
 }
 
 function entriesByKey(block: Uint8Array): ReadonlyMap<ByteString, TableEntry> {

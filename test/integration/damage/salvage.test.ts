@@ -199,6 +199,35 @@ test.concurrent.for([
   },
 );
 
+test.concurrent(
+  "a flipped bit in a user's name costs nothing after reads have made LevelDB rewrite the table",
+  async (context) => {
+    const member = await (await memberWith(context)).start();
+    const values = Object.fromEntries(
+      Array.from({ length: 5000 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(200, ".")]),
+    );
+    const puts = Object.entries(values).map(([key, value]) => ({
+      request_put: { key: base64(key), value: base64(value) },
+    }));
+    for (let from = 0; from < puts.length; from += 125)
+      await member.call("kv/txn", { success: puts.slice(from, from + 125) });
+    await member.call("auth/user/add", { name: "alice", options: { no_password: true } });
+    await member.server.stop();
+    await member.forgetWal();
+    // A restart writes a second table. LevelDB merges the tables once some hundred lookups have searched both.
+    await (await member.start()).put({ later: "1" });
+    await member.server.stop();
+    await member.start();
+    const table = flipBit(member.server.dataDir, ".ldb", "alice");
+    await member.server.logged("found damaged data");
+    for (let n = 500; n < 5000 && existsSync(table); n++) await member.call("kv/range", { key: base64(`k${n}`) });
+    expect(existsSync(table)).toBe(false);
+    await member.server.stop();
+    expect(await salvage(member)).toEqual({ dropped: [], values: { ...values, later: "1" } });
+    expect(await member.call("auth/user/list", {})).toMatchObject({ users: ["alice"] });
+  },
+);
+
 test.concurrent("a member keeps its identity only if it is alone in its cluster", async (context) => {
   const member = await memberWith(context, { k: "1" });
   await (

@@ -1,8 +1,9 @@
 import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ALL_BUCKETS, bucketKey, META } from "../../../../server/backend/buckets.ts";
+import { ALL_BUCKETS, AUTH, bucketKey, META } from "../../../../server/backend/buckets.ts";
 import { encodeRevision } from "../../../../server/backend/revision.ts";
+import { uint64Bytes } from "../../../../server/backend/uint64.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { copyReadableRows } from "../../../../server/host/leveldb/copy-readable-rows.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
@@ -82,4 +83,43 @@ test.each([
   expect(isRewritten).toBe(true);
   expect(rows).toEqual(rowsOf(REVISIONS.filter((revision) => revision !== 7)));
   expect(lost.map(({ first }) => hex(first))).toEqual(lostKeys);
+});
+
+const text = (letters: string) => new TextEncoder().encode(letters);
+const ALICE = bucketKey("authUsers", text("alice"));
+const LEASE = bucketKey("lease", text("lease"));
+const ENABLED = bucketKey("auth", AUTH.enabled);
+const authRevision = (revision: number) => ({ key: bucketKey("auth", AUTH.revision), value: uint64Bytes(revision) });
+const put = (rowKey: Uint8Array, letters: string) => ({ key: rowKey, value: text(letters) });
+
+test.each([
+  ["a user", ALICE, "alice", 0, [], "first"],
+  ["a user with a wrong sequence number", ALICE, "alice", 8, [], "first"],
+  ["a lease", LEASE, "lease", 0, [], "first"],
+  ["a user that has changed since", ALICE, "alice", 0, [put(ALICE, "second"), authRevision(3)], "second"],
+  ["a user that was deleted since", ALICE, "alice", 0, [{ key: ALICE, value: undefined }, authRevision(3)], "lost"],
+  ["a switch that has changed since", ENABLED, "Enabled", 0, [put(ENABLED, "second")], "second"],
+  ["a switch whose wrong sequence number hides a change", ENABLED, "Enabled", 8, [put(ENABLED, "second")], "lost"],
+])("a flipped bit in the key of %s never brings back an outdated row", async (_, row, name, shift, later, expected) => {
+  const folder = join(tempFolder(), "db");
+  const first = await openLeveldownStore(folder);
+  await first.write([authRevision(2), ...[ENABLED, ALICE, LEASE, key(2)].map((at) => put(at, "first"))], {
+    sync: true,
+  });
+  await first.close();
+  const store = await openLeveldownStore(folder);
+  const { file, offset } = must(findText(folder, ".ldb", name));
+  const position = offset + name.length - 1 + shift;
+  overwrite(file, position, Uint8Array.of(readFileSync(file)[position] ^ 1));
+  await Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
+  await store.write([put(key(3), "later"), ...later], { sync: true });
+  await store.close();
+  await rewriteTables(folder);
+  expect(existsSync(file)).toBe(false);
+  const copy = new MemoryStore();
+  const { lost } = await copyReadableRows(folder, copy);
+  const [found] = await copy.getMany([row]);
+  expect([found ? Buffer.from(found).toString() : "lost", lost.length > 0]).toEqual([expected, expected === "lost"]);
+  const rows = await copy.scan(ALL_BUCKETS).next(Infinity);
+  if (expected !== "lost") expect(rows).toHaveLength(6);
 });
