@@ -7,7 +7,7 @@ import { RequestOpSchema, TxnRequestSchema, type RequestOp, type TxnRequest } fr
 import type { RequestContext } from "../replica/proposals.ts";
 
 /**
- * Reads the stored records that a write would need for its compares and its response, and rejects if one is unreadable.
+ * Reads the stored records that a write would need for its compares and its response, and rejects unless it gets them all.
  * A damaged member does this before it proposes, because the write can then still be refused without any effect.
  */
 export async function readForWrite(node: Node, request: InternalRaftRequest, context: RequestContext): Promise<void> {
@@ -17,17 +17,17 @@ export async function readForWrite(node: Node, request: InternalRaftRequest, con
     ...(deleteRange ? [{ request: { case: "requestDeleteRange", value: deleteRange } as const }] : []),
   ];
   const txn = request.txn ?? create(TxnRequestSchema, { success });
+  for (const range of readsToApply(txn))
+    await node.read(node.machine.readTxn(create(TxnRequestSchema, { success: [range] })), context);
   try {
-    for (const range of readsToApply(txn))
-      await node.read(node.machine.readTxn(create(TxnRequestSchema, { success: [range] })), context);
     await readForResponse(node, txn, context);
   } catch (error) {
-    // Applying the write reports its other faults, in the right order.
-    if (!(error instanceof DomainError)) throw error;
+    // Only the state at the write's place in the log decides whether a revision exists.
+    if (!(error instanceof DomainError && ["compacted", "future-revision"].includes(error.fault))) throw error;
   }
 }
 
-/** Yields the ranges without which the member would exit. It covers every branch, because the state may still change. */
+/** Yields the ranges without which the entry cannot be applied. It covers every branch, because the state may still change. */
 function* readsToApply({ compare, success, failure }: TxnRequest): Generator<RequestOp> {
   for (const { key, rangeEnd } of compare.filter(needsRecords)) yield rangeOf(key, rangeEnd);
   for (const { request } of [...success, ...failure]) {

@@ -1,0 +1,32 @@
+import { expect, onTestFinished, test } from "vitest";
+import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { flipBit } from "../../support/storage/damaged-files.ts";
+
+/** With this memory limit, one response may have 64 MiB. */
+const MEMORY_LIMIT = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";
+
+test("a damaged sole member refuses a comparison that is too large to check, and keeps running", async () => {
+  const cluster = await Cluster.create({
+    binary: serverBinary("kvorum"),
+    size: 1,
+    wrapper: () => ["env", MEMORY_LIMIT],
+  });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const member = cluster.member(0);
+  await member.client.put("k/", "damaged value".padEnd(4000, "."), 30_000);
+  for (let count = 0; count < 70; count++) await member.client.put(`k/${count}`, "v".repeat(2 ** 20), 30_000);
+  await member.stop();
+  await cluster.start();
+  flipBit(member.dataDir, ".val", "damaged value");
+  await expect.poll(() => member.client.range({ key: bytes("k/") }).catch(({ code }) => code)).toBe(15);
+
+  const targetUnion = { case: "value", value: bytes("other") } as const;
+  const compare = [{ key: bytes("k/"), rangeEnd: bytes("k0"), target: CompareTarget.VALUE, targetUnion }];
+  const success = [{ request: { case: "requestPut", value: { key: bytes("result") } } }] as const;
+  await expect(member.client.call(KV.method.txn, { compare, success }, 30_000)).rejects.toThrow("RESOURCE_EXHAUSTED");
+  expect((await member.client.put("other", "1", 30_000)).header?.revision).toBe(73n);
+});
