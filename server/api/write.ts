@@ -3,7 +3,6 @@ import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
-import { isUnreadable } from "../ports/damage-error.ts";
 import type { RequestContext } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
@@ -12,7 +11,6 @@ import type { CallContext } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
 import { finalizeResponse } from "./header.ts";
 import { readForWrite } from "./read-for-write.ts";
-import { refuseUnreadable, unreadableError } from "./redirect/refuse-unreadable.ts";
 
 /**
  * Replicates a client's command through the Raft log and returns its response. Permissions are checked when the command
@@ -37,8 +35,7 @@ export async function writeAs<T extends ResponseMessage>(
 ): Promise<T> {
   const quotaCheck = node.checkQuota(toRaftRequest(command));
   if (quotaCheck) await quotaCheck;
-  if (node.isDamaged)
-    await readForWrite(node, toRaftRequest(command), context).catch(refuseUnreadable(node, context, "write"));
+  if (node.isDamaged) await readForWrite(node, toRaftRequest(command), context);
   const { audit } = context;
   audit?.onProposed();
   const outcome = await node.propose(command, caller, context);
@@ -51,8 +48,7 @@ export async function writeAs<T extends ResponseMessage>(
   try {
     return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
   } catch (error) {
-    if (!isUnreadable(error)) throw error;
-    if (outcome.changes.length === 0) throw unreadableError(node, context, "write");
+    if (!(error instanceof DomainError && error.fault === "damaged") || outcome.changes.length === 0) throw error;
     throw new DomainError("damaged", { detail: `(the write was applied, at revision ${String(outcome.revision)})` });
   }
 }

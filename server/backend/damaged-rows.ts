@@ -1,7 +1,7 @@
 import { compareBytes } from "../base/bytes.ts";
 import type { Damage } from "../ports/damage-error.ts";
 import { KEY_PREFIX } from "./buckets.ts";
-import { decodeRevision, rowKey } from "./revision.ts";
+import { decodeRevision, rowKey, type RevisionKey } from "./revision.ts";
 import type { RowStore } from "./store.ts";
 
 /** The store keys from `first` to `last`, both included. */
@@ -45,10 +45,15 @@ export function damageOfRow(damage: Damage, storeKey: Uint8Array): Damage {
   return revision ? { ...damage, revision: revision.main, subRevision: revision.sub } : damage;
 }
 
+/** Returns the records that these findings name. */
+export function namedRecords(findings: readonly Damage[]): readonly RevisionKey[] {
+  return findings.flatMap(({ revision: main, subRevision: sub = 0 }) =>
+    main === undefined ? [] : [{ main, sub, isTombstone: false }],
+  );
+}
+
 /** Reads the records that these findings name. Rejects if one of them still exists and cannot be read. */
 export async function recheckRecords(store: Pick<RowStore, "getMany">, findings: readonly Damage[]): Promise<void> {
-  const keys = findings.flatMap(({ revision: main, subRevision: sub = 0 }) =>
-    main === undefined ? [] : [rowKey({ main, sub, isTombstone: false })],
-  );
+  const keys = namedRecords(findings).map(rowKey);
   if (keys.length > 0) await store.getMany(keys);
 }

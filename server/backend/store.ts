@@ -53,7 +53,7 @@ export interface RowStore {
    * a power failure. A power failure after a write without `sync` may leave the store unusable.
    */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
-  scan(range: StoreRange): StoreScan;
+  scan(range: StoreRange, options?: ScanOptions): StoreScan;
   /**
    * Returns the space of deleted rows to the file system. It leaves damaged files alone. `onMoved` gets the bytes of
    * the records that it rewrites in value files.
@@ -78,12 +78,13 @@ export interface RowStore {
 
 export interface ScanOptions {
   /** Whether the scan reads no value files, and returns pointers (`value-pointer`) in place of their records. */
-  readonly keepsPointers: boolean;
+  readonly keepsPointers?: boolean;
+  /** Whether a scan whose range has known damage fails only when it gets there, and not at its first read. */
+  readonly readsUpToDamage?: boolean;
 }
 
 /** A member's store, which may keep large records in value files beside its rows. */
 export interface Store extends RowStore {
-  scan(range: StoreRange, options?: ScanOptions): StoreScan;
   /** Collects garbage in the value files until `hasFreeSpace(bytes)` holds, or until it can free nothing more. */
   reclaim(bytes: number): Promise<void>;
 }

@@ -74,7 +74,10 @@ export class NodeRuntime {
     this.#dependencies = dependencies;
     this.#recovered = recovered;
     this.#calls = dependencies.createPeerCalls(recovered.clusterId);
-    this.#state = makeStateComponents(config, dependencies, recovered, machine, () => this.#log);
+    this.#state = makeStateComponents(config, dependencies, recovered, machine, {
+      log: () => this.#log,
+      calls: this.#calls,
+    });
     this.#impairment = new Impairment(dependencies.clock, dependencies.logger);
     this.#requests = makeRequestComponents({
       config,
@@ -240,6 +243,7 @@ export class NodeRuntime {
       flusher,
       replica: this.#recovered.replica,
       clock: this.#dependencies.clock,
+      logger: this.#dependencies.logger,
       proposals: this.#requests.proposals,
       onConfOutcome: (outcome, change) => {
         this.#onConfOutcome(outcome, change);
@@ -298,6 +302,7 @@ export class NodeRuntime {
         initialMembers: peers,
         failureCheck: this.#failureCheck,
         hashing: this.#state.hashing,
+        records: this.#state.records,
         leases: () => this.#leases,
         changes: () => this.#memberChanges,
         linearizable: () => readBarrier.wait(),

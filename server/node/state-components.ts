@@ -7,6 +7,7 @@ import { Hashing } from "../replica/integrity/hashing.ts";
 import { IndexSaver } from "../replica/store/index-saver.ts";
 import { LocalSnapshotter } from "../replica/snapshots/local-snapshotter.ts";
 import type { Log } from "../ports/log.ts";
+import type { PeerCalls } from "../ports/network.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { Pins } from "../base/pins.ts";
@@ -15,6 +16,7 @@ import type { Recovered } from "../data-dir/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
 import { RecordFetcher } from "../replica/store/record-fetcher.ts";
+import { RecordSource } from "../replica/store/record-source.ts";
 import { StoreFlusher } from "../replica/store/store-flusher.ts";
 import { StoreReader } from "../replica/store/store-reader.ts";
 import { SLICED_WORK } from "../scheduling/limits.ts";
@@ -23,12 +25,13 @@ import { Watchers } from "../replica/store/watchers.ts";
 import type { RetentionSpace } from "../consensus/log-retention.ts";
 import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
 
-/** The components that read, write and maintain the store. They do not depend on clients or peers. */
+/** The components that read, write and maintain the store. They do not depend on clients. */
 export interface StateComponents {
   readonly applied: AppliedIndex;
   readonly workQueue: WorkQueue;
   readonly flusher: StoreFlusher;
   readonly reader: StoreReader;
+  readonly records: RecordSource;
   readonly watchers: Watchers;
   readonly hashing: Hashing;
   readonly compactor: Compactor;
@@ -50,10 +53,10 @@ export function makeStateComponents(
   dependencies: NodeDependencies,
   recovered: Recovered,
   machine: StateMachineOptions,
-  log: () => Log,
+  { log, calls }: { readonly log: () => Log; readonly calls: PeerCalls },
 ): StateComponents {
   const { clock, logger, disk, folder, freeBytes, onFatal: onFailure } = dependencies;
-  const { replica } = recovered;
+  const { selfId, replica } = recovered;
   const applied = new AppliedIndex(recovered.log.appliedIndex);
   /** Tracks reads in progress. Each read holds a pin, which keeps a later compaction from deleting rows. */
   const pins = new Pins();
@@ -63,7 +66,8 @@ export function makeStateComponents(
   const { stats = new NodeStats(), collectDropped, knownDamage = NO_KNOWN_DAMAGE } = dependencies;
   const prepare = flushPreparation(dependencies, recovered, log);
   const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, prepare);
-  const reads = { replica, flusher, pins, scanPins, workQueue, stats };
+  const records = new RecordSource({ selfId, replica, pins, calls, clusterProgress: () => log().clusterProgress() });
+  const reads = { replica, records, flusher, pins, scanPins, workQueue, stats };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   const minRecords = config.savedIndexRecords;
@@ -72,8 +76,9 @@ export function makeStateComponents(
     applied,
     workQueue,
     flusher,
-    reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock)),
-    watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
+    reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock, records)),
+    records,
+    watchers: new Watchers({ ...reads, clock, onFailure }),
     hashing,
     stats,
     knownDamage,
@@ -97,7 +102,7 @@ export function makeStateComponents(
       ...config,
     }),
     indexSaver,
-    snapshots: new SnapshotSource({ replica, flusher, scanPins, workQueue, logger, stats, knownDamage }),
+    snapshots: new SnapshotSource({ ...reads, logger, knownDamage }),
     installer: new SnapshotInstaller({
       ...reads,
       disk,

@@ -1,4 +1,5 @@
 import type { ByteString } from "../base/byte-string.ts";
+import { DomainError } from "../base/domain-error.ts";
 import type { Revision } from "../base/ids.ts";
 import { DAMAGE_ADVICE, DiskError } from "./disk-error.ts";
 
@@ -22,10 +23,13 @@ export interface Damage {
 /** An operation has met damaged data. The message ends with the remedy. */
 export class DamageError extends DiskError {
   readonly damage: Damage;
+  /** The CRC-32C that the damaged record should have, if the store knows it. */
+  readonly expectedCrc: number | undefined;
 
-  constructor(operation: string, damage: Damage) {
+  constructor(operation: string, damage: Damage, expectedCrc?: number) {
     super(operation, damage.file, new Error(`${damage.reason}${recordName(damage)}: ${DAMAGE_ADVICE}`));
     this.damage = damage;
+    this.expectedCrc = expectedCrc;
   }
 }
 
@@ -49,6 +53,11 @@ export function isUnreadable(error: unknown): error is DiskError {
 /** A handler of rejections for work that can do without unreadable data. It rethrows every other error. */
 export function unlessUnreadable(error: unknown): undefined {
   if (!isUnreadable(error)) throw error;
+}
+
+/** A handler of rejections for a client's request. It turns unreadable data into the fault "damaged". */
+export function failAsDamaged(error: unknown): never {
+  throw isUnreadable(error) ? new DomainError("damaged") : error;
 }
 
 /** Formats a key for a report. Backslashes, quotes and bytes outside printable ASCII appear as `\xNN`. */

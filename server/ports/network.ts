@@ -102,6 +102,13 @@ export interface PeerHashKv {
   readonly hashRevision: Revision;
 }
 
+/** Identifies a record, which is one stored version of a key. */
+export interface RecordRevision {
+  readonly main: Revision;
+  readonly sub: number;
+  readonly isTombstone: boolean;
+}
+
 /** A cluster's members, decoded from the etcd-style JSON that one member serves at /members. */
 export interface RemoteMembers {
   readonly clusterId: ClusterId;
@@ -133,4 +140,6 @@ export interface PeerCalls {
   hashKv(peerUrls: readonly string[], revision: Revision, timeoutMs: number): Promise<PeerHashKv>;
   /** Requests a peer's result for an entry that this member failed to apply. */
   entryOutcome(peerUrls: readonly string[], index: Index, timeoutMs: number): Promise<EntryOutcome>;
+  /** Requests a peer's copy of a record. The call fails if the peer has no readable copy, or does not know the call. */
+  record(peerUrls: readonly string[], revision: RecordRevision, timeoutMs: number): Promise<Uint8Array>;
 }

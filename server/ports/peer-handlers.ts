@@ -1,7 +1,14 @@
 import type { ClusterId, Index, LeaseId, NodeId, Revision } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
 import type { LogComparison, LogHistory } from "./log-comparison.ts";
-import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMember } from "./network.ts";
+import type {
+  EntryOutcome,
+  LeaseTimeToLive,
+  PeerHashKv,
+  PeerVersion,
+  RecordRevision,
+  RemoteMember,
+} from "./network.ts";
 
 /**
  * The reason why a peer's data is incompatible with this member's. Each log has a random ID, and members record each
@@ -41,6 +48,8 @@ export interface PeerRequestHandlers {
   promote(id: NodeId, context: PeerCaller): Promise<readonly RemoteMember[]>;
   hashKv(revision: Revision): Promise<PeerHashKv>;
   entryOutcome(index: Index): Promise<EntryOutcome>;
+  /** Resolves with undefined if this member has no readable copy of the record. */
+  record(revision: RecordRevision): Promise<Uint8Array | undefined>;
 }
 
 /** Handlers for everything that arrives on the peer port, and for events of the transport. */

@@ -8,14 +8,16 @@ import { Fifo } from "../base/fifo.ts";
 import type { Index, Term } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
 import type { Clock } from "../ports/clock.ts";
+import { isUnreadable } from "../ports/damage-error.ts";
 import type { ApplyBatch } from "../ports/log.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confchange.ts";
 import { EntryType, type ConfChange, type ConfChangeV2, type Entry } from "../proto/raft-message.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import { NodeStats } from "./node-stats.ts";
-import { nextIteration } from "../ports/pause.ts";
+import { nextIteration, pause } from "../ports/pause.ts";
 import { APPLY_SLICE_MS } from "../scheduling/limits.ts";
 import { TimeSlice } from "../scheduling/time-slice.ts";
 import type { Proposals } from "./proposals.ts";
@@ -31,6 +33,8 @@ import type { StoreReader } from "./store/store-reader.ts";
 const LARGE_ENTRY_BYTES = 64 * 1024;
 /** How many entries are applied between two readings of the clock. */
 const ENTRIES_PER_CLOCK_CHECK = 16;
+/** The delay before the peers are asked again for an unreadable record that an entry needs. */
+const RECORD_RETRY_MS = 500;
 
 /** An entry that is being applied. */
 interface PendingEntry {
@@ -47,6 +51,7 @@ interface PendingEntry {
 export interface ApplyQueueOptions {
   readonly replica: Replica;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly applied: AppliedIndex;
   readonly proposals: Proposals<Outcome>;
   readonly reader: StoreReader;
@@ -101,7 +106,10 @@ export class ApplyQueue {
     if (!this.#isRunning && !this.#isPaused) this.#run();
   }
 
-  /** Resolves once all pushed entries are applied. No further entry is applied until `resume`. */
+  /**
+   * Resolves once all pushed entries are applied. No further entry is applied until `resume`. If an entry waits for an
+   * unreadable record, it and all later ones are dropped, so the caller must stop the member or install a snapshot.
+   */
   async pauseWhenIdle(): Promise<void> {
     while (this.#isRunning || this.#batches.length > 0) {
       await new Promise<void>((resolve) => {
@@ -160,9 +168,10 @@ export class ApplyQueue {
     this.#markIdle();
   }
 
-  /** Marks the queue idle, because it is drained or the member is stopping. */
+  /** Marks the queue idle, because it is drained or has dropped its entries. */
   #markIdle(): void {
-    this.#batches.clear();
+    // Raft delivers only a limited size of entries that are not reported as done.
+    for (let batch = this.#batches.take(); batch; batch = this.#batches.take()) batch.done();
     this.#isRunning = false;
     for (const resolve of this.#idleWaiters.splice(0)) resolve();
   }
@@ -227,9 +236,31 @@ export class ApplyQueue {
   async #fetch({ entry }: PendingEntry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
     const { entries } = must(this.#batches.peek(), "the entry belongs to the first batch");
     const [records] = await this.#watchStore(
-      Promise.all([this.#options.reader.fetch(revisions), this.#prefetcher.prefetchAfter(entry.index, entries)]),
+      Promise.all([this.#waitForRecords(entry, revisions), this.#prefetcher.prefetchAfter(entry.index, entries)]),
     );
     return records;
+  }
+
+  /**
+   * If a record is unreadable and no peer has it, the member keeps asking, because the cluster may need its vote. The
+   * wait counts as a stalled store. A sole member has no peer to wait for, and exits.
+   */
+  async #waitForRecords({ index }: Entry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
+    const { reader, replica, clock, logger } = this.#options;
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await reader.fetch(revisions);
+      } catch (error) {
+        if (!isUnreadable(error) || replica.machine.membership.members.length < 2) throw error;
+        if (isFirst)
+          logger.error("waiting for a record that a log entry needs; replace this member if no peer sends it", {
+            index,
+            error: error.message,
+          });
+      }
+      await pause(clock, RECORD_RETRY_MS);
+      if (this.#idleWaiters.length > 0) throw new DomainError("stopped");
+    }
   }
 
   #watchStore<T>(operation: Promise<T>): Promise<T> {

@@ -1,7 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { unlessUnreadable } from "../ports/damage-error.ts";
+import { failAsDamaged } from "../ports/damage-error.ts";
 import type { RemoteMember } from "../ports/network.ts";
 import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
 import type { Replica } from "../data-dir/replica.ts";
@@ -9,10 +9,12 @@ import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";
 import type { LeaseRequests } from "./lease-requests.ts";
 import type { MemberChanges } from "./members/member-changes.ts";
+import type { RecordSource } from "./store/record-source.ts";
 
 export interface PeerRequestHandlersOptions {
   readonly replica: Replica;
   readonly hashing: Hashing;
+  readonly records: RecordSource;
   readonly failureCheck: ApplyFailureCheck;
   /** The members to report while the applied state has no members yet. */
   readonly initialMembers: readonly RemoteMember[];
@@ -49,11 +51,11 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
       return currentMembers(options);
     },
     entryOutcome: async (index) => options.failureCheck.reportOutcome(index),
+    record: (revision) => options.records.readForPeer(revision),
     async hashKv(revision) {
       const { mvcc } = replica.machine;
       if (revision > mvcc.currentRevision) throw new DomainError("future-revision");
-      const result = await options.hashing.hashKv(revision).catch(unlessUnreadable);
-      if (!result) throw new DomainError("damaged");
+      const result = await options.hashing.hashKv(revision).catch(failAsDamaged);
       return {
         revision: mvcc.currentRevision,
         hash: result.hash,

@@ -1,15 +1,17 @@
+import { plainBytes } from "../base/bytes.ts";
+import { crc32c } from "../base/crc32c.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId, type ClusterId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
-import type { EntryOutcome, PeerCalls } from "../ports/network.ts";
+import type { EntryOutcome, PeerCalls, RecordRevision } from "../ports/network.ts";
 import {
   decodeRenewResponse,
   decodeTimeToLiveResponse,
   encodeRenewRequest,
   encodeTimeToLiveRequest,
 } from "./lease-messages.ts";
-import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
+import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX, RECORD_CRC_HEADER, RECORD_PREFIX } from "./peer-paths.ts";
 import { getHeader, parseHexId } from "./network-identity.ts";
 import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
@@ -20,8 +22,8 @@ export interface PeerCallsOptions {
   readonly client: PeerClient;
   readonly clock: Clock;
   /**
-   * The cluster ID, which is sent with HashKV requests so that the peer can check it. It is unknown before this member
-   * has joined.
+   * The cluster ID, which is sent with requests for hashes and records so that the peer can check it. It is unknown
+   * before this member has joined.
    */
   readonly clusterId?: ClusterId | undefined;
 }
@@ -30,6 +32,7 @@ export interface PeerCallsOptions {
 export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
   const send = makeSender(client, clock);
   const protobufHeaders = { "Content-Type": "application/protobuf" };
+  const clusterHeaders = { ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }) };
   return {
     version: (urls, timeoutMs) =>
       send(urls, timeoutMs, { path: "/version" }, ({ body }) => parseVersion(decodeUtf8(body))),
@@ -75,10 +78,7 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         ({ body }) => parseMembers(decodeUtf8(body)),
       ),
     hashKv(urls, revision, timeoutMs) {
-      const headers = {
-        "Content-Type": "application/json",
-        ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }),
-      };
+      const headers = { "Content-Type": "application/json", ...clusterHeaders };
       const body = JSON.stringify(revision === 0 ? {} : { revision });
       const request = { path: "/members/hashkv", headers, body, toFault: hashFault };
       return send(urls, timeoutMs, request, (response) => parseHashKv(decodeUtf8(response.body)));
@@ -94,6 +94,8 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         throw error;
       }
     },
+    record: (urls, revision, timeoutMs) =>
+      send(urls, timeoutMs, { path: recordPath(revision), headers: clusterHeaders }, parseRecord),
   };
 }
 
@@ -184,6 +186,16 @@ function entryFault({ status }: PeerResponse): DomainError | undefined {
 function parseEntryOutcome(text: string): EntryOutcome {
   if (text === "applied" || text === "failed" || text === "pending") return text;
   throw new SyntaxError(`"${text.slice(0, 20)}" is not a valid entry outcome`);
+}
+
+function recordPath({ main, sub, isTombstone }: RecordRevision): string {
+  return `${RECORD_PREFIX}${String(main)}_${String(sub)}${isTombstone ? "t" : ""}`;
+}
+
+function parseRecord({ headers, body }: PeerResponse): Uint8Array {
+  if (getHeader(headers, RECORD_CRC_HEADER) !== String(crc32c(body)))
+    throw new SyntaxError("the record does not match its checksum");
+  return plainBytes(body);
 }
 
 function parseBoolean(text: string): boolean {

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerOptions, ServerResponse } from "node:http";
+import { crc32c } from "../base/crc32c.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
 import { HISTORY_PATH, serveHistory } from "./history-call.ts";
@@ -12,7 +13,7 @@ import {
 import { getHeader } from "./network-identity.ts";
 import { peerFaultMessage } from "./peer-fault-messages.ts";
 import { hashKvJson, membersJson, parseHashKvRequest, versionJson } from "./peer-json.ts";
-import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
+import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX, RECORD_CRC_HEADER, RECORD_PREFIX } from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { RaftHttp } from "./raft-http.ts";
@@ -71,6 +72,7 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
     default:
       if (path.startsWith(PROMOTE_PREFIX)) return servePromote(exchange, options);
       if (path.startsWith(ENTRY_PREFIX)) return serveEntryOutcome(exchange, options);
+      if (path.startsWith(RECORD_PREFIX)) return serveRecord(exchange, options);
       if (!(await raft.serve(exchange))) sendError(exchange, 404, "404 page not found");
   }
 }
@@ -80,6 +82,22 @@ async function serveEntryOutcome(exchange: Exchange, { handlers }: PeerPortOptio
   const text = exchange.path.slice(ENTRY_PREFIX.length);
   if (!/^\d{1,15}$/.test(text)) return sendError(exchange, 400, `"${text.slice(0, 20)}" is not a valid entry index`);
   sendBody(exchange, "text/plain", await handlers.entryOutcome(Number(text)));
+}
+
+async function serveRecord(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
+  if (!requireMethod(exchange, "GET")) return;
+  if (getHeader(exchange.request.headers, "x-etcd-cluster-id") !== hexId(handlers.clusterId))
+    return sendError(exchange, 412, "cluster ID mismatch");
+  const match = /^(\d{1,16})_(\d{1,9})(t?)$/.exec(exchange.path.slice(RECORD_PREFIX.length));
+  if (!match) return sendError(exchange, 400, "the path names no revision");
+  const record = await handlers.record({
+    main: Number(match[1]),
+    sub: Number(match[2]),
+    isTombstone: match[3] === "t",
+  });
+  if (!record) return sendError(exchange, 404, "this member has no readable copy of the record");
+  exchange.response.setHeader(RECORD_CRC_HEADER, crc32c(record));
+  sendBody(exchange, "application/protobuf", record);
 }
 
 async function serveDowngrade(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {

@@ -84,7 +84,11 @@ class ValueFileStore implements Store {
 
   scan(range: StoreRange, options?: ScanOptions): StoreScan {
     const { rows, reader, scanPins } = this.#components;
-    return new ValueScan(rows.scan(range), options?.keepsPointers === true ? undefined : reader, scanPins.pin());
+    return new ValueScan(
+      rows.scan(range, options),
+      options?.keepsPointers === true ? undefined : reader,
+      scanPins.pin(),
+    );
   }
 
   compact(range: StoreRange, onMoved?: (bytes: number) => void): Promise<void> {

@@ -50,7 +50,7 @@ export class ValueReader {
     try {
       const { records, findDamage } = await this.#readRecords(pointers, maxGapBytes);
       const [damage] = records.includes(undefined) ? findDamage(rowKeyOf) : [];
-      if (damage) throw new DamageError("read", damage);
+      if (damage) throw new DamageError("read", damage, pointers.length === 1 ? pointers[0]?.crc : undefined);
       return records as readonly Uint8Array[];
     } catch (error) {
       // Reads are expected to fail once the store has closed.

@@ -5,6 +5,7 @@ import { DomainError } from "../../base/domain-error.ts";
 import { hexId } from "../../base/ids.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
 import type { Node } from "../../node/node.ts";
+import { failAsDamaged } from "../../ports/damage-error.ts";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmResponseSchema,
@@ -30,7 +31,6 @@ import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import type { ServingState } from "./serving-state.ts";
-import { refuseUnreadable } from "../redirect/refuse-unreadable.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { write } from "../write.ts";
 
@@ -61,7 +61,7 @@ export function maintenanceService(
     async hash(_request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      const hash = await node.hash(call).catch(refuseUnreadable(node, call, "never"));
+      const hash = await node.hash(call).catch(failAsDamaged);
       return create(HashResponseSchema, { hash, header: headerOf(node) });
     },
     async hashKV(request, call) {
@@ -69,7 +69,7 @@ export function maintenanceService(
       await access.requireAdmin(call);
       const { hash, revision, compactRevision } = await node
         .hashKv(Number(request.revision), call)
-        .catch(refuseUnreadable(node, call, "never"));
+        .catch(failAsDamaged);
       return create(HashKVResponseSchema, {
         header: headerOf(node),
         hash,
@@ -147,7 +147,7 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
   const version = node.machine.storageVersion.storedVersion ?? "";
   const snapshotFile = await node
     .takeSnapshot(must(call.consumer, "the call has a response consumer"), () => !call.isCancelled)
-    .catch(refuseUnreadable(node, call, "read"));
+    .catch(failAsDamaged);
   try {
     const hash = createHash("sha256");
     let remainingSnapshotBytes = snapshotFile.sizeBytes;
@@ -174,7 +174,7 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
       took: `${(node.clock.monotonicMs() - startMs).toFixed(1)}ms`,
     });
   } catch (error) {
-    refuseUnreadable(node, call, "never")(error);
+    failAsDamaged(error);
   } finally {
     await snapshotFile.release();
   }

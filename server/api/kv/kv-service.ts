@@ -27,7 +27,6 @@ import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts
 import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 import { writeWithinQuota, type GrowingCommand } from "../policy/write-within-quota.ts";
-import { refuseUnreadable } from "../redirect/refuse-unreadable.ts";
 import { write } from "../write.ts";
 
 /** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
@@ -142,8 +141,7 @@ function executeRange(node: Node, request: RangeRequest, call: CallContext): Ran
   // to backpressure.
   const pointResponse = call.consumer?.hasSendBacklog === true ? undefined : readPoint(node.machine.mvcc, request);
   if (pointResponse) return completeHeader(node, pointResponse);
-  const response = node.read(buildRangeResponse(node, request, call), call);
-  return response instanceof Promise ? response.catch(refuseUnreadable(node, call, "read")) : response;
+  return node.read(buildRangeResponse(node, request, call), call);
 }
 
 function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
@@ -164,9 +162,5 @@ async function readTxn(node: Node, access: Access, call: CallContext, request: T
 
 async function executeReadTxn(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
   refuseIfCorrupt(node);
-  try {
-    return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
-  } catch (error) {
-    return refuseUnreadable(node, call, "write")(error);
-  }
+  return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
 }

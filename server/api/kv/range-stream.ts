@@ -21,7 +21,6 @@ import { completeHeader } from "../header.ts";
 import { checkRange } from "./kv-checks.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
-import { refuseUnreadable } from "../redirect/refuse-unreadable.ts";
 
 /**
  * The memory that a stream reserves from the member's budget for responses. It covers two chunks in flight, each as
@@ -90,8 +89,6 @@ async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): P
       if (inFlight.push(message) > 1) await send(await must(inFlight.splice(0, 1)[0]));
     }
     await send(await must(inFlight[0]));
-  } catch (error) {
-    refuseUnreadable(node, call, "read")(error);
   } finally {
     await Promise.allSettled(inFlight);
     pinnedReads.release();

@@ -87,8 +87,8 @@ export function createWatcherQueueState(id: bigint, { prevKv, fragment }: WatchC
 
 export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
-  /** Called when a previous value is unreadable. The watcher's events from `revision` on have been dropped. */
-  readonly onUnreadable: (queueState: WatcherQueueState, revision: Revision) => void;
+  /** Called when a previous value is unreadable. The watcher's remaining events have been dropped. */
+  readonly onUnreadable: (queueState: WatcherQueueState) => void;
 }
 
 /**
@@ -252,7 +252,7 @@ export class WatchQueue {
   }
 
   /** Drops a watcher's events, and the progress responses that would tell its client that it has received them. */
-  #abandonWatcher(queueState: WatcherQueueState, revision: Revision): void {
+  #abandonWatcher(queueState: WatcherQueueState): void {
     this.#queue.retain((item) => {
       if (item.queueState || item.response.created || item.response.canceled) return true;
       if (item.response.watchId !== queueState.id && item.response.watchId !== NO_WATCH) return true;
@@ -261,7 +261,7 @@ export class WatchQueue {
     });
     queueState.progressResponsesBefore = this.#progressCount;
     if (!queueState.isCancelled) this.cancelWatcher(queueState);
-    this.#options.onUnreadable(queueState, revision);
+    this.#options.onUnreadable(queueState);
   }
 
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
@@ -385,10 +385,10 @@ export class WatchQueue {
       const { machine, stats } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? stats.startSending(length) : undefined;
       const sending = this.#sender.send(response, bytes, queueState);
-      const unsentRevision = sending && (await sending);
+      const outcome = sending && (await sending);
       onSent?.();
       if (this.#isClosed) return;
-      if (queueState && unsentRevision !== undefined) this.#abandonWatcher(queueState, unsentRevision);
+      if (queueState && outcome === "unreadable") this.#abandonWatcher(queueState);
       this.#release(head);
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#reportBacklog();

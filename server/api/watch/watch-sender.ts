@@ -1,7 +1,6 @@
-import type { Revision } from "../../base/ids.ts";
+import { DomainError } from "../../base/domain-error.ts";
 import type { CallMemory } from "../../memory/call-memory.ts";
 import type { Node } from "../../node/node.ts";
-import { unlessUnreadable } from "../../ports/damage-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { watchResponseSize } from "../../proto/watch-codec.ts";
@@ -69,14 +68,14 @@ export class WatchSender {
 
   /**
    * Sends a response whose estimated size is `bytes`. Returns undefined if it has been sent and the next one may follow
-   * immediately, and otherwise a promise to wait for. If a previous value is unreadable, the promise resolves with the
-   * first revision that was not sent.
+   * immediately, and otherwise a promise to wait for. If a previous value is unreadable, the promise resolves with
+   * "unreadable", and the remaining events are not sent.
    */
   send(
     response: WatchResponse,
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
-  ): Promise<Revision | void> | undefined {
+  ): Promise<"unreadable" | void> | undefined {
     if (responseOptions?.wantsPrevKv) return this.#sendWithPrevious(response, responseOptions);
     if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
       return this.#sendWithinBudget(response, bytes, responseOptions);
@@ -105,11 +104,14 @@ export class WatchSender {
    * Adds each key's previous value and sends the response. The values can make a response many times larger, so a
    * response that covers several revisions may be split.
    */
-  async #sendWithPrevious(response: WatchResponse, responseOptions: WatchResponseOptions): Promise<Revision | void> {
+  async #sendWithPrevious(
+    response: WatchResponse,
+    responseOptions: WatchResponseOptions,
+  ): Promise<"unreadable" | void> {
     const previousValues = PreviousValues.of(this.#options.node);
     const load = (tryReserve: (bytes: number) => boolean, from: number) => {
       const result = previousValues.load(response.events, tryReserve, from);
-      return result instanceof Promise ? result.catch(unlessUnreadable) : result;
+      return result instanceof Promise ? result.catch(unlessDamaged) : result;
     };
     let events: Event[] = [];
     let bytes = 0;
@@ -131,7 +133,7 @@ export class WatchSender {
       if (!group) {
         await flush();
         this.#reserve(0);
-        return Number(response.events[from]?.kv?.modRevision);
+        return "unreadable";
       }
       from += group.events.length;
       try {
@@ -199,6 +201,10 @@ export class WatchSender {
     this.#responseBytes = responseBytes;
     this.#memory?.reserve(responseBytes + (this.#isDraining ? this.#backlogBytes : 0));
   }
+}
+
+function unlessDamaged(error: unknown): undefined {
+  if (!(error instanceof DomainError && error.fault === "damaged")) throw error;
 }
 
 /** Yields the events grouped by revision. */

@@ -1,6 +1,5 @@
 import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
-import type { Revision } from "../../base/ids.ts";
 import { keyUnits, Pace } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
@@ -13,7 +12,7 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
 import type { StreamCall } from "../../rpc/service.ts";
-import { canSendAway, unreadableError } from "../redirect/refuse-unreadable.ts";
+import { followsRedirects } from "../redirect/follows-redirects.ts";
 import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
@@ -58,11 +57,9 @@ export class WatchStream {
       this.#compactedIds.set(watcher.queueState.id, true);
       this.#memory?.charge(ID_BYTES);
     },
-    onUnreadable: (watcher, revision) => this.#onUnreadable(watcher.queueState, revision),
+    onUnreadable: (watcher) => this.#onUnreadable(watcher.queueState),
   };
   #isClosed = false;
-  /** Whether a watcher has lost its events, so that the stream is about to end. */
-  #isMovingAway = false;
   #isNotifyingProgress = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
@@ -91,7 +88,7 @@ export class WatchStream {
       onBug: (error) => {
         this.#settleClosed(error);
       },
-      onUnreadable: (queueState, revision) => this.#onUnreadable(queueState, revision),
+      onUnreadable: (queueState) => this.#onUnreadable(queueState),
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
@@ -160,7 +157,7 @@ export class WatchStream {
     // While a large revision is being delivered, no watcher counts as synced. Checking any one watcher detects that
     // case.
     const [firstWatcher] = this.#watchers.values();
-    if (!firstWatcher?.handle?.isSynced || this.#isMovingAway) return;
+    if (!firstWatcher?.handle?.isSynced) return;
     for (const watcher of this.#unsynced) {
       if (!watcher.handle?.isSynced) return;
       this.#unsynced.delete(watcher);
@@ -201,24 +198,17 @@ export class WatchStream {
   }
 
   /**
-   * Ends a watcher whose events from `revision` on need an unreadable record. A client resumes only whole streams, so
-   * all of its watchers move to another member. If that is impossible, only this watcher is canceled.
+   * Cancels a watcher whose events need a record that this member cannot get. Ending the stream instead would make
+   * etcd's Go client reconnect without end.
    */
-  #onUnreadable(queueState: WatcherQueueState, revision: Revision): void {
+  #onUnreadable(queueState: WatcherQueueState): void {
     const watcher = this.#watchers.get(queueState.id);
     if (watcher?.queueState !== queueState) return;
     watcher.handle?.remove();
     this.#unregister(watcher);
-    if (!canSendAway(this.#node, this.#call))
-      return this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason: faultStatus.damaged[1] });
-    // The client's last response may precede a compaction.
-    if (this.#node.machine.mvcc.compactRevision > 0) this.#queue.push({ watchId: queueState.id }, revision - 1);
-    if (this.#isMovingAway) return;
-    this.#isMovingAway = true;
-    this.#prepareMove("stop", () => !this.#isClosed).then(
-      () => this.#settleClosed(unreadableError(this.#node, this.#call, "read")),
-      this.#settleClosed,
-    );
+    this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason: faultStatus.damaged[1] });
+    // A client behind a load balancer reaches another member only on a new connection.
+    if (this.#node.config.redirectsClients && followsRedirects(this.#call)) this.#call.origin?.drain?.();
   }
 
   #sendProgress(watcher: Watcher): void {

@@ -12,8 +12,8 @@ export interface WatcherOwner {
   onBehind(watcher: Watcher): void;
   /** Called when a compaction has canceled the watcher, just before its client is notified. */
   onCompacted(watcher: Watcher): void;
-  /** Called when the watcher cannot get its events from `revision` on, because a record is unreadable. */
-  onUnreadable(watcher: Watcher, revision: Revision): void;
+  /** Called when the watcher cannot get its events, because a record is unreadable. */
+  onUnreadable(watcher: Watcher): void;
   /** Returns the size of the previous values that the stream would add to these events. */
   previousValueBytes(events: readonly Event[]): number;
 }
@@ -84,9 +84,9 @@ export class Watcher implements WatchSink {
     this.#queue.push({ watchId: this.queueState.id, canceled: true, compactRevision: BigInt(compactRevision) }, 0);
   }
 
-  onUnreadable(revision: Revision): void {
+  onUnreadable(): void {
     this.#queue.endHistoryScan(this.queueState);
-    this.#owner.onUnreadable(this, revision);
+    this.#owner.onUnreadable(this);
   }
 
   isReady(): boolean {

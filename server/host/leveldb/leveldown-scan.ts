@@ -17,6 +17,8 @@ export interface ScanOptions {
   readonly folder: string;
   readonly range: StoreRange;
   readonly open: (span: KeySpan, rowLimit?: number) => LevelDownIterator;
+  /** Returns the key at which an iterator that begins at `from` must stop, because damaged rows begin there. */
+  readonly nextDamage: (from: ByteString) => ByteString | undefined;
   /** The write that was in progress when the scan was opened. The scan's view includes it. */
   readonly pendingWrite: Promise<void> | undefined;
   /** Runs a read once a slot in libuv's thread pool is available and the database is open. */
@@ -94,7 +96,9 @@ export class LeveldownScan implements StoreScan {
       void this.release();
       return { rows: [], next: minKey(RECORD_RANGE.to, span.to) };
     }
-    const to = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
+    const end = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
+    const damageFrom = this.#options.nextDamage(from);
+    const to = damageFrom === undefined ? end : minKey(damageFrom, end);
     // leveldown limits rows only for a whole iterator, so a slice with a row limit has an iterator of its own.
     if (rowLimit !== undefined) void this.release();
     const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }, rowLimit), to });

@@ -3,7 +3,7 @@ import * as path from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
+import type { RowStore, ScanOptions, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
@@ -261,17 +261,18 @@ class LeveldownStore implements RowStore {
     this.#hasUnsyncedWrites = false;
   }
 
-  scan(range: StoreRange): StoreScan {
+  scan(range: StoreRange, options?: ScanOptions): StoreScan {
     const scan = new LeveldownScan({
       range,
       folder: this.#folder,
       open: ({ from, to }, limit = -1) => {
         if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
-        const damageError = this.#verifier.scanError({ first: bounds.gte, last: bounds.lt ?? LAST_KEY });
+        const damageError = this.#verifier.scanError(bounds.gte, bounds.lt ?? LAST_KEY);
         if (damageError) this.#reportUnreadable(damageError);
         return this.#database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
+      nextDamage: (from) => (options?.readsUpToDamage === true ? this.#verifier.nextDamage(from) : undefined),
       pendingWrite: this.#pendingWrite,
       read: (read) => this.#read(read),
       onClosed: (closed) => this.#scans.delete(closed),

@@ -1,6 +1,7 @@
-import { damageOfRow, overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
+import { damageOfRow, overlaps, type DamagedRows } from "../../backend/damaged-rows.ts";
 import type { VerifyPosition, VerifyStep } from "../../backend/verification.ts";
-import { equalBytes } from "../../base/bytes.ts";
+import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { compareBytes, equalBytes } from "../../base/bytes.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
@@ -39,10 +40,18 @@ export class LeveldownVerifier {
     return undefined;
   }
 
-  /** Returns the error for a scan within these bounds, if it may meet a damaged block. */
-  scanError(bounds: KeyBounds): DamageError | undefined {
-    for (const damaged of this.#damaged) if (overlaps(damaged, bounds)) return new DamageError("scan", damaged.damage);
-    return undefined;
+  /** Returns the error for a scan from `from` up to, but not including, `to`, if it may meet a damaged block. */
+  scanError(from: Uint8Array, to: Uint8Array): DamageError | undefined {
+    const met = this.#damaged.find(({ first, last }) => compareBytes(first, to) < 0 && compareBytes(from, last) <= 0);
+    return met && new DamageError("scan", met.damage);
+  }
+
+  /** Returns the first key after `from` at which damaged rows begin. */
+  nextDamage(from: ByteString): ByteString | undefined {
+    return this.#damaged
+      .map(({ first }) => byteString(first))
+      .filter((first) => first > from)
+      .toSorted()[0];
   }
 
   /** Verifies the manifest, the tables that exist now, and the logs. */

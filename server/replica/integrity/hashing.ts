@@ -124,7 +124,7 @@ export class Hashing {
       const hash = new HashKv({ ...point, keep });
       const onRow = (storeKey: Uint8Array, value: Uint8Array): void => {
         const { key } = splitBucketKey(storeKey);
-        if (options.keepsPointers && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
+        if (options.keepsPointers === true && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
         else hash.row(key, value);
       };
       await this.#scanRows(replica.store.scan({ from, to }, options), context, onRow, pace);

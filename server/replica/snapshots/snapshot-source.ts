@@ -1,8 +1,10 @@
+import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import { recheckRecords } from "../../backend/damaged-rows.ts";
+import { namedRecords } from "../../backend/damaged-rows.ts";
 import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import type { StoreRow, StoreScan } from "../../backend/store.ts";
+import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import { V2Store } from "../../cluster/v2-store.ts";
 import type { KnownDamage } from "../../ports/known-damage.ts";
@@ -16,6 +18,8 @@ import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
 import { readAhead } from "../../backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
+import type { RecordSource } from "../store/record-source.ts";
+import { RecordRows } from "./record-rows.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
@@ -42,7 +46,15 @@ export interface SnapshotSourceOptions {
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
   readonly knownDamage: KnownDamage;
+  readonly records: RecordSource;
   readonly stats?: NodeStats | undefined;
+}
+
+/** One view of the store. The records have a scan of their own, because peers can replace only those. */
+interface StoreView {
+  readonly before: StoreScan;
+  readonly records: RecordRows;
+  readonly after: StoreScan;
 }
 
 /**
@@ -82,30 +94,31 @@ export class SnapshotSource {
   }
 
   /**
-   * Takes a snapshot of the whole current state. The caller must release it. Known damage fails it here, before a
-   * receiver has got anything.
+   * Takes a snapshot of the whole current state. The caller must release it. A known damaged value that no peer has
+   * fails it here, before a receiver has got anything.
    */
   async take(isWanted = (): boolean => true, largeSliceBytes = FOLLOWER_SLICE_BYTES): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
-    const { replica, flusher, scanPins, logger, knownDamage } = this.#options;
+    const { flusher, scanPins, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
-    // The scan is opened before another flush can begin, so its view is exactly what this flush has written.
-    const { position, totals, scan } = await flusher.flushAndRun((written) => ({
+    const isUncompacted = this.#watchCompactions();
+    // The view is opened before another flush can begin, so it is exactly what this flush has written.
+    const { position, totals, view } = await flusher.flushAndRun((written) => ({
       position: written,
       totals: flusher.flushedTotals,
-      scan: replica.store.scan(ALL_BUCKETS),
+      view: this.#openView(isUncompacted),
     }));
     const unpin = scanPins.pin();
     const release = async (): Promise<void> => {
       stop();
       unpin();
-      await scan.close();
+      await Promise.all([view.before.close(), view.records.close(), view.after.close()]);
     };
     try {
-      if (knownDamage.damage.length > 0) await recheckRecords(replica.store, knownDamage.damage);
+      await this.#checkDamagedValues();
       const v2Store = new V2Store();
       const usesTotals = this.#areTotalsReliable && totals.bytes > SLICE_BYTES;
-      const rows = usesTotals ? this.#readRowsExceptRecords(scan, isWanted) : this.#readRows(scan, isWanted);
+      const rows = readRows(view, isWanted, { skipsRecords: usesTotals });
       const countedLayout = await layOutDatabase(BUCKETS, copyIntoV2Store(v2Store, rows));
       const layout = usesTotals ? reservedLayout(countedLayout, totals) : countedLayout;
       const sizeBytes = databaseBytes(layout);
@@ -114,7 +127,7 @@ export class SnapshotSource {
         position,
         sizeBytes,
         data: v2Store.encode(),
-        read: () => this.#chunks(layout, this.#readRows(scan, isWanted, { largeSliceBytes })),
+        read: () => this.#chunks(layout, readRows(view, isWanted, { largeSliceBytes })),
         release,
         unpin,
       };
@@ -122,6 +135,34 @@ export class SnapshotSource {
       await release();
       throw error;
     }
+  }
+
+  /** Returns a function that checks that no compaction has changed the key index from now on. */
+  #watchCompactions(): () => boolean {
+    const { replica } = this.#options;
+    const { machine } = replica;
+    const { cleanedRevision, compactionJobs } = machine.mvcc;
+    const isUnderWay = compactionJobs.some((job) => job.isResumed || job.revision === cleanedRevision);
+    return () => !isUnderWay && replica.machine === machine && machine.mvcc.cleanedRevision === cleanedRevision;
+  }
+
+  #openView(isIndexUnchanged: () => boolean): StoreView {
+    const { replica, flusher, records, workQueue } = this.#options;
+    const { store, machine } = replica;
+    const { index } = machine.mvcc;
+    const lastRevision = flusher.flushedRevision;
+    return {
+      before: store.scan({ from: ALL_BUCKETS.from, to: bucketRange("key").from }),
+      records: new RecordRows({ store, index, lastRevision, isIndexUnchanged, records, workQueue }),
+      after: store.scan({ from: must(bucketRange("key").to), to: ALL_BUCKETS.to }),
+    };
+  }
+
+  /** Reads the records that the findings in value files name, unless a compaction has deleted them. */
+  async #checkDamagedValues(): Promise<void> {
+    const { replica, records, knownDamage } = this.#options;
+    const revisions = namedRecords(knownDamage.damage.filter(({ file }) => file.endsWith(VALUE_FILE_SUFFIX)));
+    if (revisions.length > 0) await records.readIfStored(replica.store, revisions);
   }
 
   async *#chunks(layout: DatabaseLayout, rows: RowBatches): AsyncGenerator<Uint8Array> {
@@ -141,27 +182,21 @@ export class SnapshotSource {
       throw new ScanAbortedError();
     }
   }
+}
 
-  async *#readRowsExceptRecords(scan: StoreScan, isWanted: () => boolean): RowBatches {
-    for await (const rows of this.#readRows(scan, isWanted)) {
-      const leadingRows = rows.filter(({ bucket }) => bucket < "key");
-      yield leadingRows;
-      if (leadingRows.length < rows.length) break;
-    }
-    yield* this.#readRows(scan, isWanted, { from: bucketRange("key").to });
-  }
-
-  /**
-   * Yields the scan's rows, one slice per event-loop iteration. Throws the fault "canceled" once `isWanted` returns
-   * false.
-   */
-  async *#readRows(
-    scan: StoreScan,
-    isWanted: () => boolean,
-    { from, largeSliceBytes }: { readonly from?: Uint8Array | undefined; readonly largeSliceBytes?: number } = {},
-  ): RowBatches {
-    scan.rewind(from);
-    for await (const rows of readAhead(scan, SLICE_BYTES, { largeBatchBytes: largeSliceBytes })) {
+/**
+ * Yields the view's rows, one slice per event-loop iteration. Throws the fault "canceled" once `isWanted` returns false.
+ */
+async function* readRows(
+  { before, records, after }: StoreView,
+  isWanted: () => boolean,
+  { skipsRecords = false, largeSliceBytes }: { readonly skipsRecords?: boolean; readonly largeSliceBytes?: number },
+): RowBatches {
+  before.rewind();
+  after.rewind();
+  const recordRows = skipsRecords ? [] : records.read(SLICE_BYTES, { largeBatchBytes: largeSliceBytes });
+  for (const part of [readAhead(before, SLICE_BYTES), recordRows, readAhead(after, SLICE_BYTES)]) {
+    for await (const rows of part) {
       if (!isWanted()) throw new DomainError("canceled");
       yield rows.map(snapshotRow);
     }

@@ -1,5 +1,5 @@
 import { rowKey } from "../../backend/revision.ts";
-import type { Store, StoreRow } from "../../backend/store.ts";
+import type { StoreRow } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { Slices } from "../../base/slices.ts";
@@ -9,6 +9,7 @@ import type { TreeIndex } from "../../mvcc/tree-index.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { RecordSource } from "./record-source.ts";
 
 /** The number of keys that are examined in one time slice. */
 const SLICE_KEYS = 1000;
@@ -23,15 +24,25 @@ const BATCH_ROWS = 512;
 export async function* indexedHistory(
   { machine, store }: Replica,
   workQueue: WorkQueue,
+  records: RecordSource,
   target: WatchTarget,
   lastRevision: Revision,
 ): AsyncGenerator<readonly StoreRow[]> {
   const versions = await workQueue.run(findVersions(machine.mvcc.index, target, lastRevision));
+  yield* indexedRows(versions, (batch) => records.read(store, batch));
+}
+
+/** Yields the rows of these versions in batches. `read` returns the records of one batch. */
+export async function* indexedRows(
+  versions: readonly KeyVersion[],
+  read: (batch: readonly KeyVersion[]) => Promise<readonly Uint8Array[]>,
+): AsyncGenerator<readonly StoreRow[]> {
   let [from, bytes] = [0, 0];
   for (const [index, { rowBytes }] of versions.entries()) {
     bytes += rowBytes;
     if (bytes < BATCH_BYTES && index - from < BATCH_ROWS && index < versions.length - 1) continue;
-    yield await readRows(store, versions.slice(from, index + 1));
+    const batch = versions.slice(from, index + 1);
+    yield (await read(batch)).map((record, position) => [rowKey(must(batch[position])), record]);
     [from, bytes] = [index + 1, 0];
   }
 }
@@ -47,10 +58,4 @@ function* findVersions(index: TreeIndex, target: WatchTarget, lastRevision: Revi
     yield;
   }
   return versions.toSorted((a, b) => a.main - b.main || a.sub - b.sub);
-}
-
-async function readRows(store: Store, versions: readonly KeyVersion[]): Promise<readonly StoreRow[]> {
-  const keys = versions.map(rowKey);
-  const records = await store.getMany(keys);
-  return keys.map((key, index) => [key, must(records[index], "every record in the key index exists in the store")]);
 }

@@ -4,6 +4,7 @@ import type { Store } from "../../backend/store.ts";
 import type { SizedRevision } from "../../mvcc/fetching.ts";
 import type { LoopClock } from "../../ports/clock.ts";
 import { isUnreadable } from "../../ports/damage-error.ts";
+import type { RecordSource } from "./record-source.ts";
 
 /**
  * A lookup is sent as soon as it has this many records or bytes. The size is limited because all reads of a lookup
@@ -25,11 +26,13 @@ interface Lookup {
  */
 export class RecordFetcher {
   readonly #clock: LoopClock;
+  readonly #records: RecordSource;
   /** The lookup that further reads can still join. */
   #openLookup: Lookup | undefined;
 
-  constructor(clock: LoopClock) {
+  constructor(clock: LoopClock, records: RecordSource) {
     this.#clock = clock;
+    this.#records = records;
   }
 
   /** Resolves with the records in the order of `revisions`. They must exist, because the key index refers to them. */
@@ -45,9 +48,8 @@ export class RecordFetcher {
     try {
       return takeRecords(revisions, await lookup.rows.promise, from);
     } catch (error) {
-      if (!isUnreadable(error) || lookup.keys.length === revisions.length) throw error;
-      // The unreadable record may belong to another read of the lookup.
-      return takeRecords(revisions, await store.getMany(revisions.map(rowKey)), 0);
+      if (!isUnreadable(error)) throw error;
+      return this.#records.read(store, revisions);
     }
   }
 

@@ -5,6 +5,7 @@ import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
 import type { ResponseBudget } from "../../memory/response-budget.ts";
 import type { Pins } from "../../base/pins.ts";
+import { failAsDamaged } from "../../ports/damage-error.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
@@ -36,7 +37,7 @@ interface ReadState {
 /**
  * Runs reads against the store. A read is a generator that does no I/O itself. It yields a list of revisions to request
  * their records, a number to reserve that many bytes for its response, or undefined to let other work run. This class
- * serves those requests and resumes the generator.
+ * serves those requests and resumes the generator. A read fails with "damaged" if it cannot get a record.
  */
 export class StoreReader {
   readonly #replica: Replica;
@@ -145,7 +146,8 @@ export class StoreReader {
     let canSkipYield = false;
     while (!step.done) {
       const fetchRequest = step.value;
-      const records = typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store) : undefined;
+      const records =
+        typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store).catch(failAsDamaged) : undefined;
       // A read reserves memory twice in a row: for its records, and then for its response. Both reservations happen in
       // one event-loop iteration. Otherwise the read would hold all its records while it waits in the work queue.
       const isSameIteration: boolean = canSkipYield && typeof fetchRequest === "number";

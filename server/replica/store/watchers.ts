@@ -15,6 +15,7 @@ import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { indexedHistory } from "./indexed-history.ts";
+import type { RecordSource } from "./record-source.ts";
 
 /** The maximum number of watchers that catch up in one pass through the history (etcd's maxWatchersPerSync). */
 const WATCHERS_PER_PASS = 512;
@@ -53,8 +54,8 @@ export interface WatchSink {
   onCatchUpPass?(state: "begun" | "ended"): void;
   /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
   onCompacted(compactRevision: Revision): void;
-  /** Called when a record of an event from `revision` on is unreadable. The watcher has been removed. */
-  onUnreadable(revision: Revision): void;
+  /** Called when the record of an event is unreadable, and no peer has it. The watcher has been removed. */
+  onUnreadable(): void;
   /** Whether the sink accepts events again after it has stopped delivery. */
   isReady(): boolean;
 }
@@ -131,6 +132,7 @@ export class Watchers {
   readonly #flusher: StoreFlusher;
   readonly #pins: Pins;
   readonly #workQueue: WorkQueue;
+  readonly #records: RecordSource;
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   readonly #all = new Set<Watcher>();
@@ -149,6 +151,7 @@ export class Watchers {
     readonly flusher: StoreFlusher;
     readonly pins: Pins;
     readonly workQueue: WorkQueue;
+    readonly records: RecordSource;
     readonly clock: Clock;
     readonly onFailure: (error: unknown) => void;
   }) {
@@ -156,6 +159,7 @@ export class Watchers {
     this.#flusher = options.flusher;
     this.#pins = options.pins;
     this.#workQueue = options.workQueue;
+    this.#records = options.records;
     this.#clock = options.clock;
     this.#onFailure = options.onFailure;
   }
@@ -356,8 +360,8 @@ export class Watchers {
   }
 
   /**
-   * Takes each watcher past an unreadable record, or removes it if it needs that record. Returns the watchers that
-   * have received everything up to `scannedRevision`.
+   * Takes each watcher past an unreadable record, or removes it if it needs that record and no peer has it.
+   * Returns the watchers that have received everything up to `scannedRevision`.
    */
   async #readAroundDamage(
     batch: readonly Watcher[],
@@ -372,7 +376,7 @@ export class Watchers {
       const reading = new Set([watcher]);
       const events = this.#createHistoryEvents(reading);
       try {
-        for await (const rows of indexedHistory(this.#replica, this.#workQueue, watcher, last)) {
+        for await (const rows of indexedHistory(this.#replica, this.#workQueue, this.#records, watcher, last)) {
           if (generation !== this.#generation) return [];
           removeBusyWatchers(reading);
           if (reading.size === 0) break;
@@ -384,7 +388,7 @@ export class Watchers {
         if (generation !== this.#generation) return [];
         if (!isUnreadable(error)) throw error;
         this.remove(watcher);
-        watcher.sink.onUnreadable(watcher.minRevision);
+        watcher.sink.onUnreadable();
         continue;
       }
       if (reading.size === 0) continue;

@@ -1,126 +1,106 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { expect, test, type TestContext } from "vitest";
+import { expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
-import { Client } from "../../../server/client/client.ts";
-import { Cluster as ClusterService, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
+import { damagedCluster, valueOf } from "../../support/members/damaged-cluster.ts";
 import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
-import { flipBit } from "../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { startProxy } from "../proxy/running-proxy.ts";
 
-const GO_CLIENT = { "client-api-version": "3.6" };
-const large = (text: string): string => text.padEnd(4000, ".");
+const COMPARE_BOTH = `value("k/0") = "${valueOf(0)}"\nvalue("k/1") = "${valueOf(1)}"\n\nput result equal\n\n\n`;
+const PAIRS = [0, 1, 2].map((number) => `k/${number}\n${valueOf(number)}\n`);
 
-/** Starts three members. The first has a damaged value of `k/0` at revision 2, and the second of `k/1` at revision 3. */
-async function damagedCluster({ onTestFinished }: TestContext): Promise<Cluster> {
-  const flags = ["--snapshot-count=10", "--snapshot-catchup-entries=5"];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 3, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  for (const index of [0, 1]) await cluster.member(2).client.put(`k/${index}`, large(`value ${index}`), 30_000);
-  await agreedLeader(cluster.members);
-  // A restart empties the caches.
-  await Promise.all(cluster.members.map((member) => member.stop()));
-  await cluster.start();
-  await agreedLeader(cluster.members);
-  for (const index of [0, 1]) flipBit(cluster.member(index).dataDir, ".val", `value ${index}`);
-  await Promise.all([0, 1].map((index) => cluster.member(index).logged("found damaged data")));
-  return cluster;
+/** Runs etcdctl with one member as its only endpoint. A run that does not end by itself is killed. */
+function run({ clientUrl }: ClusterMember, args: readonly string[]) {
+  const flags = [`--endpoints=${clientUrl}`, "--dial-timeout=30s", "--command-timeout=30s"];
+  return promisify(execFile)(join(releasedEtcdBinaries(), "etcdctl"), [...flags, ...args], { timeout: 30_000 });
 }
 
-async function etcdctl(cluster: Cluster, ...args: readonly string[]): Promise<string> {
-  const flags = [`--endpoints=${cluster.endpointsFlag}`, "--dial-timeout=30s", "--command-timeout=30s"];
-  return (await promisify(execFile)(join(releasedEtcdBinaries(), "etcdctl"), [...flags, ...args])).stdout;
+async function etcdctl(member: ClusterMember, args: readonly string[], input = ""): Promise<string> {
+  const running = run(member, args);
+  running.child.stdin?.end(input);
+  return (await running).stdout;
 }
 
-test.concurrent(
-  "two damaged members send etcd's client to the intact one, keep voting, and restart",
-  async (context) => {
-    const cluster = await damagedCluster(context);
-    const all = `k/0\n${large("value 0")}\nk/1\n${large("value 1")}\n`;
-    for (let round = 0; round < 3; round++) expect(await etcdctl(cluster, "get", "--prefix", "k/")).toBe(all);
-    for (const index of [0, 1]) {
-      const member = cluster.member(index);
-      const refused = member.client.call(KV.method.put, { key: bytes(`k/${index}`), prevKv: true }, 30_000, GO_CLIENT);
-      await expect(refused).rejects.toThrow("there is no connection available");
-      await member.logged("saved the key index");
-      await member.kill();
-    }
-    await cluster.start();
-    await agreedLeader(cluster.members);
-    expect(await etcdctl(cluster, "get", "--prefix", "k/")).toBe(all);
-    expect(await etcdctl(cluster, "put", "--prev-kv", "k/0", "new")).toBe(`OK\nk/0\n${large("value 0")}\n`);
-    await cluster.member(2).kill();
-    await agreedLeader(cluster.members.slice(0, 2));
-    expect(await etcdctl(cluster, "put", "other", "1")).toBe("OK\n");
-  },
-);
+/** Returns what a watch has printed once it has printed `last`, or once it has ended. */
+async function watch(member: ClusterMember, args: readonly string[], last: string): Promise<string> {
+  const running = run(member, ["watch", ...args]);
+  let output = "";
+  must(running.child.stdout).on("data", (text: string) => (output += text).includes(last) && running.child.kill());
+  const { stdout, stderr } = await running.catch((error: { stdout: string; stderr: string }) => error);
+  return stdout + stderr;
+}
 
-test.concurrent(
-  "a watch that needs a damaged previous value moves, and its stream keeps every place",
-  async (context) => {
-    const cluster = await damagedCluster(context);
-    const [member, intact] = [cluster.member(0), cluster.member(2).client];
-    const client = new Client({ endpoints: [member.clientUrl] });
-    context.onTestFinished(() => client.close());
-    const stream = client.watch.watch({ metadata: GO_CLIENT });
-    const responses = stream[Symbol.asyncIterator]();
-    for (const value of [
-      { watchId: 1n, key: bytes("k/0"), prevKv: true },
-      { watchId: 2n, key: bytes("quiet") },
-    ]) {
-      await stream.send({ requestUnion: { case: "createRequest", value } });
-      await responses.next();
-    }
-    for (const value of ["4", "5"]) await intact.put("other", value, 30_000);
-    await intact.call(KV.method.compact, { revision: 5n }, 30_000);
-    await intact.put("k/0", "new", 30_000);
-    expect([(await responses.next()).value, (await responses.next()).value]).toMatchObject([
-      { watchId: 1n, header: { revision: 5n }, events: [], canceled: false },
-      { watchId: 2n, header: { revision: 6n }, events: [], canceled: false },
-    ]);
-    await expect(responses.next()).rejects.toThrow("try another one: its copy of a record");
-  },
-);
-
-test.concurrent("damaged leaders pass leadership on until the intact member sends a snapshot", async (context) => {
-  const cluster = await damagedCluster(context);
-  const voters = [...cluster.members];
-  const intact = cluster.member(2);
-  for (let count = 0; count < 30; count++) await intact.client.put("other", String(count), 30_000);
-  await makeLeader(voters, cluster.member(0));
-  const learner = await cluster.add(async (peerUrl) => {
-    await waitUntil("the learner is added", () =>
-      intact.client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner: true }, 30_000),
-    );
-    return voters;
-  });
-  learner.start();
-  const range = { key: bytes("k/"), rangeEnd: bytes("k0"), serializable: true };
-  await learner.ready();
-  const { kvs } = await learner.client.range(range, 30_000);
-  expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual([large("value 0"), large("value 1")]);
-  expect(must(intact.lineWith("sending database snapshot"))).toContain("index");
-  expect(voters.map(({ isRunning }) => isRunning)).toEqual([true, true, true]);
+test.concurrent("two damaged members apply a comparison with both values, also after a restart", async (context) => {
+  const cluster = await damagedCluster(context, { damagedKeys: [0, 1] });
+  const damaged = cluster.members.slice(0, 2);
+  for (const member of damaged) await member.logged("saved the key index");
+  expect(await etcdctl(cluster.member(2), ["txn"], COMPARE_BOTH)).toContain("SUCCESS");
+  for (const member of damaged) expect(await etcdctl(member, ["get", "result"])).toBe("result\nequal\n");
+  await Promise.all(damaged.map((member) => member.kill()));
+  await cluster.start();
+  await cluster.member(2).kill();
+  await agreedLeader(damaged);
+  expect(await etcdctl(cluster.member(0), ["txn"], COMPARE_BOTH)).toContain("SUCCESS");
+  for (const member of damaged) expect(await etcdctl(member, ["get", "--prefix", "k/"])).toBe(PAIRS.join(""));
 });
 
-test("the gRPC proxy opens a watch on another member if the first cannot read a previous value", async (context) => {
-  const cluster = await damagedCluster(context);
+test.concurrent("three damaged members each serve snapshots, history and previous values", async (context) => {
+  const cluster = await damagedCluster(context, { damagedKeys: [0, 1, 2] });
+  for (const [number, member] of cluster.members.entries()) {
+    const file = join(member.folder, "snapshot.db");
+    await etcdctl(member, ["snapshot", "save", file]);
+    const status = await promisify(execFile)(join(releasedEtcdBinaries(), "etcdutl"), ["snapshot", "status", file]);
+    expect(status.stdout).toMatch(/^\w+, 4, 3, /);
+    const history = await watch(member, ["--prefix", "k/", "--rev=1"], valueOf(2));
+    expect(history, `member ${number}`).toBe(PAIRS.map((pair) => `PUT\n${pair}`).join(""));
+  }
+  const events = watch(cluster.member(0), ["k/0", "--prev-kv", "--rev=5"], "new\n");
+  await cluster.member(1).client.put("k/0", "new", 30_000);
+  expect(await events).toBe(`PUT\n${PAIRS[0]}k/0\nnew\n`);
+});
+
+test.concurrent("etcd's client gets a final error if only an etcd member has the record", async (context) => {
+  const cluster = await damagedCluster(context, { damagedKeys: [0, 0], third: serverBinary("etcd") });
+  const [member, etcd] = [cluster.member(0), cluster.member(2)];
+  for (const args of [["snapshot", "save", join(member.folder, "snapshot.db")], ["get", "k/0"], ["txn"]]) {
+    const failure = await etcdctl(member, args, args[0] === "txn" ? COMPARE_BOTH : "").catch((error) => error);
+    expect(failure, args[0]).toMatchObject({ killed: false, stderr: expect.stringContaining("code = DataLoss") });
+  }
+  await etcd.client.put("k/0", "new", 30_000);
+  const output = await watch(member, ["k/0", "--prev-kv", "--rev=5"], "new\n");
+  expect(output).toContain("Error: watch is canceled by the server");
+});
+
+test.concurrent("damaged members that cannot apply an entry keep the quorum of an etcd member", async (context) => {
+  const cluster = await damagedCluster(context, { damagedKeys: [0, 0], third: serverBinary("etcd") });
+  const [damaged, etcd] = [cluster.members.slice(0, 2), cluster.member(2)];
+  await makeLeader(cluster.members, cluster.member(0));
+  expect(await etcdctl(etcd, ["txn"], COMPARE_BOTH)).toContain("SUCCESS");
+  for (const member of damaged) await member.logged("sending clients away");
+  await context.expect.poll(async () => (await cluster.leader()).name).toBe(etcd.name);
+  await cluster.member(0).stop();
+  expect(cluster.member(0).lastLog(3)).not.toContain('"fatal"');
+  expect(cluster.member(0).exit).not.toBe("SIGKILL");
+  expect(await etcdctl(etcd, ["put", "other", "1"])).toBe("OK\n");
+});
+
+test("the gRPC proxy opens a watch on another member if the first cannot get a previous value", async (context) => {
+  const cluster = await damagedCluster(context, { damagedKeys: [0, 0], third: serverBinary("etcd") });
   const { client } = await startProxy("kvorum", "grpc-proxy", cluster.endpoints);
   const stream = client.watch.watch();
   const responses = stream[Symbol.asyncIterator]();
   // Each range has its own upstream watch, and the endpoints are used round-robin.
-  const ends = ["k/2", "k/3", "k/4"];
+  const ends = ["k/3", "k/4", "k/5"];
   for (const end of ends) {
     await stream.send({ requestUnion: { case: "createRequest", value: { key: bytes("k/"), rangeEnd: bytes(end) } } });
     await responses.next();
   }
   await cluster.member(2).client.call(KV.method.deleteRange, { key: bytes("k/"), rangeEnd: bytes("k0") }, 30_000);
-  for (const _ of ends) expect((await responses.next()).value).toMatchObject({ canceled: false, events: [{}, {}] });
+  for (const _ of ends) expect((await responses.next()).value).toMatchObject({ canceled: false, events: [{}, {}, {}] });
 });

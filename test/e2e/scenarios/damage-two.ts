@@ -117,11 +117,11 @@ async function checkReaders(test: TestCase, readers: CheckingClients): Promise<v
     test.check(all.length > 0 && failed.length === 0, [summary, ...failed.slice(0, 3)].join("; "));
   }
   const refusals = (await readers.outcomes("attempt")).filter(({ result }) => result.includes("damage"));
-  test.check(refusals.length > 0, `the lists met the damage in ${refusals.length} attempts: ${refusals[0]?.result}`);
+  test.check(refusals.length === 0, `${refusals.length} attempts to list were refused ${refusals[0]?.result ?? ""}`);
   test.report(`the ${WATCHERS} watches opened ${(await readers.outcomes("stream")).length} streams`);
 }
 
-/** Every member has to evaluate a comparison, so the member that cannot read the value exits. */
+/** Every member has to evaluate a comparison, so the member that cannot read the value requests it from a peer. */
 async function compareDamagedValue(test: TestCase, cluster: ClusterUnderTest, readers: CheckingClients): Promise<void> {
   await emptyCaches(cluster, [0]);
   const [ids, fromMs] = [await cluster.memberIds(), Date.now()];
@@ -130,10 +130,7 @@ async function compareDamagedValue(test: TestCase, cluster: ClusterUnderTest, re
     `a transaction that compares the value that is damaged on x-0 returns: ${await readers.compare("compared-0")}`,
   );
   const exited = await waitForRepair(test, cluster, ids);
-  test.check(
-    exited.join() === "x-0",
-    `only ${exited.join()} exits, and both are replaced ${secondsSince(fromMs)} later`,
-  );
+  test.check(exited.length === 0, `no member exits, and both are replaced ${secondsSince(fromMs)} later`);
   const [{ client }] = await cluster.servingMembers();
   const { kvs } = await client.kv.range({ key: Buffer.from("compared") });
   test.check(kvs[0]?.version === 1n, "the comparison was true, and the transaction wrote its key once");

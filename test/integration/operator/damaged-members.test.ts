@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { connect, createServer, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { changeFeed } from "../../../operator/etcd/change-feed.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
@@ -29,32 +27,17 @@ async function damagedCluster(damaged: readonly number[]): Promise<Cluster> {
   return cluster;
 }
 
-/** Acts as the client Service, which gives each new connection to the next member. Returns its URL. */
-async function startService({ members }: Cluster): Promise<string> {
-  let connections = 0;
-  const server = createServer((socket) => {
-    const { hostname, port } = new URL(members[connections++ % members.length].clientUrl);
-    const upstream = connect(Number(port), hostname).on("error", () => socket.destroy());
-    socket.on("error", () => upstream.destroy());
-    socket.pipe(upstream).pipe(socket);
-  }).listen(0, "127.0.0.1");
-  onTestFinished(() => void server.close());
-  await once(server, "listening");
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
-
-test("the archiver's watch leaves a member that cannot read a change", async () => {
+test("the archiver's watch gets a change that its member cannot read", async () => {
   const cluster = await damagedCluster([0]);
   const { header } = await cluster.member(1).client.hashKv(0n);
-  const feed = changeFeed({ endpoints: [await startService(cluster)] }, hexId(header.clusterId));
+  const feed = changeFeed({ endpoints: [cluster.member(0).clientUrl] }, hexId(header.clusterId));
   onTestFinished(() => feed.close());
   const firstValue = async () => {
     for await (const item of feed.watch(2, new AbortController().signal))
       if (item.kind === "Changes" && item.changes[0]) return Buffer.from(item.changes[0].value).toString();
     return undefined;
   };
-  await expect(firstValue()).rejects.toThrow("damaged");
-  expect(await waitUntil("another watch delivers the change", firstValue, { timeoutMs: 30_000 })).toBe(large(0));
+  expect(await firstValue()).toBe(large(0));
 });
 
 test("if every member is damaged, the runbook's rewrite and a compaction repair them without a loss", async () => {

@@ -99,6 +99,6 @@ function isInSlowWatcherRange(key: string): boolean {
   return key >= "k2" && key < "k4";
 }
 
-function failOnUnreadable(revision: Revision): never {
-  throw new Error(`a watcher cannot read revision ${String(revision)}, although the simulation damages no record`);
+function failOnUnreadable(): never {
+  throw new Error("a watcher cannot read a record, although the simulation damages none");
 }

@@ -186,6 +186,12 @@ export class SimulatedNetwork {
       promote: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.promote(id, context)),
       hashKv: (urls, revision, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.hashKv(revision)),
       entryOutcome: (urls, index, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.entryOutcome(index)),
+      record: (urls, revision, timeoutMs) =>
+        call(urls, timeoutMs, async (handlers) => {
+          const record = await handlers.record(revision);
+          if (!record) throw new PeerCallError("the peer has no readable copy of the record");
+          return record;
+        }),
     };
   }
 

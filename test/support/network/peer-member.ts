@@ -129,6 +129,7 @@ export class RecordingHandlers implements PeerHandlers {
   promote: PeerHandlers["promote"] = () => Promise.reject(new DomainError("member-not-found"));
   hashKv: PeerHandlers["hashKv"] = () => Promise.reject(new DomainError("future-revision"));
   entryOutcome: PeerHandlers["entryOutcome"] = () => Promise.resolve("pending");
+  record: PeerHandlers["record"] = () => Promise.resolve(undefined);
 }
 
 type EarlyRequest = [request: IncomingMessage, response: ServerResponse];

@@ -30,6 +30,7 @@ const calls: PeerCalls = {
   promote: unreachable,
   hashKv: unreachable,
   entryOutcome: unreachable,
+  record: unreachable,
 };
 const self = { name: "m0", peerUrls: ["http://m0:2380"] };
 const NEW_CLUSTER: StartOptions = {

@@ -323,6 +323,25 @@ test("HashKV requests and responses use etcd's format", async () => {
   });
 });
 
+test("a member sends a record only to its own cluster, and the receiver checks it", async () => {
+  const member2 = await TestMember.start(N2);
+  const [record, revision] = [Uint8Array.of(1, 2, 3), { main: 2 ** 40, sub: 7, isTombstone: true }];
+  member2.handlers.record = async (wanted) =>
+    JSON.stringify(wanted) === JSON.stringify(revision) ? record : undefined;
+  const calls = createPeerCalls({ clusterId: CLUSTER });
+  expect(await calls.record([member2.url], revision, CALL_TIMEOUT_MS)).toEqual(record);
+  await expect(calls.record([member2.url], { ...revision, sub: 8 }, CALL_TIMEOUT_MS)).rejects.toThrow("status 404");
+  const foreign = createPeerCalls({ clusterId: 5n });
+  await expect(foreign.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("status 412");
+  expect(await send(member2, "GET", "/kvorum/records/x", { headers: COMPATIBLE_HEADERS })).toMatchObject({
+    status: 400,
+  });
+
+  const garbled = { status: 200, headers: { "x-kvorum-record-crc": "1" }, body: Buffer.from(record) };
+  const receiver = peerCalls({ client: { call: async () => garbled }, clock: nodeClock });
+  await expect(receiver.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("checksum");
+});
+
 test("lease renewals and TTL requests use etcd's encoding", async () => {
   const member2 = await TestMember.start(N2);
   const id = 0x14d5fa3f0973f4d8n >> 0n;

@@ -27,6 +27,7 @@ const PEER_HTTP_REQUESTS = [
   "GET /version",
   "GET /downgrade/enabled",
   "GET /kvorum/entries/1",
+  "GET /kvorum/records/2_0",
   "GET /",
 ] as const;
 

@@ -29,6 +29,7 @@ const ABBREVIATIONS: Readonly<Record<string, string>> = {
   "HTTP 404 membership: ID not found": "absent'",
   "HTTP 400 error unmarshalling request": "unread",
   "HTTP 412 incompatible version": "version",
+  "HTTP 412 cluster ID mismatch": "cluster",
 };
 
 /**

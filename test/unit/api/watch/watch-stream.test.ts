@@ -61,6 +61,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
         if (step.done) return step.value;
       }
     },
+    config: { redirectsClients: true },
     clusterId: 1n,
     selfId: 1n,
     raftStatus: { term: 1 },
@@ -79,6 +80,8 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const reading = Promise.withResolvers<void>();
   const call = {
     consumer: { memory },
+    metadata: (name: string) => (name === "client-api-version" ? "3.6" : undefined),
+    origin: { drain: vi.fn() },
     onCancelled: () => undefined,
     send: (response: WatchResponse) => sent.push(response) > watchers,
     drained: () => reading.promise,
@@ -96,6 +99,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     watchStats: stats.watches,
     sending: stats.watchSending,
     read: reading.resolve,
+    origin: call.origin,
   };
 }
 
@@ -345,4 +349,18 @@ test("periodic progress notifications check every watcher of a large stream, in 
   clock.advance(67_000);
   expect(state.syncChecks).toBeLessThan(WATCHERS / 4);
   await expect.poll(() => state.syncChecks).toBe(WATCHERS);
+});
+
+test("a watcher that needs an unreadable record is canceled alone, and its client is asked for a new connection", async () => {
+  const { sinks, sent, origin, read } = watchedStream({ watchers: 2 });
+  read();
+  sinks[0].onUnreadable();
+  sinks[1].deliver([EVENT], 2, 2);
+  await expect
+    .poll(() => sent.slice(2))
+    .toMatchObject([
+      { watchId: 0n, canceled: true },
+      { watchId: 1n, canceled: false },
+    ]);
+  expect(origin.drain).toHaveBeenCalledOnce();
 });

@@ -61,6 +61,7 @@ function join(
     promote: unexpectedCall,
     hashKv: unexpectedCall,
     entryOutcome: unexpectedCall,
+    record: unexpectedCall,
   };
   const cluster = {
     selfName: "x-1",

@@ -15,6 +15,8 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { gather } from "../../../support/storage/snapshot-rows.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
+import { recordSource, withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
+import { DamageError } from "../../../../server/ports/damage-error.ts";
 import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
@@ -38,6 +40,7 @@ describe("an outgoing snapshot", () => {
   let clock: ManualClock;
   let member: TestMachine;
   let store: MemoryStore;
+  let replica: Replica;
   let scanPins: Pins;
   let source: SnapshotSource;
   let flusher: StoreFlusher;
@@ -48,13 +51,14 @@ describe("an outgoing snapshot", () => {
     for (let i = 0; i < 100; i++) member.put(`k${String(i)}`, "v".repeat(10_000));
     const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
     store = new MemoryStore();
-    const replica: Replica = { machine: member.machine, store, storeFolder: "", confState };
+    replica = { machine: member.machine, store, storeFolder: "", confState };
     flusher = new StoreFlusher(replica, clock, (error) => {
       throw error;
     });
     scanPins = new Pins();
     source = new SnapshotSource({
       knownDamage: NO_KNOWN_DAMAGE,
+      records: recordSource(replica, async (_, revision) => (await store.getMany([rowKey(revision)]))[0]),
       replica,
       flusher,
       scanPins,
@@ -81,6 +85,30 @@ describe("an outgoing snapshot", () => {
     expect((await readAll(snapshot)).equals(snapshotBytes)).toBe(true);
     await snapshot.release();
     expect(scanPins.count).toBe(0);
+  });
+
+  test("a snapshot is the same if unreadable records come from a peer, despite later writes", async () => {
+    // Several slices of records separate the unreadable ones, and one revision spans two of those slices.
+    for (let i = 0; i < 25_000; i++) member.put(`small${String(i % 9000)}`, "");
+    member.delete("small", "smalm");
+    member.put("last", "");
+    const intact = await source.take();
+    replica.store = withUnreadableRecords(store, [2, 22_000, member.machine.mvcc.currentRevision]);
+    const damaged = await source.take();
+    member.put("later", "value");
+    await flusher.flush();
+    expect((await readAll(damaged)).equals(await readAll(intact))).toBe(true);
+  });
+
+  test("a snapshot fails at an unreadable record if a compaction has changed the key index since", async () => {
+    member.delete("k0", "");
+    member.put("last", "");
+    replica.store = withUnreadableRecords(store, [90]);
+    const snapshot = await source.take();
+    const { mvcc } = member.machine;
+    member.apply({ compaction: { revision: BigInt(mvcc.currentRevision) } });
+    for (const rows of mvcc.compactionSlices(mvcc.compactionJobs[0])) mvcc.deleteRows(rows);
+    await expect(readAll(snapshot)).rejects.toThrow(DamageError);
   });
 
   test("a snapshot is canceled and released if its client disconnects before it starts, during layout, or during sending", async () => {

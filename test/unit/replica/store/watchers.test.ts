@@ -11,6 +11,7 @@ import { Watchers, type WatchSink } from "../../../../server/replica/store/watch
 import type { Event } from "../../../../server/proto/gen/kv_pb.js";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
+import { recordSource, withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
 
 const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
@@ -62,6 +63,7 @@ describe("watchers", () => {
     watchers = new Watchers({
       replica,
       flusher,
+      records: recordSource(replica),
       pins: new Pins(),
       workQueue: new WorkQueue(clock, SLICED_WORK),
       clock,
@@ -200,6 +202,20 @@ describe("watchers", () => {
     watch(2, sink);
     await runIterations();
     expect(sink.received).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
+  });
+
+  test("a watcher misses no event if its sink fills up while it reads around an unreadable record", async () => {
+    for (const key of ["a", "b", "c", "zz", "d"]) testMachine.put(key, "1");
+    await flusher.flush();
+    replica.store = withUnreadableRecords(replica.store, [5]);
+    const sink = Object.assign(new TestSink(), { accepts: 1 });
+    watch(2, sink);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1"]);
+    Object.assign(sink, { accepts: Infinity, hasRoom: true });
+    clock.advance(100);
+    await runIterations();
+    expect(sink.received).toEqual(["2 a=1", "3 b=1", "4 c=1", "6 d=1"]);
   });
 
   test("a watcher with little history to read does not wait for one that reads the whole history", async () => {
