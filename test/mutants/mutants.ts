@@ -4,6 +4,7 @@ import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
 import { STANDBY_MUTANTS } from "./lists/standby.ts";
+import { STORE_MUTANTS } from "./lists/stores.ts";
 import { VOTE_MUTANTS } from "./lists/votes.ts";
 import type { Mutant } from "./mutant.ts";
 
@@ -16,4 +17,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROPOSAL_MUTANTS,
   ...LEASE_MUTANTS,
   ...STANDBY_MUTANTS,
+  ...STORE_MUTANTS,
 ];

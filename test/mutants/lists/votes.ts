@@ -139,4 +139,20 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     replace: "",
     tests: "test/unit/consensus/ready-loop.test.ts",
   },
+  {
+    name: "commit-own-entry-on-rejection",
+    rule: "A candidate accepts a learner's commit index only if it has the same entry there.",
+    file: "server/raft/candidate.ts",
+    find: "term: logTerm }",
+    replace: "term: raft.log.term(commit) ?? 0 }",
+    tests: "test/unit/raft/election.test.ts",
+  },
+  {
+    name: "fast-election-during-hold",
+    rule: "A member that may not campaign starts no fast election either.",
+    file: "server/consensus/consensus.ts",
+    find: "hasFastElection && preVote && this.#mayCampaign",
+    replace: "hasFastElection && preVote",
+    tests: "test/simulation/cluster/failing-leader.test.ts",
+  },
 ];

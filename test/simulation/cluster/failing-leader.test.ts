@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { MessageType } from "../../../server/proto/raft-message.ts";
 import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5];
@@ -37,3 +38,18 @@ test.each([{ hasFastElection: false }, { preVote: false }])(
     expect(longestMs(results)).toBeGreaterThan(800);
   },
 );
+
+test("a member that is about to exit as removed does not campaign when its leader is killed", async () => {
+  const cluster = await FailingCluster.started(1);
+  // The member with the lowest ID would campaign first.
+  const [removed, other] = cluster.followers.map(({ node }) => node!.selfId).toSorted((a, b) => (a < b ? -1 : 1));
+  const candidates = new Set<bigint>();
+  cluster.network.isDropped = ({ type, from }) => {
+    if (type === MessageType.PreVote) candidates.add(from);
+    return false;
+  };
+  cluster.network.reportRemoval(removed);
+  cluster.leader.kill();
+  await cluster.advance(500);
+  expect([...candidates]).toEqual([other]);
+});

@@ -67,3 +67,21 @@ test("a leader that is elected again does not rely on the acknowledgments of its
   group.settle();
   expect(group.applied.get(2n)).toEqual(["kept"]);
 });
+
+test.each([
+  ["the same entry", 2, ["mine"]],
+  ["another entry", 3, []],
+])("a candidate gets a learner's commit index with a rejection, and has %s there", (_, logTerm, applied) => {
+  const group = new RawNodeGroup({ voters: [1n, 2n, 3n] }, OPTIONS);
+  const node = group.elect(1n);
+  group.cutOff.add(1n);
+  node.propose([bytes("mine")]);
+  group.settle();
+  group.restart(1n).campaign();
+  group.settle();
+  const { term } = group.node(1n).basicStatus();
+  const rejection = { type: MessageType.VoteResp, from: 2n, to: 1n, term, reject: true };
+  group.node(1n).step(makeMessage({ ...rejection, commit: 3, logTerm }));
+  group.settle();
+  expect(group.applied.get(1n)).toEqual(applied);
+});

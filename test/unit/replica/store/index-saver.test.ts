@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
+import { ALL_BUCKETS } from "../../../../server/backend/buckets.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { seededRandom, type Random } from "../../../../server/base/prng.ts";
 import { StateMachine } from "../../../../server/apply/state-machine.ts";
@@ -27,9 +28,7 @@ const LEASES = [5n, 6n];
  * Sets up a member with an in-memory store. The saver writes the key index to the store in pages, so that a restart
  * needs to read only the later records. It first saves the index after `minRecords` records.
  */
-function setUp(minRecords: number) {
-  const member = new TestMachine();
-  const store = new MemoryStore();
+function setUp(minRecords: number, member = new TestMachine(), store = new MemoryStore()) {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
@@ -281,4 +280,22 @@ test("a start reads the records if the pages of the saved index are known to be 
   const machine = new StateMachine(MACHINE_OPTIONS);
   await loadStore(store, machine);
   expect([machine.mvcc.savedRevision, machine.mvcc.keyCount]).toEqual([0, 1]);
+});
+
+test("a key whose deletion an interrupted compaction has removed does not come back from the saved index", async () => {
+  const before = setUp(100);
+  const { member, store } = before;
+  putKeys(before, 100);
+  await runSaver(before);
+  member.delete("k0", "");
+  for (let count = 0; count < 300; count++) member.put(`later${String(count)}`, "");
+  const { mvcc } = member.machine;
+  compact(member, mvcc.currentRevision, false);
+  for (const rows of mvcc.compactionSlices(must(mvcc.compactionJobs[0]))) mvcc.deleteRows(rows);
+  await before.flusher.flush();
+
+  const restarted = new TestMachine({}, await store.scan(ALL_BUCKETS).next(Infinity));
+  expect(restarted.machine.mvcc.compactionJobs).toMatchObject([{ isResumed: true }]);
+  await setUp(100, restarted, store).saver.saveBeforeCompaction(() => true);
+  expect((await loadFromStore(store)).mvcc.index.get("k0")?.isAlive).toBeUndefined();
 });
