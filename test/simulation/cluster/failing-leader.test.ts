@@ -48,7 +48,7 @@ test("a member that is about to exit as removed does not campaign when its leade
     if (type === MessageType.PreVote) candidates.add(from);
     return false;
   };
-  cluster.network.reportRemoval(removed);
+  for (const reporter of [other, cluster.leader.node!.selfId]) cluster.network.reportRemoval(removed, reporter);
   cluster.leader.kill();
   await cluster.advance(500);
   expect([...candidates]).toEqual([other]);
