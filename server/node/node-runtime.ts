@@ -74,10 +74,8 @@ export class NodeRuntime {
     this.#dependencies = dependencies;
     this.#recovered = recovered;
     this.#calls = dependencies.createPeerCalls(recovered.clusterId);
-    this.#state = makeStateComponents(config, dependencies, recovered, machine, {
-      log: () => this.#log,
-      calls: this.#calls,
-    });
+    const peers = { log: () => this.#log, calls: this.#calls };
+    this.#state = makeStateComponents(config, dependencies, recovered, machine, peers);
     this.#impairment = new Impairment(dependencies.clock, dependencies.logger);
     this.#requests = makeRequestComponents({
       config,
@@ -235,12 +233,9 @@ export class NodeRuntime {
   }
 
   #makeApplyQueue(): ApplyQueue {
-    const { applied, reader, flusher, localSnapshotter, indexSaver, stats } = this.#state;
+    const { localSnapshotter, indexSaver } = this.#state;
     return new ApplyQueue({
-      stats,
-      applied,
-      reader,
-      flusher,
+      ...this.#state,
       replica: this.#recovered.replica,
       clock: this.#dependencies.clock,
       logger: this.#dependencies.logger,
@@ -298,11 +293,10 @@ export class NodeRuntime {
       dropSnapshot: (store) => this.#snapshotTransfer.dropSnapshot(store),
       installSnapshot: (snapshot) => this.#snapshotTransfer.installSnapshot(snapshot),
       requestHandlers: createPeerRequestHandlers({
+        ...this.#state,
         replica,
         initialMembers: peers,
         failureCheck: this.#failureCheck,
-        hashing: this.#state.hashing,
-        records: this.#state.records,
         leases: () => this.#leases,
         changes: () => this.#memberChanges,
         linearizable: () => readBarrier.wait(),

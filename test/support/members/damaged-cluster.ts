@@ -35,7 +35,7 @@ export async function damagedCluster(
   await cluster.start();
   const { client } = cluster.member(2);
   for (let number = 0; number <= KEYS; number++) {
-    for (let count = 0; isInTable && count < FILLERS; count++) await client.put("filler", valueOf(-1), 30_000);
+    for (let count = 0; count < (isInTable ? FILLERS : 0); count++) await client.put("filler", valueOf(-1), 30_000);
     if (number < KEYS) await client.put(`k/${String(number)}`, valueOf(number), 30_000);
   }
   await Promise.all(cluster.members.map((member) => member.client.range({ key: Buffer.from("k/0") }, 30_000)));

@@ -63,7 +63,8 @@ test("a peer's record must have the checksum that the store knows", async () => 
 
 test("a peer that is not connected is not asked, because its history may differ", async () => {
   const { replica, store, intact } = await setUp();
-  const clusterProgress = async () => ({ members: new Map([[2n, { activeSinceMs: undefined }]]) });
+  const members = new Map([[2n, { activeSinceMs: undefined }]]);
+  const clusterProgress = async () => ({ members });
   const source = new RecordSource({
     selfId: 1n,
     replica,
