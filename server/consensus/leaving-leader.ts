@@ -18,6 +18,8 @@ export class LeavingLeader {
    * the cluster falls back to an election.
    */
   #lastAttemptTerm: Term = 0;
+  /** The voters that `resign` has chosen in that term. A voter declines if its own disk has stalled. */
+  readonly #offered = new Set<NodeId>();
 
   constructor(raft: RawNode) {
     this.#raft = raft;
@@ -60,7 +62,10 @@ export class LeavingLeader {
     const { id, role, term, configuration, progress, leadTransferee } = this.#raft.status();
     const others = [...configuration.incoming].filter((voter) => voter !== id && progress.get(voter)?.isRecentlyActive);
     if (role !== "leader" || leadTransferee !== NO_NODE || others.length === 0) return false;
-    this.#transferToMostAdvanced(term, others, progress);
+    if (term !== this.#lastAttemptTerm || others.every((voter) => this.#offered.has(voter))) this.#offered.clear();
+    const untried = others.filter((voter) => !this.#offered.has(voter));
+    this.#transferToMostAdvanced(term, untried, progress);
+    this.#offered.add(this.#raft.basicStatus().leadTransferee);
     return true;
   }
 

@@ -117,3 +117,16 @@ test("a leader resigns only if there is a reachable voter to take over", () => {
   const singleVoterGroup = createGroup({ voters: [1n] });
   expect(new LeavingLeader(singleVoterGroup.elect(1n)).resign()).toBe(false);
 });
+
+test("a leader that resigns again tries each other voter in turn", () => {
+  const group = new RawNodeGroup({ voters: [1n, 2n, 3n] }, { checkQuorum: false });
+  const leader = group.elect(1n);
+  const leavingLeader = new LeavingLeader(leader);
+  const targets = Array.from({ length: 3 }, () => {
+    leavingLeader.resign();
+    const { leadTransferee } = leader.status();
+    group.tick(1n, 10);
+    return leadTransferee;
+  });
+  expect(targets).toEqual([2n, 3n, 2n]);
+});
