@@ -1,15 +1,20 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
+import { must } from "../../server/base/assert.ts";
 import { Membership } from "../../server/proto/gen/kvorum_membership_pb.js";
-import { Cluster as ClusterService, Maintenance } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService, KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
-import { INLINE, layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
+import { INLINE, layoutOf, VALUE_FILES, WITH_STANDBY } from "../integration/promises/data-layout.ts";
 import { startBuiltMember } from "../integration/promises/members.ts";
 import { LAST_FORMAT_1_RELEASE, RELEASES } from "../integration/promises/releases.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { agreedLeader } from "../support/members/leadership.ts";
+import { bytes } from "../support/clients/etcd-client.ts";
+import { filesEndingWith } from "../support/storage/damaged-files.ts";
 import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
@@ -48,7 +53,8 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
     expect(await readContents(restarted.client)).toEqual(contents);
   });
 
-  test("gets format 3 with a standby, which the release refuses, and keeps its contents", async () => {
+  const reaction = release.hasStandby ? "opens" : "refuses";
+  test(`gets format 3 with a standby, which the release ${reaction}, and keeps its contents`, async () => {
     const folder = tempFolder();
     const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
     await writeSample(old.client, "old");
@@ -58,11 +64,15 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
     await upgraded.client.call(ClusterService.method.memberRemove, { ID: member.ID });
     const contents = await readContents(upgraded.client);
     await upgraded.stop();
-    await expect(startBuiltMember(releaseFolder(release), folder)).rejects.toThrow("format 3");
+    if (release.hasStandby) {
+      const rolledBack = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
+      expect(await readContents(rolledBack.client)).toEqual(contents);
+      await rolledBack.stop();
+    } else await expect(startBuiltMember(releaseFolder(release), folder)).rejects.toThrow("format 3");
     const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS, "--value-files=on");
     await restarted.client.call(Maintenance.method.defragment, {});
     expect(await readContents(restarted.client)).toEqual(contents);
-    expect(layoutOf(restarted)).toEqual({ format: "3\n", hasValueFiles: true });
+    expect(layoutOf(restarted)).toEqual(WITH_STANDBY);
   });
 });
 
@@ -98,6 +108,164 @@ describe(`release ${LAST_FORMAT_1_RELEASE.name}`, () => {
   }, 300_000);
 });
 
+describe.each(RELEASES.filter(({ hasStandby }) => hasStandby))(
+  "a primary and a standby of release $name",
+  (release) => {
+    const old = releaseFolder(release);
+    beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
+
+    test.each([
+      ["a clean stop", "stop"],
+      ["a crash", "kill"],
+    ] as const)(
+      "resume after a switchover and %s in the current build, and then in the release",
+      async (_, stopMethod) => {
+        const sites = await startSwitchedSites(old);
+        for (const root of [repositoryRoot, old])
+          await expectSitesResume(sites, sites.cluster.members, root, stopMethod);
+      },
+    );
+
+    test("are upgraded and rolled back one member at a time, and switch over in every mix of builds", async () => {
+      const sites = await startSwitchedSites(old);
+      for (const root of [repositoryRoot, old])
+        for (const member of sites.cluster.members) await expectSitesResume(sites, [member], root, "stop");
+    });
+  },
+);
+
+describe.each(RELEASES.filter(({ retainsSegments }) => retainsSegments))(
+  "retained segments of release $name",
+  (release) => {
+    beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
+
+    test("let a member that is behind catch up from the current build without a snapshot", async () => {
+      // The large writes must not cause an election on a slow machine.
+      const flags = [...FLAGS, "--election-timeout=3000"];
+      const cluster = await Cluster.create({ binary: etcdOf(releaseFolder(release)), size: 3, flags });
+      atEnd(() => cluster.destroy());
+      await cluster.start();
+      const leader = await agreedLeader(cluster.members);
+      const absent = must(cluster.members.find((member) => member !== leader));
+      const others = cluster.members.filter((member) => member !== absent);
+      // The missed entries must be smaller than half of the store, and cross the end of a segment, which has 64 MB.
+      await writeMegabytes(leader, "stored", 180);
+      await agreedLeader(cluster.members);
+      // The members report their positions to each other every few seconds.
+      await sleep(5000);
+      await absent.stop();
+      await writeMegabytes(leader, "missed", 20);
+      await writeSample(leader.client, "missed");
+      const { header } = await leader.client.status();
+      const { hash } = await leader.client.call(Maintenance.method.hashKV, { revision: header.revision }, 60_000);
+      for (const member of others) await expect.poll(() => retainedSegments(member)).toHaveLength(1);
+      await Promise.all(others.map((member) => member.stop()));
+      for (const member of others) expect(retainedSegments(member)).toHaveLength(1);
+
+      for (const member of cluster.members) member.useProgram(etcdOf(repositoryRoot).command[0]);
+      for (const member of others) member.start();
+      await agreedLeader(others);
+      const storesBefore = storeFolders(absent);
+      await cluster.start();
+      await agreedLeader(cluster.members);
+      expect(storeFolders(absent)).toEqual(storesBefore);
+      expect(await absent.client.call(Maintenance.method.hashKV, { revision: header.revision }, 60_000)).toMatchObject({
+        hash,
+      });
+      for (const member of others) await expect.poll(() => retainedSegments(member)).toEqual([]);
+    });
+  },
+);
+
+/** A cluster of one voter and one member of a standby. The second member is the voter after an odd number of switchovers. */
+interface Sites {
+  readonly cluster: Cluster;
+  switchovers: number;
+}
+
+async function startSwitchedSites(root: string): Promise<Sites> {
+  const cluster = await Cluster.create({ binary: etcdOf(root), size: 1, flags: FLAGS });
+  atEnd(() => cluster.destroy());
+  await cluster.start();
+  const first = cluster.member(0);
+  await writeSample(first.client, "first");
+  await cluster.add(async (peerUrl) => {
+    await first.client.call(Membership.method.addStandby, { peerUrls: [peerUrl] });
+    return [first];
+  });
+  await cluster.start();
+  const sites = { cluster, switchovers: 0 };
+  await switchOver(sites, ++sites.switchovers);
+  await first.client.put("switched", "value");
+  return sites;
+}
+
+/** Requests a switchover, and checks that both members then have the roles that `sites.switchovers` implies. */
+async function switchOver(sites: Sites, number: number): Promise<void> {
+  const { client } = sites.cluster.member(0);
+  await waitUntil("the cluster accepts the switchover", () => client.call(Membership.method.switchover, { number }));
+  await expectRoles(sites);
+}
+
+async function expectRoles({ cluster, switchovers }: Sites): Promise<void> {
+  const voter = cluster.member(switchovers % 2);
+  const roles = Object.fromEntries(cluster.members.map((member) => [member.name, member !== voter]));
+  for (const { client } of cluster.members) {
+    const listed = async () => (await client.members()).members.map(({ name, isLearner }) => [name, isLearner]);
+    await expect.poll(async () => Object.fromEntries(await listed())).toEqual(roles);
+  }
+  expect((await agreedLeader(cluster.members)).name).toBe(voter.name);
+}
+
+/**
+ * Restarts some members with another build. Checks that the sites keep their contents, their roles and the number of
+ * the last switchover, and that they replicate writes in both directions.
+ */
+async function expectSitesResume(
+  sites: Sites,
+  members: readonly ClusterMember[],
+  root: string,
+  stopMethod: "stop" | "kill",
+): Promise<void> {
+  const { cluster } = sites;
+  const readAll = () => Promise.all(cluster.members.map(({ client }) => readContents(client)));
+  const [contents] = await readAll();
+  await Promise.all(members.map((member) => member[stopMethod]()));
+  for (const member of members) {
+    expect(layoutOf(member).format).toBe(WITH_STANDBY.format);
+    member.useProgram(etcdOf(root).command[0]);
+  }
+  await cluster.start();
+  await expectRoles(sites);
+  expect(await readAll()).toEqual([contents, contents]);
+  // A repeated number must change nothing.
+  await switchOver(sites, sites.switchovers);
+  for (const standby of cluster.members.toReversed()) {
+    await switchOver(sites, ++sites.switchovers);
+    await standby.client.put(`after-${String(sites.switchovers)}`, "value");
+    const [first, second] = await readAll();
+    expect(second).toEqual(first);
+  }
+}
+
+async function writeMegabytes({ client }: ClusterMember, prefix: string, count: number): Promise<void> {
+  for (let i = 0; i < count; i++)
+    await client.call(
+      KV.method.put,
+      { key: bytes(`${prefix}-large/${String(i)}`), value: Buffer.alloc(1_000_000, i) },
+      60_000,
+    );
+}
+
+function retainedSegments({ dataDir }: ClusterMember): readonly string[] {
+  return filesEndingWith(join(dataDir, "member/wal"), ".wal.retained");
+}
+
+/** A member that installs a snapshot gets a new one of these folders. */
+function storeFolders({ dataDir }: ClusterMember): readonly string[] {
+  return readdirSync(join(dataDir, "member")).filter((name) => name.startsWith("store-"));
+}
+
 function etcdOf(root: string, ...flags: readonly string[]) {
   return { name: "kvorum", command: [join(root, "dist/bin/etcd"), ...flags] };
 }
@@ -119,10 +287,11 @@ async function sendSnapshot(cluster: Cluster, sender: ClusterMember, receiver: C
   const targetID = (await sender.client.status()).header?.memberId;
   await (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID });
   await receiver.stop();
-  const stores = () => readdirSync(join(receiver.dataDir, "member")).filter((name) => name.startsWith("store-"));
-  const storesBefore = stores();
+  const storesBefore = storeFolders(receiver);
   await writeSample(sender.client, `${sender.name}-${receiver.name}`);
   await cluster.start();
-  await expect.poll(() => storesBefore.includes(stores().toSorted().at(-1)), { timeout: 60_000 }).toBe(false);
+  await expect
+    .poll(() => storesBefore.includes(storeFolders(receiver).toSorted().at(-1)), { timeout: 60_000 })
+    .toBe(false);
   expect((await cluster.leader()).name).toBe(sender.name);
 }

@@ -1,8 +1,9 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import { manifestKey } from "../../operator/types/backup/backup-layout.ts";
 import { hexId } from "../../server/base/ids.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
@@ -60,6 +61,29 @@ async function startMemberWithSample(
   return [member, await readContents(member.client)];
 }
 
+/** Backs up a member with the build `writer`, and checks that the build `reader` verifies and restores that backup. */
+async function expectBackupRestores(
+  writer: string,
+  reader: string,
+  member: ClusterMember,
+  expected: unknown,
+  ...uploadFlags: string[]
+): Promise<{ store: string; key: string; verified: string }> {
+  const [store, fetched] = [tempFolder(), tempFolder()];
+  const key = "ns/x/uid/nightly/snapshot.db";
+  const job = [`--store=file://${store}`, `--key=${key}`, `--result-file=${join(store, "result")}`];
+  const clusterId = hexId((await member.client.status()).header?.clusterId ?? 0n);
+  const source = [`--endpoint=${member.clientUrl}`, `--peer-port=${new URL(member.peerUrl).port}`];
+  const names = ["--backup=nightly", "--cluster-uid=uid", `--cluster-id=${clusterId}`];
+  run(writer, "kvorum-operator", "backup-upload", ...job, ...source, ...names, ...uploadFlags);
+  const verified = run(reader, "kvorum-operator", "backup-verify", ...job);
+  expect(verified).toContain('"ok":true');
+  const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
+  run(reader, "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
+  await expectOpens(reader, fetched, expected);
+  return { store, key, verified };
+}
+
 /**
  * Defines the tests that check that the build `reader` can open the data of the build `writer`. With `isReversible`,
  * the writer must also be able to reopen a data directory that the reader has written to. The data has the newest
@@ -101,21 +125,25 @@ function defineDataCompatibilityTests(
 
   test("a backup passes verification, and the data directories restored from it can be opened", async () => {
     const [member, written] = await startMemberWithSample(writer(), tempFolder(), ...formatFlags());
-    const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
-    const key = "ns/x/uid/nightly/snapshot.db";
-    const job = [`--store=file://${store}`, `--key=${key}`, `--result-file=${join(store, "result")}`];
-    const clusterId = hexId((await member.client.status()).header?.clusterId ?? 0n);
-    const source = [`--endpoint=${member.clientUrl}`, `--peer-port=${new URL(member.peerUrl).port}`];
-    const names = ["--backup=nightly", "--cluster-uid=uid", `--cluster-id=${clusterId}`];
-    run(writer(), "kvorum-operator", "backup-upload", ...job, ...source, ...names);
-    expect(run(reader(), "kvorum-operator", "backup-verify", ...job)).toContain('"ok":true');
-    const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
-    run(reader(), "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
-    await expectOpens(reader(), fetched, written);
+    const { store, key } = await expectBackupRestores(writer(), reader(), member, written);
+    const restored = tempFolder();
     const target = [`--data-dir=${join(restored, "data")}`, ...formatFlags()];
     run(writer(), "etcdutl", "snapshot", "restore", join(store, key), ...target);
     await expectOpens(reader(), restored, written);
   });
+
+  if (release.compressesBackups)
+    test("a compressed backup with a manifest of format 2 passes verification, and can be restored", async () => {
+      const [member, written] = await startMemberWithSample(writer(), tempFolder());
+      const backup = await expectBackupRestores(writer(), reader(), member, written, "--compression=zstd");
+      const text = readFileSync(join(backup.store, manifestKey(backup.key)), "utf8");
+      const manifest = JSON.parse(text) as Record<string, unknown>;
+      expect(manifest).toMatchObject({ formatVersion: 2, compression: "zstd" });
+      // A verification reports the cluster ID only if it has read the manifest.
+      const { clusterID, sha256, sizeBytes, uncompressedBytes, revision, hashKV } = manifest;
+      const result: unknown = JSON.parse(backup.verified.split("\n").find((line) => line.includes('"ok":true')));
+      expect(result).toMatchObject({ clusterID, sha256, sizeBytes, uncompressedBytes, revision, hashKV });
+    });
 }
 
 async function expectArchiveRebuilds(writer: string, reader: string): Promise<void> {

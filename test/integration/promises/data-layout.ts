@@ -9,6 +9,7 @@ export interface DataLayout {
 
 export const INLINE: DataLayout = { format: "1\n", hasValueFiles: false };
 export const VALUE_FILES: DataLayout = { format: "2\n", hasValueFiles: true };
+export const WITH_STANDBY: DataLayout = { format: "3\n", hasValueFiles: true };
 
 export function layoutOf({ dataDir }: { readonly dataDir: string }): DataLayout {
   return {

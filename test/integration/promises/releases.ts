@@ -20,6 +20,12 @@ export interface Release {
   readonly hasPolicy?: boolean;
   /** Whether the release saves its findings of damage in the data directory. */
   readonly savesFindings?: boolean;
+  /** Whether the release supports a standby, and with it format 3 of the data directory. */
+  readonly hasStandby?: boolean;
+  /** Whether the release retains WAL segments for a member that is behind. */
+  readonly retainsSegments?: boolean;
+  /** Whether the release compresses backups, whose manifests then have format 2. */
+  readonly compressesBackups?: boolean;
 }
 
 /**
@@ -55,6 +61,19 @@ export const RELEASES: readonly Release[] = [
     hasValueFiles: true,
     hasPolicy: true,
     savesFindings: true,
+  },
+  {
+    name: "e79108a9",
+    commit: "e79108a95cc5ff344a0cf45fe3e4a5f999e168b1",
+    install: "ci",
+    opensCurrentData: true,
+    hasArchive: true,
+    hasValueFiles: true,
+    hasPolicy: true,
+    savesFindings: true,
+    hasStandby: true,
+    retainsSegments: true,
+    compressesBackups: true,
   },
 ];
 

@@ -141,6 +141,11 @@ export class ClusterMember {
     });
   }
 
+  /** Replaces the first word of the command for later starts, as an upgrade or a rollback does. */
+  useProgram(program: string): void {
+    this.#command = this.#command.with(0, program);
+  }
+
   /** Waits until the member is ready to serve clients. */
   async ready(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     await this.logged(READY_LOG_MESSAGE, timeoutMs);
