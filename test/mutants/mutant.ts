@@ -8,7 +8,7 @@ export interface Mutant {
   /** The text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** A file or folder of `npm test`, in which at least one test must fail. */
+  /** A file or folder of `npm test`, or a long simulation, in which at least one test must fail. */
   readonly tests: string;
 }
 

@@ -1,4 +1,5 @@
 import { COMMIT_MUTANTS } from "./lists/commits.ts";
+import { DISASTER_MUTANTS } from "./lists/disasters.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
@@ -18,4 +19,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEASE_MUTANTS,
   ...STANDBY_MUTANTS,
   ...STORE_MUTANTS,
+  ...DISASTER_MUTANTS,
 ];

@@ -2,12 +2,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, matchesGlob } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
+import { LONG_SIMULATIONS } from "../../tools/verify/suites.ts";
 import { mutate, type Mutant } from "./mutant.ts";
 import { outcomeOf, type TestOutcome, type VitestReport } from "./test-outcome.ts";
 
-const COPIED = ["server", "operator", "test", "tools", "package.json", "tsconfig.json", "vitest.config.ts"];
+const TIERS_CONFIG = "vitest.tiers.config.ts";
+const COPIED = ["server", "operator", "test", "tools", "charts", "package.json", "tsconfig.json", "vitest.config.ts", TIERS_CONFIG];
 /** Ends a run in which a mutant loops forever. Vitest's own timeout cannot interrupt a synchronous loop. */
 const MAX_RUN_MS = 10 * 60_000;
 
@@ -40,6 +42,7 @@ export class SourceCopy {
     rmSync(reportPath, { force: true });
     const vitest = join(repositoryRoot, "node_modules/vitest/vitest.mjs");
     const options = ["--bail=1", "--maxWorkers=1", "--no-cache", "--reporter=json", `--outputFile=${reportPath}`];
+    if (LONG_SIMULATIONS.some((pattern) => matchesGlob(tests, pattern))) options.push(`--config=${TIERS_CONFIG}`);
     const child = spawn(process.execPath, [vitest, "run", ...options, tests], {
       cwd: this.#root,
       stdio: "ignore",
