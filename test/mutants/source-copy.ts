@@ -9,7 +9,17 @@ import { mutate, type Mutant } from "./mutant.ts";
 import { outcomeOf, type TestOutcome, type VitestReport } from "./test-outcome.ts";
 
 const TIERS_CONFIG = "vitest.tiers.config.ts";
-const COPIED = ["server", "operator", "test", "tools", "charts", "package.json", "tsconfig.json", "vitest.config.ts", TIERS_CONFIG];
+const COPIED = [
+  "server",
+  "operator",
+  "test",
+  "tools",
+  "charts",
+  "package.json",
+  "tsconfig.json",
+  "vitest.config.ts",
+  TIERS_CONFIG,
+];
 /** Ends a run in which a mutant loops forever. Vitest's own timeout cannot interrupt a synchronous loop. */
 const MAX_RUN_MS = 10 * 60_000;
 

@@ -254,7 +254,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} and its partner both accept writes.
           description: Each site lacks the other's writes. Stop one of them now.
-          runbook_url: docs/runbooks/partner-diverged.md
+          runbook_url: docs/runbooks/two-primaries.md
 
       - alert: KvorumFailoverImpeded
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="FailoverPossible"}) == 0

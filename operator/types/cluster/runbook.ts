@@ -25,7 +25,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   NoSurvivor: "no-survivor.md",
   ObjectRefused: "object-refused.md",
   PartnerDiverged: "partner-diverged.md",
-  PartnerIsPrimary: "partner-diverged.md",
+  PartnerIsPrimary: "partner-is-primary.md",
   PartnerUnreachable: "partner-unreachable.md",
   PolicyInvalid: "policy-invalid.md",
   PolicyRejected: "policy-rejected.md",
@@ -44,7 +44,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   SwitchoverBlocked: "switchover-blocked.md",
   TakeOverBlocked: "takeover-blocked.md",
   TlsNeeded: "tls-needed.md",
-  TwoPrimaries: "partner-diverged.md",
+  TwoPrimaries: "two-primaries.md",
 };
 
 /** Returns the text that ends the message of a condition with this reason. It is empty if there is no runbook. */

@@ -83,7 +83,7 @@ describe("a primary without a quorum", () => {
   test("is neither advised nor allowed to recover while its partner is a primary", async () => {
     loseQuorum("Primary", [lost, condition("RecoveryPossible", "False", "PartnerIsPrimary")]);
     const { stdout } = await run("status west");
-    expect(stdout).toMatch(/^PartnerIsPrimary: .*\n +Follow docs\/runbooks\/partner-diverged.md/m);
+    expect(stdout).toMatch(/^PartnerIsPrimary: .*\n +Follow docs\/runbooks\/partner-is-primary.md/m);
     expect(stdout).not.toMatch(/kvorum recover|quorum-lost/);
     expect([(await run(RECOVER)).code, west.writes]).toEqual([1, []]);
   });
