@@ -66,10 +66,10 @@ async function checkNoPrimary(two, name) {
 
 async function cancelFailover(two) {
   const claims = [await claimUids(two, "east"), await claimUids(two, "west")].join();
-  let command;
-  await withCutLink(async () => {
-    command = two.follow(FAIL_OVER).then(() => "it exits with 0", String);
+  const { command } = await withCutLink(async () => {
+    const running = two.follow(FAIL_OVER).then(() => "it exits with 0", String);
     await waitUntil("the failover begins", async () => (await two.cluster("west")).status.restoring, WAIT);
+    return { command: running };
   });
   const outcome = await command;
   two.test.check(/canceled|two primaries/.test(outcome), `the link returns, and the failover fails\n${outcome}`);

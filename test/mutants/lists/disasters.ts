@@ -25,9 +25,9 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "disaster-silent-volume",
     rule: "A standby keeps the volume of a silent pod that is no member.",
-    file: `${PARTNER}/follow-partner.ts`,
-    find: "if (isKnown || isMember ||",
-    replace: "if (true || isMember ||",
+    file: `${PARTNER}/keep-unknown-volume.ts`,
+    find: "return isScaledDown || ",
+    replace: "return true || ",
     tests: EXPLORATION,
   },
   {

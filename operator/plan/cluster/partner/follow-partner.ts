@@ -2,13 +2,10 @@ import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { RuleOverrides } from "../membership/change-membership.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
-import { claimAt, hasFreshVolume, podAt, unhealthyPodMessage, volumeMemberId } from "../member-pod.ts";
 import { join } from "../membership/join.ts";
 import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
-import type { QuorateObservation } from "../quorum.ts";
-import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner, isPaired, type Partner } from "./observed-partner.ts";
 import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
 
@@ -34,24 +31,6 @@ export function followPartner(observation: Observation): Decision | undefined {
   // A primary that has dropped its standby removes the members. They must neither rejoin nor lose their volumes.
   const problem = dependsOnPartner(observation) && cluster.desired > 0 && admissionProblem(observation, partner);
   return problem ? blocked(observation, problem) : undefined;
-}
-
-/**
- * Keeps the volume of a standby's pod that is no member and does not say what it holds. The primary may have come back
- * from older volumes, and never have heard of that member. A smaller spec.replicas asks for the deletion.
- */
-export function keepUnknownVolume(observation: QuorateObservation, decision: Decision): Decision {
-  const { step } = decision;
-  if (step.kind !== "DeleteClaim" || step.ordinal >= observation.cluster.desired) return decision;
-  const { ordinal } = step;
-  const pod = podAt(observation, ordinal);
-  const isKnown = pod !== undefined && (hasFreshVolume(pod) || volumeMemberId(pod) !== undefined);
-  const isMember = observation.members.some((member) => member.ordinal === ordinal);
-  const { memberId, target } = observation.recorded.operation ?? {};
-  const wasRemoved = memberId !== undefined && target === pod?.name;
-  if (isKnown || isMember || wasRemoved || claimAt(observation, ordinal)?.unbound) return decision;
-  const cause = `${unhealthyPodMessage(observation, ordinal)}, and its volume may have writes that the primary lacks`;
-  return blocked(observation, `${cause}: to give them up, run ${deleteDiskCommand(observation, ordinal)}`);
 }
 
 /** Records the partner's cluster ID. The pods come first, because a cluster with an ID gets no defaults of a new one. */

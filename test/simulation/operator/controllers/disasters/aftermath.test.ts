@@ -56,6 +56,19 @@ test("a standby keeps the volume of a silent pod that the primary has never hear
   expect(claimUids("y")).toContain(kept);
 });
 
+test("a standby keeps its volumes if the returned primary has removed its members before they could compare", async () => {
+  const claims = claimUids("y");
+  await play(["toggleLink"], ["restoreVolumes", "x", AFTER_JOIN], ["followAdvice", "x"]);
+  const raft = moves.primaryOf("x");
+  for (const { id } of raft.members.filter(({ isStandby }) => isStandby)) raft.remove(id);
+  course.simulation.eventsPerReconcile = 0;
+  await play(["toggleLink"]);
+  expect(moves.condition("y", "Ready").message).toContain("accepts its removal");
+  course.simulation.eventsPerReconcile = 4;
+  await play(["write", "x"]);
+  expect([claimUids("y"), reasonOf("y", "Ready")]).toEqual([claims, "PartnerDiverged"]);
+});
+
 test("an old primary that is applied again after a failover refuses to adopt its volumes", async () => {
   await play(["deleteSite", "x"], ["followAdvice", "y"], ["applyManifest", "x"]);
   expect(moves.condition("x", "Ready").message).toContain("kubectl kvorum rejoin x");

@@ -1,7 +1,7 @@
 import { seededRandom } from "../../../../../server/base/prng.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";
-import { DisasterMoves, SITES } from "./disaster-moves.ts";
+import { DisasterMoves, otherSite, SITES } from "./disaster-moves.ts";
 import { DisasterRules, GRACE_ROUNDS } from "./disaster-rules.ts";
 
 const SPEC = { replicas: 2, deletionPolicy: "Retain" };
@@ -45,32 +45,41 @@ export class DisasterCourse {
     return true;
   }
 
-  /** Plays random moves. Some follow so quickly that they interrupt the operator. */
-  async explore(seed, count) {
+  /**
+   * Plays random episodes. In each, a disaster hits a site, the other site may react, the first one comes back, and a
+   * person acts there. Moves that are not possible are left out, and some follow so quickly that they interrupt the operator.
+   */
+  async explore(seed, episodes) {
     const random = seededRandom(seed);
-    const names = Object.entries(WEIGHTS).flatMap(([move, weight]) => Array.from({ length: weight }, () => move));
-    while (this.played.length < count) {
-      const rounds = random.below(4) === 0 ? 1 + random.below(12) : SETTLING_ROUNDS;
-      await this.play(names[random.below(names.length)], [SITES[random.below(2)], random.below(2)], rounds);
+    const pick = (choices) => choices[random.below(choices.length)];
+    const play = (move, site) =>
+      this.play(move, [site, random.below(2)], random.below(6) === 0 ? 1 + random.below(12) : undefined);
+    for (let episode = 0; episode < episodes; episode++) {
+      const primary = SITES.find((name) => this.moves.primaryOf(name)) ?? pick(SITES);
+      await play(pick(PRELUDES), otherSite(primary));
+      const site = random.below(5) === 0 ? pick(SITES) : (SITES.find((name) => this.moves.primaryOf(name)) ?? primary);
+      await this.moves.write(site);
+      const [disaster, comeback] = pick(DISASTERS);
+      await play(disaster, site);
+      await play(pick(REACTIONS), otherSite(site));
+      await play(comeback, site);
+      for (const move of [pick(ACTS), pick(ACTS)]) await play(move, site);
+      await play(pick(AFTERMATHS), pick(SITES));
     }
   }
 }
 
-const WEIGHTS = {
-  followAdvice: 24,
-  write: 2,
-  toggleLink: 3,
-  copyVolumes: 1,
-  restoreVolumes: 2,
-  loseSite: 1,
-  deleteSite: 2,
-  loseDisk: 3,
-  silencePod: 1,
-  endSilence: 4,
-  toggleFence: 1,
-  switchOver: 2,
-  recover: 8,
-  withdraw: 2,
-  adopt: 8,
-  restoreInPlace: 1,
-};
+const PRELUDES = ["write", "switchOver", "switchOver", "toggleLink", "forgetMembers", "copyVolumes"];
+/** Each disaster, with the move that ends it. */
+const DISASTERS = [
+  ["restoreVolumes", "write"],
+  ["restoreVolumes", "write"],
+  ["deleteSite", "applyManifest"],
+  ["loseSite", "applyManifest"],
+  ["loseDisk", "write"],
+  ["toggleFence", "toggleFence"],
+  ["toggleLink", "toggleLink"],
+];
+const REACTIONS = ["followAdvice", "followAdvice", "recover", "write"];
+const ACTS = ["followAdvice", "adopt", "adopt", "recover", "restoreInPlace"];
+const AFTERMATHS = ["followAdvice", "withdraw", "toggleLink", "silencePod", "silencePod", "endSilence", "loseDisk"];

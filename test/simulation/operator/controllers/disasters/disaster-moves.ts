@@ -122,6 +122,13 @@ export class DisasterMoves {
     this.#simulation.passTime(700_000);
   }
 
+  /** Makes a pod silent, and removes the members from the status, as a hibernation does. */
+  async forgetMembers(name, ordinal) {
+    if (!this.cluster(name)?.status) return false;
+    await this.silencePod(name, ordinal);
+    return this.#simulation.objects.setStatus("clusters", name, { members: [] });
+  }
+
   endSilence() {
     return this.#simulation.members.hiddenFromOperator.size > 0 && this.#simulation.members.hiddenFromOperator.clear();
   }

@@ -3,14 +3,14 @@ import { DisasterCourse } from "./disaster-course.ts";
 
 const COURSES = Number(process.env["KVORUM_DISASTER_COURSES"] ?? 12);
 const FIRST_SEED = Number(process.env["KVORUM_SEED"] ?? 1);
-const MOVES = 12;
+const EPISODES = 2;
 
 test.each(Array.from({ length: COURSES }, (_, index) => FIRST_SEED + index))(
   "no disaster costs the standby a volume, makes a second primary or hides two histories, with seed %i",
   async (seed) => {
     const course = await DisasterCourse.start();
     try {
-      await course.explore(seed, MOVES);
+      await course.explore(seed, EPISODES);
     } finally {
       course.simulation.stop();
     }
