@@ -16,6 +16,7 @@ export const FAILPOINTS = {
   "after-begin-replacement": "status.restoring is written, but the pods still run with the old data",
   "after-use-survivor-volume": "status.restoring names the backup of the survivor's volume",
   "after-promote-volume": "a standby's pod has begun to build the new cluster beside its data",
+  "after-forget-seed": "the unused permit of a canceled failover is removed from the status",
   "after-abandon-replacement": "an in-place restore is aborted, and the cluster uses its old data again",
   "after-end-replacement": "the cluster serves the restored data, and the old data is deleted",
   "after-create-seed-claim": "the first member's PVC is created, but not restored yet",

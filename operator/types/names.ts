@@ -144,6 +144,8 @@ export const ANNOTATIONS = {
   valueFiles: "kvorum.io/value-files",
   /** On a claim: whether the members get a NetworkPolicy when the spec does not configure one. */
   restricted: "kvorum.io/restricted",
+  /** On a claim: whether its member belongs to a standby, and is not about to get a vote. */
+  standby: "kvorum.io/standby",
   /** Set by a user on a copy of an EtcdBackup, to the copy's own UID: allows the copy to delete the snapshot. */
   ownsSnapshot: "kvorum.io/owns-snapshot",
   /** On a claim: a digest of the cluster's CA certificate. */

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { keyOf } from "../../kube/object-key.ts";
+import { recoveryId } from "../../resources/backup/recovery-id.ts";
 import { readRecord, recordPatch, type ClaimRecord } from "../../resources/storage/claim-record.ts";
 import { podEtcdRelease } from "../../resources/pod/etcd-release.ts";
 import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
@@ -37,11 +38,19 @@ export function desiredClaimRecords(
     valueFiles: template && podUsesValueFiles(template),
     caDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
+    isStandby: staysStandby(cluster),
     restores,
   };
   return claims
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .map((claim) => ({ kind: "ClaimRecord", name: claim.metadata.name, patch: recordPatch(record, claim) }));
+}
+
+/** Objects are applied before any other step, so the claims lose this mark before a switchover or a failover begins. */
+function staysStandby(cluster: EtcdCluster): boolean {
+  const { role, switchovers = 0 } = cluster.status?.partner ?? {};
+  const isSwitchRequested = (cluster.spec.partner?.switchover ?? 0) > switchovers;
+  return role === "Standby" && !isSwitchRequested && recoveryId(cluster) === undefined && !cluster.status?.restoring;
 }
 
 /** Reads the record on the claims that `spec.bootstrap.adopt` names, including those that are already adopted. */

@@ -148,6 +148,7 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     isOwned,
     ...(!isOwned && owner !== undefined && { formerUid: owner }),
     isRestored: annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster),
+    ...(annotations?.[ANNOTATIONS.standby] === "true" && { isStandby: true }),
     ...(size !== undefined && { size }),
     ...(capacity !== undefined && { capacity }),
   };

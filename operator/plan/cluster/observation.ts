@@ -420,6 +420,8 @@ export interface Claim {
   readonly formerUid?: string;
   /** Whether the claim records that a backup was restored into its volume for this EtcdCluster. */
   readonly isRestored?: boolean;
+  /** Whether the claim records that its member belongs to a standby. */
+  readonly isStandby?: boolean;
   /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
   /** The size that the volume has. Undefined until the claim is bound. */

@@ -35,6 +35,7 @@ export type Step =
   | TakeClaim
   | GrantSeed
   | RecordSeedStarted
+  | ForgetSeed
   | RecordClusterId
   | BeginTakeOver
   | ResetPeerUrl
@@ -204,6 +205,11 @@ export interface GrantSeed {
   readonly mode: "New" | "Restore";
   /** The revision at which a promoted member starts. It is recorded with the seed. */
   readonly revision?: number;
+}
+
+/** Remove `status.seed`, whose pod is gone and has left no cluster on its volume. */
+export interface ForgetSeed {
+  readonly kind: "ForgetSeed";
 }
 
 /** Write `status.seed.started` = true. */

@@ -63,7 +63,8 @@ async function checkSites(site: Site, other: Session, { discardWrites }: Flags):
   const primary = await readPartner(other, site.cluster);
   await requireServingPrimary(primary);
   await requireDispensable(site, primary.cluster);
-  const risk = onlyCopyRisk(site.cluster, primary.cluster);
+  const claims = await siteClaims(site.session, site.cluster.metadata.name);
+  const risk = onlyCopyRisk(site.cluster, primary.cluster, claims.length > 0);
   if (risk === undefined || discardWrites) return primary;
   throw new PluginError(
     `${site.cluster.metadata.name} may hold the only copy of writes, because ${risk}. ` +

@@ -47,9 +47,14 @@ export async function requireDispensable({ session, cluster }: Site, primary: Et
  * Returns why the site may hold the only copy of writes that no failover has given up. A failover or a recovery starts a
  * new incarnation, with a revision far above the old site's.
  */
-export function onlyCopyRisk(cluster: EtcdCluster, { metadata: { name }, status }: EtcdCluster): string | undefined {
+export function onlyCopyRisk(
+  cluster: EtcdCluster,
+  { metadata: { name }, status }: EtcdCluster,
+  hasClaims: boolean,
+): string | undefined {
   const { highestRevision = 0 } = cluster.status ?? {};
   if (wasBootstrapped(cluster) && followsPartner(cluster)) return `it is a standby that has stopped following ${name}`;
+  if (!wasBootstrapped(cluster) && hasClaims) return "the age of its retained PVCs is unknown";
   if (highestRevision > (status?.highestRevision ?? 0)) return `its revision is higher than that of ${name}`;
   return status?.life === undefined ? `${name} has not failed over from it` : undefined;
 }

@@ -27,6 +27,8 @@ export interface ClaimRecord {
   /** Whether the members get a NetworkPolicy even if the spec lists no clients. */
   readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
+  /** Whether the members belong to a standby, so that their adoption cannot make a second primary. */
+  readonly isStandby?: boolean;
   /** The names of the in-place restores that have completed on the data. */
   readonly restores: readonly string[];
 }
@@ -67,7 +69,7 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
 
 /** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
-  { tlsMode, caDigest, release, valueFiles, isRestricted, autoGrowSize, restores }: ClaimRecord,
+  { tlsMode, caDigest, release, valueFiles, isRestricted, autoGrowSize, restores, isStandby = false }: ClaimRecord,
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
@@ -79,12 +81,17 @@ export function recordPatch(
     // A record without this annotation means false, so an upgrade need not patch any claim.
     ...(valueFiles !== undefined &&
       valueFiles !== hasValueFiles({ metadata }) && { [ANNOTATIONS.valueFiles]: String(valueFiles) }),
+    ...(isStandby !== isStandbyClaim({ metadata }) && { [ANNOTATIONS.standby]: String(isStandby) }),
     ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
     ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
     ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
   };
   const isUpToDate = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
   return isUpToDate ? undefined : { metadata: { annotations } };
+}
+
+function isStandbyClaim({ metadata }: AnnotatedClaim): boolean {
+  return metadata.annotations?.[ANNOTATIONS.standby] === "true";
 }
 
 function hasValueFiles({ metadata }: AnnotatedClaim): boolean {

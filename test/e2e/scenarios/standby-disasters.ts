@@ -120,7 +120,9 @@ async function applyOldPrimaryAgain(two, old) {
   await two.patch(old, { bootstrap: { adopt: metadata.uid } });
   await two.waitForReason(old, "Ready", "PartnerIsPrimary");
   await checkNoPrimary(two, old);
-  await two.follow(REJOIN, undefined, old);
+  const refusal = await two.follow(REJOIN, undefined, old).catch(String);
+  two.test.check(refusal.includes("--discard-writes"), `the retained volumes need a person's decision\n${refusal}`);
+  await two.follow(REJOIN, (commands) => commands.replace("rejoin", "rejoin --discard-writes"), old);
   await two.waitForReason(old, "Progressing", "AsWanted");
 }
 

@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 
 const PARTNER = "operator/plan/cluster/partner";
 const EXPLORATION = "test/simulation/operator/controllers/disasters/exploration.test.ts";
+const AFTERMATH = "test/simulation/operator/controllers/disasters/aftermath.test.ts";
 const FAILOVER = "test/simulation/operator/controllers/disasters/failover-in-place.test.ts";
 
 /** Bugs that cost a standby its data, make a second primary, or hide that the sites' histories differ. */
@@ -28,22 +29,22 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     file: `${PARTNER}/keep-unknown-volume.ts`,
     find: "return isScaledDown || ",
     replace: "return true || ",
-    tests: EXPLORATION,
+    tests: AFTERMATH,
   },
   {
     name: "disaster-adopt",
     rule: "A site adopts no voters beside a primary.",
     file: `${PARTNER}/second-primary.ts`,
-    find: 'return isLearner ? undefined : "PartnerIsPrimary";',
+    find: 'return isStandby ? undefined : "PartnerIsPrimary";',
     replace: "return undefined;",
     tests: EXPLORATION,
   },
   {
-    name: "disaster-adopt-before-switchover",
-    rule: "The primary's cluster ID does not prove that a volume is a learner's.",
-    file: `${PARTNER}/second-primary.ts`,
-    find: " && rival.running.site?.switchovers === 0",
-    replace: "",
+    name: "disaster-mark-voters",
+    rule: "Only a standby's claims are marked as safe to adopt.",
+    file: "operator/controllers/cluster/claim-records.ts",
+    find: "isStandby: staysStandby(cluster)",
+    replace: "isStandby: true",
     tests: EXPLORATION,
   },
   {
@@ -58,7 +59,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-resume",
     rule: "Stopped voters do not resume beside a primary.",
     file: `${PARTNER}/second-primary.ts`,
-    find: "isStopped && cluster.desired > 0",
+    find: "isStopped && rival.running?.healthy",
     replace: "false",
     tests: EXPLORATION,
   },
@@ -74,7 +75,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-advise-adoption",
     rule: "The status does not advise an adoption beside a primary.",
     file: `${PARTNER}/second-primary.ts`,
-    find: 'ADVICE_REASONS.has(reason) ? "PartnerIsPrimary" : undefined',
+    find: 'ADVICE_REASONS.has(reason) && !wasStandby ? "PartnerIsPrimary" : undefined',
     replace: "undefined",
     tests: EXPLORATION,
   },

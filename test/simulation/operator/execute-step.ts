@@ -158,6 +158,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
         (world) => grantPermit(world, step.podUid, { incarnation: cached.recorded.incarnation, memberId: undefined }),
       ];
     case "PromoteVolume":
+    case "ForgetSeed":
       throw new Error("the explorer has no standby");
     case "BeginReplacement":
     case "UseSurvivorVolume":

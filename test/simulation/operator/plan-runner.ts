@@ -125,6 +125,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "MarkFilled":
     case "DeleteRestoreJob":
     case "LatchSeedStarted":
+    case "ForgetSeed":
     case "LatchCluster":
     case "TakeObjects":
     case "FinalBackup":

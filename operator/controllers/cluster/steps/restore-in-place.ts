@@ -8,6 +8,7 @@ import type {
   AbandonReplacement,
   BeginReplacement,
   EndReplacement,
+  ForgetSeed,
   Step,
   UseSurvivorVolume,
 } from "../../../plan/cluster/step.ts";
@@ -28,11 +29,13 @@ import { requestBackup } from "./request-backup.ts";
 import { StepError } from "./step-error.ts";
 
 /** A step that begins, rolls back or finishes an in-place restore, or that changes its source. */
-export type InPlaceRestoreStep = BeginReplacement | UseSurvivorVolume | AbandonReplacement | EndReplacement;
+export type InPlaceRestoreStep =
+  BeginReplacement | UseSurvivorVolume | ForgetSeed | AbandonReplacement | EndReplacement;
 
 const FAILPOINT_BY_STEP = {
   BeginReplacement: "after-begin-replacement",
   UseSurvivorVolume: "after-use-survivor-volume",
+  ForgetSeed: "after-forget-seed",
   AbandonReplacement: "after-abandon-replacement",
   EndReplacement: "after-end-replacement",
 } as const;
@@ -78,6 +81,10 @@ function statusAfter(
   step: InPlaceRestoreStep,
 ): EtcdClusterStatus {
   if (step.kind === "BeginReplacement") return startedStatus(dependencies, cluster, step);
+  if (step.kind === "ForgetSeed") {
+    const { seed: _seed, ...otherFields } = cluster.status ?? {};
+    return otherFields;
+  }
   if (step.kind !== "UseSurvivorVolume") return endedStatus(cluster, step.kind);
   const { key, sha256 } = findSurvivorBackup(dependencies, cluster, step.ordinal, true)?.status ?? {};
   const restoring = cluster.status?.restoring;

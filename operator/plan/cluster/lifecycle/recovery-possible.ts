@@ -30,12 +30,12 @@ export function quorumLostAt(observation: Observation, { reason }: Decision): st
 }
 
 /**
- * Checks whether the partner serves as the primary before a recovery has had its permit. That cancels the recovery. If it
+ * Checks whether the partner serves as the primary before a recovery has started its member. That cancels the recovery. If it
  * only waited, it would continue unattended at the next cut of the link.
  */
 function isOvertaken(observation: Observation): boolean {
   const { inPlaceRestore, recorded } = observation;
-  const canRollBack = inPlaceRestore?.inProgress?.canRollBack === true && !recorded.seed;
+  const canRollBack = inPlaceRestore?.inProgress?.canRollBack === true && recorded.seed?.started !== true;
   return canRollBack && partnerPrimary(observation)?.running?.healthy === true;
 }
 
@@ -95,7 +95,9 @@ function silentStandbyMembers(observation: Observation): readonly string[] {
     : [];
   return silent.length === 0
     ? []
-    : [`${silent.map(({ name }) => name).join(", ")} may have later writes, but the operator gets no response`];
+    : [
+        `${silent.map(({ name }) => name).join(", ")} may have later writes, which a failover deletes, but the operator gets no response`,
+      ];
 }
 
 function notNeeded(observation: Observation): Update {

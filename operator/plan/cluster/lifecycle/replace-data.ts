@@ -45,6 +45,8 @@ export function replaceData(
   if (recorded.clusterId !== undefined)
     return promotion ? finishPromotion(observation, promotion) : deleteFormerClaims(observation, planLifecycle);
   if (inPlaceRestore.inProgress.isAbandoned && canRollBack(observation)) return rollBack(observation);
+  const revocation = inPlaceRestore.inProgress.isAbandoned ? revokePermit(observation) : undefined;
+  if (revocation) return revocation;
   const isBootstrapped = observation.pods.some(
     ({ isForFormerData, process }) => isForFormerData !== true && process.kind === "Running",
   );
@@ -91,6 +93,25 @@ function shouldBegin(observation: Observation): boolean {
  */
 function canRollBack({ inPlaceRestore, recorded }: Observation): boolean {
   return inPlaceRestore?.inProgress?.canRollBack === true && !recorded.seed;
+}
+
+/**
+ * Takes back the seed's permit in a site with a partner, so that a canceled request can roll back. It would otherwise make
+ * a second primary at the next cut of the link. A permit may be on its way, but it is valid for one pod only. So if a new
+ * pod still waits on an empty volume, no cluster has started there, or its data is gone.
+ */
+function revokePermit(observation: Observation): Decision | undefined {
+  const { partner, inPlaceRestore, recorded } = observation;
+  const pod = podAt(observation, seedOrdinal(observation));
+  if (!partner || !inPlaceRestore?.inProgress?.canRollBack || !pod) return undefined;
+  if (pod.process.kind !== "Waiting" || pod.process.volume !== "Empty") return undefined;
+  const [message, operation] = [
+    `the request has ended: revoking the permit of ${pod.name}`,
+    bootstrapOperation(observation),
+  ];
+  if (pod.uid !== recorded.seed?.podUid) return act({ kind: "ForgetSeed" }, "RestoreFailed", message, operation);
+  if (pod.terminating) return wait("RestoreFailed", message, RETRY_MS.pod, operation);
+  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RestoreFailed", message, operation);
 }
 
 /** Checks whether the restored data was lost before any other member could join and copy it. */

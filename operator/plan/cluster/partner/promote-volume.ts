@@ -5,7 +5,7 @@ import { isAhead, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, hasFreshVolume, podAt, unhealthyPodMessage } from "../member-pod.ts";
-import type { Observation, Pod, Promotion } from "../observation.ts";
+import type { Claim, Observation, Pod, Promotion } from "../observation.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
 
 /**
@@ -32,9 +32,14 @@ export function usableSurvivors(observation: Observation): readonly Survivor[] {
   );
 }
 
-/** Begins a failover in place. The next most advanced member's volume stays as the old copy. */
+/**
+ * Begins a failover in place. The next most advanced intact member's volume stays as the old copy. Without such a member,
+ * any other volume that may have data does.
+ */
 export function beginPromotion(observation: Observation, { name, ordinal, process }: Survivor): Decision {
-  const kept = usableSurvivors(observation).find((other) => other.ordinal !== ordinal);
+  const others = observation.claims.filter((claim) => !claim.terminating && mayHaveData(observation, claim));
+  const undamaged = others.filter((claim) => !memberDamage(observation, claim.ordinal));
+  const kept = [...usableSurvivors(observation), ...undamaged, ...others].find((other) => other.ordinal !== ordinal);
   const message = `promoting ${name} on its volume, with revision ${String(process.revision)} and the rest of its log: stopping all pods first`;
   const promotion = { ordinal, ...(kept && { keptOrdinal: kept.ordinal }) };
   return act(
@@ -69,9 +74,7 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
     );
   const cause = promotion?.error ?? unhealthyPodMessage(observation, ordinal);
   const retry = promotion ? `run "kubectl delete pod ${name}" to try again, or ` : "";
-  const remedy = recorded.seed
-    ? "keep the other PVCs, which have the standby's data"
-    : `${retry}remove spec.recovery and name another member`;
+  const remedy = `${retry}remove spec.recovery, and then name another member`;
   return wait("RecoveryBlocked", `${name} cannot be promoted (${cause}): ${remedy}`, RETRY_MS.pod, operation);
 }
 
@@ -81,12 +84,16 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
  */
 export function finishPromotion(observation: Observation, { ordinal: seed, keptOrdinal }: Promotion): Decision {
   const operation = bootstrapOperation(observation);
-  const former = observation.claims.filter(({ ordinal, isOwned }) => {
-    const pod = podAt(observation, ordinal);
-    return isOwned && ordinal !== seed && ordinal !== keptOrdinal && !(pod && hasFreshVolume(pod));
-  });
+  const former = observation.claims.filter(
+    (other) => mayHaveData(observation, other) && other.ordinal !== seed && other.ordinal !== keptOrdinal,
+  );
   const claim = former.find(({ terminating }) => !terminating);
   if (!claim) return act({ kind: "EndReplacement" }, "Recovering", "the promoted member serves", operation);
   const message = `deleting ${claimName(observation.cluster.name, claim.ordinal)}, which has the standby's data`;
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Recovering", message, operation);
+}
+
+function mayHaveData(observation: Observation, { ordinal, isOwned, unbound }: Claim): boolean {
+  const pod = podAt(observation, ordinal);
+  return isOwned && !unbound && !(pod && hasFreshVolume(pod));
 }

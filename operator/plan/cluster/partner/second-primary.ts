@@ -1,6 +1,8 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
+import { ordinalOfPod } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { RETRY_MS, wait } from "../make-decision.ts";
+import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { hasServingQuorum } from "../quorum.ts";
 import { dependsOnPartner, type PartnerPod } from "./observed-partner.ts";
@@ -36,14 +38,13 @@ export function partnerPrimary({ partner, recorded, inPlaceRestore }: Observatio
 export function secondPrimaryMessage(observation: Observation, { name: pod, running }: PartnerPod): string {
   const { partner, recorded, inPlaceRestore, cluster } = observation;
   const other = partner?.name ?? "";
-  const state = running?.healthy ? "serves clients as the primary" : "is a primary that may regain its quorum";
-  const isFollowing = running?.clusterId === recorded.clusterId && partner?.diverged.length === 0;
-  const alternative = inPlaceRestore?.inProgress
-    ? "otherwise, withdraw the request"
-    : isFollowing
-      ? "to swap the roles, switch over"
-      : `otherwise, rejoin as its standby on empty volumes with "kubectl kvorum rejoin ${cluster.name}"`;
-  return `${pod} ${state}, so there would be two primaries: to continue with this site's data, stop ${other} first; ${alternative}`;
+  const remedy = `so there would be two primaries: to continue with this site's data, stop ${other} first`;
+  if (!running?.healthy) return `${pod} is a primary that may regain its quorum, ${remedy}`;
+  const isFollowing = running.clusterId === recorded.clusterId && partner?.diverged.length === 0;
+  const rejoin = `otherwise, rejoin as its standby on empty volumes with "kubectl kvorum rejoin ${cluster.name}"`;
+  const atRest = isFollowing ? "to swap the roles, switch over" : rejoin;
+  const alternative = inPlaceRestore?.inProgress ? "otherwise, withdraw the request" : atRest;
+  return `${pod} serves clients as the primary, ${remedy}; ${alternative}`;
 }
 
 /** Returns a warning for any advice that makes this site a primary, if the operator cannot tell what the partner does. */
@@ -57,19 +58,23 @@ function refusalReason(
   { step, reason }: Decision,
   rival: PartnerPod,
 ): ClusterReason | undefined {
-  const { recorded, inPlaceRestore, recovery, cluster } = observation;
+  const { recorded, inPlaceRestore, recovery, cluster, claims } = observation;
   const isReplacing = ["BackUpSurvivor", "BeginReplacement", "PromoteVolume"].includes(step.kind);
   if (isReplacing || (step.kind === "GrantSeed" && inPlaceRestore?.inProgress))
     return recovery?.isCurrent === true ? "RecoveryBlocked" : "RestoreBlocked";
   if (step.kind === "GrantSeed") return "PartnerIsPrimary";
+  // A standby's own volumes can be adopted, because their members have no vote.
   if (step.kind === "GrantAdopt") {
-    // Until the first switchover, every volume of this site that has the primary's cluster ID is a learner's.
-    const isLearner = step.clusterId === rival.running?.clusterId && rival.running.site?.switchovers === 0;
-    return isLearner ? undefined : "PartnerIsPrimary";
+    const { isStandby = false } = claimAt(observation, ordinalOfPod(cluster.name, step.pod)) ?? {};
+    return isStandby ? undefined : "PartnerIsPrimary";
   }
-  if (recorded.clusterId === undefined) return ADVICE_REASONS.has(reason) ? "PartnerIsPrimary" : undefined;
-  const isStopped = !dependsOnPartner(observation) && !hasServingQuorum(observation);
-  return isStopped && cluster.desired > 0 ? "PartnerIsPrimary" : undefined;
+  const retained = claims.filter(({ formerUid }) => formerUid !== undefined);
+  const wasStandby = retained.length > 0 && retained.every(({ isStandby }) => isStandby);
+  if (recorded.clusterId === undefined)
+    return ADVICE_REASONS.has(reason) && !wasStandby ? "PartnerIsPrimary" : undefined;
+  // A partner without a quorum is more likely the site that was given up, and must not hold up this one's repairs.
+  const isStopped = !dependsOnPartner(observation) && !hasServingQuorum(observation) && cluster.desired > 0;
+  return isStopped && rival.running?.healthy ? "PartnerIsPrimary" : undefined;
 }
 
 /** The reasons with which a site that has no cluster ID advises to adopt volumes, or to restore a backup. */

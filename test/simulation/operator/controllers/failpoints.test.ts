@@ -3,12 +3,12 @@ import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { FINISH_TLS_TAKEOVER } from "./tls-source.ts";
-import { FAIL_OVER_IN_PLACE, MOVE_TO_STANDBY } from "./two-sites.ts";
+import { CANCEL_FAILOVER, FAIL_OVER_IN_PLACE, MOVE_TO_STANDBY } from "./two-sites.ts";
 
 /** The failpoints that at least one scenario has reached. */
 const reached = new Set<string>();
 
-for (const scenario of [...SCENARIOS, FINISH_TLS_TAKEOVER, MOVE_TO_STANDBY, FAIL_OVER_IN_PLACE]) {
+for (const scenario of [...SCENARIOS, FINISH_TLS_TAKEOVER, MOVE_TO_STANDBY, FAIL_OVER_IN_PLACE, CANCEL_FAILOVER]) {
   test(`${scenario.name}: reaches the same final state wherever the operator is killed`, async () => {
     const baseline = await runScenario(scenario);
     for (const killPoint of baseline.killPoints) reached.add(killPoint.split(" ")[0] ?? "");

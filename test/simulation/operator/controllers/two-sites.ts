@@ -80,12 +80,40 @@ export const FAIL_OVER_IN_PLACE = {
   prepare: async (simulation) => {
     await createFirstSite(simulation, { replicas: 1 });
     await addStandby(simulation, { replicas: 3 });
-    for (const raft of simulation.members.allRafts) raft.isCut = true;
-    await simulation.runUntil("y misses its primary", () => simulation.cluster("y").status.quorumLostAt !== undefined);
+    await cutLink(simulation);
   },
   run: (simulation) => {
-    const { quorumLostAt } = simulation.cluster("y").status;
-    simulation.objects.patch("clusters", "y", { spec: { recovery: { member: "y-2", quorumLostAt, attempt: 1 } } });
+    requestFailover(simulation, "y-2");
     return waitForRoles(simulation, "Primary,Primary");
   },
 };
+
+/** The scenario in which a failover's permit never arrives, and the primary returns. */
+export const CANCEL_FAILOVER = {
+  name: "the primary returns while a failover's permit is on its way",
+  prepare: async (simulation) => {
+    await createFirstSite(simulation, { replicas: 1 });
+    await addStandby(simulation, { replicas: 1 });
+    await cutLink(simulation);
+  },
+  run: async (simulation) => {
+    const [raft] = simulation.members.allRafts;
+    simulation.members.onPermit = () => {
+      raft.isCut = false;
+      throw new Error("connection reset");
+    };
+    requestFailover(simulation, "y-0");
+    await simulation.runUntil("y follows x again", () => !raft.isCut && isClusterHealthy(simulation, "y"));
+    await waitForRoles(simulation, "Primary,Standby");
+  },
+};
+
+function cutLink(simulation) {
+  for (const raft of simulation.members.allRafts) raft.isCut = true;
+  return simulation.runUntil("y misses its primary", () => simulation.cluster("y").status.quorumLostAt !== undefined);
+}
+
+function requestFailover(simulation, member) {
+  const { quorumLostAt } = simulation.cluster("y").status;
+  simulation.objects.patch("clusters", "y", { spec: { recovery: { member, quorumLostAt, attempt: 1 } } });
+}

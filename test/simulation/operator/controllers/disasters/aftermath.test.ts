@@ -62,7 +62,7 @@ test("a standby keeps its volumes if the returned primary has removed its member
   const raft = moves.primaryOf("x");
   for (const { id } of raft.members.filter(({ isStandby }) => isStandby)) raft.remove(id);
   course.simulation.eventsPerReconcile = 0;
-  await play(["toggleLink"]);
+  await course.play("toggleLink", [], 8);
   expect(moves.condition("y", "Ready").message).toContain("accepts its removal");
   course.simulation.eventsPerReconcile = 4;
   await play(["write", "x"]);
@@ -81,6 +81,17 @@ test("volumes from before a switchover are not adopted beside the new primary, b
   expect(isClusterHealthy(course.simulation, "y")).toBe(true);
   await play(["switchOver", "y"], ["restoreVolumes", "x", AFTER_JOIN], ["adopt", "x"]);
   expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["PartnerIsPrimary", undefined]);
+});
+
+test("a primary's volumes are not adopted beside a partner that has returned from before the switchover", async () => {
+  await play(["switchOver", "y"], ["write", "y"], ["deleteSite", "y"], ["restoreVolumes", "x", AFTER_JOIN]);
+  await play(["followAdvice", "x"], ["applyManifest", "y"], ["adopt", "y"]);
+  expect([reasonOf("y", "Ready"), moves.primaryOf("y")]).toEqual(["PartnerIsPrimary", undefined]);
+});
+
+test("the new primary resumes beside an old one that has no quorum", async () => {
+  await play(["loseDisk", "x", 0], ["followAdvice", "y"], ["toggleFence", "y"], ["toggleFence", "y"]);
+  expect(isClusterHealthy(course.simulation, "y")).toBe(true);
 });
 
 test("a primary without a quorum neither recovers nor restores after its standby has failed over", async () => {

@@ -47,7 +47,7 @@ export class DisasterCourse {
 
   /**
    * Plays random episodes. In each, a disaster hits a site, the other site may react, the first one comes back, and a
-   * person acts there. Moves that are not possible are left out, and some follow so quickly that they interrupt the operator.
+   * person acts there. The first episodes of `PAIRS` seeds in a row have each disaster after each prelude. Moves that are not possible are left out, and some follow so quickly that they interrupt the operator.
    */
   async explore(seed, episodes) {
     const random = seededRandom(seed);
@@ -56,11 +56,15 @@ export class DisasterCourse {
       this.play(move, [site, random.below(2)], random.below(6) === 0 ? 1 + random.below(12) : undefined);
     for (let episode = 0; episode < episodes; episode++) {
       const primary = SITES.find((name) => this.moves.primaryOf(name)) ?? pick(SITES);
-      await play(pick(PRELUDES), otherSite(primary));
-      const site = random.below(5) === 0 ? pick(SITES) : (SITES.find((name) => this.moves.primaryOf(name)) ?? primary);
+      const choose = (choices) => (episode === 0 ? choices[seed % choices.length] : pick(choices));
+      await play(choose(PRELUDES), otherSite(primary));
+      const site =
+        episode > 0 && random.below(3) === 0
+          ? pick(SITES)
+          : (SITES.find((name) => this.moves.primaryOf(name)) ?? primary);
       await this.moves.write(site);
-      const [disaster, comeback] = pick(DISASTERS);
-      await play(disaster, site);
+      const [disaster, comeback, variant] = choose(DISASTERS);
+      await this.play(disaster, [site, variant ?? random.below(2)]);
       await play(pick(REACTIONS), otherSite(site));
       await play(comeback, site);
       for (const move of [pick(ACTS), pick(ACTS)]) await play(move, site);
@@ -69,17 +73,18 @@ export class DisasterCourse {
   }
 }
 
-const PRELUDES = ["write", "switchOver", "switchOver", "toggleLink", "forgetMembers", "copyVolumes"];
+const PRELUDES = ["write", "switchOver", "toggleLink", "forgetMembers"];
 /** Each disaster, with the move that ends it. */
 const DISASTERS = [
-  ["restoreVolumes", "write"],
-  ["restoreVolumes", "write"],
+  ["restoreVolumes", "write", 0],
+  ["restoreVolumes", "write", 1],
   ["deleteSite", "applyManifest"],
   ["loseSite", "applyManifest"],
   ["loseDisk", "write"],
   ["toggleFence", "toggleFence"],
   ["toggleLink", "toggleLink"],
 ];
+export const PAIRS = PRELUDES.length * DISASTERS.length;
 const REACTIONS = ["followAdvice", "followAdvice", "recover", "write"];
 const ACTS = ["followAdvice", "adopt", "adopt", "recover", "restoreInPlace"];
 const AFTERMATHS = ["followAdvice", "withdraw", "toggleLink", "silencePod", "silencePod", "endSilence", "loseDisk"];

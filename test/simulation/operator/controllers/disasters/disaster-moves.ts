@@ -66,23 +66,25 @@ export class DisasterMoves {
     const { clusterId, removed, history, switchovers } = raft;
     const state = { clusterId, removed, history, switchovers, members: structuredClone(raft.members) };
     const isStandby = raft.find(claims[0].disk.memberId)?.isStandby;
-    return this.#copies.get(name).push({ claims, state: isStandby ? undefined : state });
+    return this.#copies.get(name).push({ claims, state, followed: isStandby ? raft : undefined });
   }
 
   /** Brings the site back from a copy of its volumes, and applies its manifest. */
   async restoreVolumes(name, age) {
     const copies = this.#copies.get(name);
     if (copies.length === 0) return false;
-    const { claims, state } = copies[age % copies.length];
+    const { claims, state, followed } = copies[age % copies.length];
     await this.loseSite(name);
     const { members, objects } = this.#simulation;
-    const raft = state && Object.assign(members.newRaft(), structuredClone(state));
+    // A standby's copy catches up with its cluster, unless that now expects its members to vote.
+    const canFollow = followed?.switchovers === state.switchovers;
+    const raft = canFollow ? followed : Object.assign(members.newRaft(), structuredClone(state));
     for (const { claim, disk } of claims) {
       const { name: claimName, namespace, labels, annotations, finalizers } = claim.metadata;
       const metadata = { name: claimName, namespace, labels, annotations, finalizers };
       const { uid } = objects.create("claims", { ...claim, metadata }).metadata;
       objects.setStatus("claims", claimName, claim.status);
-      members.disks.set(uid, { ...disk, claimUid: uid, raft: raft ?? disk.raft });
+      members.disks.set(uid, { ...disk, claimUid: uid, raft });
     }
     return this.applyManifest(name);
   }

@@ -30,6 +30,8 @@ export class DisasterRules {
     simulation.members.onPermit = ({ cluster, disk }, { mode }) => {
       const isVoter = mode !== "Join" && (mode !== "Adopt" || disk.raft.find(disk.memberId)?.isLearner === false);
       const rival = this.#visiblePrimary(otherSite(cluster));
+      if (mode === "New" && this.#disks(otherSite(cluster)).some(({ memberId }) => memberId !== undefined))
+        this.#brokenByPermit = new BrokenRule("primary", `${cluster} starts empty, although its partner has data`);
       if (isVoter && rival && (mode !== "Adopt" || rival !== disk.raft))
         this.#brokenByPermit = new BrokenRule("primary", `${cluster} gets a permit to ${mode} beside a primary`);
     };
@@ -95,6 +97,8 @@ export class DisasterRules {
     const { conditions = [] } = this.#moves.cluster(name)?.status ?? {};
     const advice = conditions.find(({ message }) => ADVICE_TO_START.test(message))?.message;
     if (advice === undefined) return undefined;
+    const hasNoVoter = this.#disks(name).every(({ raft, memberId }) => raft?.find(memberId)?.isLearner !== false);
+    if (hasNoVoter && advice.includes("adopt") && !this.#moves.isCut) return undefined;
     if (this.#visiblePrimary(otherSite(name))) return `beside a primary, ${name} says "${advice}"`;
     return this.#moves.isCut && !advice.includes("cannot see")
       ? `without its partner, ${name} says "${advice}"`
@@ -120,6 +124,15 @@ export class DisasterRules {
     };
     if (!SITES.some((site) => this.#disks(site).filter(isCurrent(site)).some(isApart))) return undefined;
     if (inSync?.status === "True") return `${name} is in sync`;
+    const { members } = this.#simulation;
+    const isSeenApart = (process) =>
+      process.cluster === name &&
+      !members.hiddenFromOperator.has(process.podName) &&
+      members.raftOf(process) &&
+      isApart(process.disk);
+    const isReported = ["PartnerDiverged", "TwoPrimaries"].includes(inSync?.reason);
+    if (inSync && !isReported && this.#visiblePrimary(otherSite(name)) && members.processes.values().some(isSeenApart))
+      return `${name} reports its other history as ${inSync.reason}`;
     if (status.partner?.lagRevisions !== undefined) return `${name} has a lag of ${status.partner.lagRevisions}`;
     const { message } = this.#moves.condition(name, "RecoveryPossible");
     return message.includes("no recovery is needed") ? `${name} says "${message}"` : undefined;

@@ -1,9 +1,9 @@
 import { test } from "vitest";
-import { DisasterCourse } from "./disaster-course.ts";
+import { DisasterCourse, PAIRS } from "./disaster-course.ts";
 
-const COURSES = Number(process.env["KVORUM_DISASTER_COURSES"] ?? 12);
+const COURSES = Number(process.env["KVORUM_DISASTER_COURSES"] ?? PAIRS);
 const FIRST_SEED = Number(process.env["KVORUM_SEED"] ?? 1);
-const EPISODES = 2;
+const EPISODES = COURSES > PAIRS ? 3 : 1;
 
 test.each(Array.from({ length: COURSES }, (_, index) => FIRST_SEED + index))(
   "no disaster costs the standby a volume, makes a second primary or hides two histories, with seed %i",

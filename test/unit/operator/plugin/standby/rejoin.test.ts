@@ -77,11 +77,12 @@ test.each([
   expect([(await run(`${REJOIN} --yes --discard-writes --no-wait`)).code, claims().length]).toEqual([0, 2]);
 });
 
-test("an EtcdCluster that was applied again beside retained PVCs rejoins, although its pods wait", async () => {
+test("an EtcdCluster that was applied again beside retained PVCs rejoins with --discard-writes, although its pods wait", async () => {
   failOver();
   east.report({ clusterID: null, highestRevision: null, partner: null });
   east.startPod();
-  expect([(await run(`${REJOIN} --yes --no-wait`)).code, claims().length]).toEqual([0, 2]);
+  expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringContaining("only copy"), []]);
+  expect([(await run(`${REJOIN} --yes --discard-writes --no-wait`)).code, claims().length]).toEqual([0, 2]);
 });
 
 test("a pasted line is no confirmation", async () => {
