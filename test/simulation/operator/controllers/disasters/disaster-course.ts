@@ -46,45 +46,44 @@ export class DisasterCourse {
   }
 
   /**
-   * Plays random episodes. In each, a disaster hits a site, the other site may react, the first one comes back, and a
-   * person acts there. The first episodes of `PAIRS` seeds in a row have each disaster after each prelude. Moves that are not possible are left out, and some follow so quickly that they interrupt the operator.
+   * Plays episodes. In each, a disaster hits a site, the other site may react, the first one comes back, and a person acts
+   * there. The first episodes of `PAIRS` seeds in a row have each disaster after each prelude, and later ones are random.
+   * Moves that are not possible are left out, and some follow so quickly that they interrupt the operator.
    */
   async explore(seed, episodes) {
     const random = seededRandom(seed);
     const pick = (choices) => choices[random.below(choices.length)];
     const play = (move, site) =>
       this.play(move, [site, random.below(2)], random.below(6) === 0 ? 1 + random.below(12) : undefined);
+    const findPrimary = () => SITES.find((name) => this.moves.primaryOf(name)) ?? pick(SITES);
     for (let episode = 0; episode < episodes; episode++) {
-      const primary = SITES.find((name) => this.moves.primaryOf(name)) ?? pick(SITES);
       const choose = (choices) => (episode === 0 ? choices[seed % choices.length] : pick(choices));
-      await play(choose(PRELUDES), otherSite(primary));
-      const site =
-        episode > 0 && random.below(3) === 0
-          ? pick(SITES)
-          : (SITES.find((name) => this.moves.primaryOf(name)) ?? primary);
-      await this.moves.write(site);
-      const [disaster, comeback, variant] = choose(DISASTERS);
-      await this.play(disaster, [site, variant ?? random.below(2)]);
-      await play(pick(REACTIONS), otherSite(site));
+      await play(choose(PRELUDES), otherSite(findPrimary()));
+      const site = episode > 0 && random.below(3) === 0 ? pick(SITES) : findPrimary();
+      this.moves.write(site);
+      const { disaster, variant = random.below(2), reaction, comeback } = choose(DISASTERS);
+      await this.play(disaster, [site, variant]);
+      await this.play(episode === 0 ? reaction : pick(REACTIONS), [otherSite(site), random.below(2)]);
       await play(comeback, site);
-      for (const move of [pick(ACTS), pick(ACTS)]) await play(move, site);
+      for (const acts = [...ACTS]; acts.length > 0;) await play(acts.splice(random.below(acts.length), 1)[0], site);
       await play(pick(AFTERMATHS), pick(SITES));
     }
   }
 }
 
 const PRELUDES = ["write", "switchOver", "toggleLink", "forgetMembers"];
-/** Each disaster, with the move that ends it. */
+/** Each disaster, with the other site's usual reaction, and the move that ends it. A standby's `write` does nothing. */
 const DISASTERS = [
-  ["restoreVolumes", "write", 0],
-  ["restoreVolumes", "write", 1],
-  ["deleteSite", "applyManifest"],
-  ["loseSite", "applyManifest"],
-  ["loseDisk", "write"],
-  ["toggleFence", "toggleFence"],
-  ["toggleLink", "toggleLink"],
+  { disaster: "restoreVolumes", variant: 0, reaction: "write", comeback: "adopt" },
+  { disaster: "restoreVolumes", variant: 1, reaction: "write", comeback: "adopt" },
+  { disaster: "deleteSite", reaction: "followAdvice", comeback: "applyManifest" },
+  { disaster: "loseSite", reaction: "write", comeback: "applyManifest" },
+  { disaster: "loseDisk", reaction: "followAdvice", comeback: "write" },
+  { disaster: "toggleFence", reaction: "followAdvice", comeback: "toggleFence" },
+  { disaster: "toggleLink", reaction: "followAdvice", comeback: "toggleLink" },
 ];
 export const PAIRS = PRELUDES.length * DISASTERS.length;
 const REACTIONS = ["followAdvice", "followAdvice", "recover", "write"];
-const ACTS = ["followAdvice", "adopt", "adopt", "recover", "restoreInPlace"];
-const AFTERMATHS = ["followAdvice", "withdraw", "toggleLink", "silencePod", "silencePod", "endSilence", "loseDisk"];
+/** A person tries all of these, in any order. */
+const ACTS = ["followAdvice", "adopt", "recover", "restoreInPlace"];
+const AFTERMATHS = ["followAdvice", "withdraw", "toggleLink", "silencePod", "endSilence", "loseDisk"];
