@@ -36,7 +36,8 @@ export async function requireDispensable({ session, cluster }: Site, primary: Et
   if (isInSync(cluster) && isInSync(primary))
     throw new PluginError(`${metadata.name} is in sync with ${primary.metadata.name}, so it need not rejoin`);
   // The pods of a site without data only wait, unless they are about to adopt volumes.
-  const hasData = wasBootstrapped(cluster) || cluster.spec.bootstrap?.adopt !== undefined;
+  const isRefused = findCondition(status?.conditions, "Ready")?.reason === "PartnerIsPrimary";
+  const hasData = wasBootstrapped(cluster) || (cluster.spec.bootstrap?.adopt !== undefined && !isRefused);
   if (status?.partner?.role === "Standby" || !hasData || (await session.pods(metadata.name)).length === 0) return;
   throw new PluginError(
     `${metadata.name} has pods that may serve as a primary: check which site to keep, and fence the other, as in ${RUNBOOK}`,

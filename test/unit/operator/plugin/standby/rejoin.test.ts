@@ -85,6 +85,17 @@ test("an EtcdCluster that was applied again beside retained PVCs rejoins with --
   expect([(await run(`${REJOIN} --yes --discard-writes --no-wait`)).code, claims().length]).toEqual([0, 2]);
 });
 
+test("a site that is adopting its volumes rejoins only once its operator has refused that", async () => {
+  failOver();
+  east.objects.patch("clusters", "east", { spec: { bootstrap: { adopt: "earlier" } } });
+  east.report({ clusterID: null, highestRevision: null, partner: null });
+  east.startPod();
+  const command = `${REJOIN} --yes --discard-writes --no-wait`;
+  expect((await run(command)).stderr).toContain("fence the other");
+  east.report({ conditions: [condition("Ready", "False", "PartnerIsPrimary")] });
+  expect((await run(command)).code).toBe(0);
+});
+
 test("a pasted line is no confirmation", async () => {
   failOver();
   expect([(await run(REJOIN, ["kubectl get pods\n"])).code, east.writes]).toEqual([1, []]);
