@@ -15,6 +15,8 @@ export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, ca
       return beginReplacement(world, cached.restore?.incarnation ?? RECOVERED_INCARNATION);
     case "UseSurvivorVolume":
       return mustHold(false, "a volume is restored, although its member's backup has its whole log");
+    case "ForgetSeed":
+      return mustHold(false, "a permit is revoked, although the cluster has no partner");
     case "AbandonReplacement":
       return rollBack(world);
     case "EndReplacement":
