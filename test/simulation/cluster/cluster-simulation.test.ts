@@ -23,6 +23,11 @@ describe("a simulated cluster with crashes, power cuts, partitions and membershi
     },
   );
 
+  test("the cluster passes all consistency checks if its members keep no log for a peer that is behind", async () => {
+    const circumstances = { members: 3, isMild: false, snapshotCount: 10, snapshotCatchUpEntries: 0, snapshotBytes: 0 };
+    for (const seed of [51, 52, 53, 54, 55]) runs.push(await new ClusterSimulation({ seed, circumstances }).run());
+  });
+
   test("the runs exercise enough operations, faults, restarts, early commits, snapshots and joint configurations", () => {
     const sum = (select: (stats: SimulationStats) => number): number =>
       runs.reduce((total, stats) => total + select(stats), 0);
