@@ -10,7 +10,7 @@ import { markdownTable } from "../shared/table.ts";
 import { mildFaults } from "./mild/mild-faults.ts";
 import { readMildOptions, readOptions, type Options } from "./options.ts";
 import { runFault } from "./run-fault.ts";
-import { faultTables, figuresLine, type FaultSample } from "./tables.ts";
+import { cpuTable, faultTables, figuresLine, type FaultSample } from "./tables.ts";
 import { CALL_TIMEOUT_MS, CALLS_PER_SECOND, HOLDERS, LEASE_TTL_SECONDS } from "./workload.ts";
 
 const MAX_PRINTED_VIOLATIONS = 5;
@@ -29,7 +29,12 @@ export async function faults(command: Command, verdicts: Verdicts): Promise<void
       samples.push(...(await runRound({ round, server, driverProgram }, options, verdicts)));
     }
   }
-  const parts = ["# A failing member", markdownTable(["", ""], setup), ...faultTables(samples, options, verdicts)];
+  const parts = [
+    "# A failing member",
+    markdownTable(["", ""], setup),
+    ...faultTables(samples, options, verdicts),
+    ...cpuTable(samples, options),
+  ];
   const text = `${parts.join("\n\n")}\n`;
   console.log(`\n${text}`);
   console.log(writeResults(out, fileName, text, { setup: Object.fromEntries(setup), samples }));

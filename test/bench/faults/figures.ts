@@ -57,7 +57,8 @@ export function failureCounts(history: History, period: Period): Readonly<Record
   return counts;
 }
 
-function callsIn({ calls }: History, period: Period): readonly Call[] {
+/** Returns the calls that began in the period. */
+export function callsIn({ calls }: Pick<History, "calls">, period: Period): readonly Call[] {
   return calls.filter(({ startMs }) => startMs >= period.startMs && startMs <= period.endMs);
 }
 

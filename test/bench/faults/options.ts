@@ -1,5 +1,4 @@
 import { Command, Option } from "commander";
-import { etcdContender } from "../shared/contender.ts";
 import { countOption } from "../shared/numbers.ts";
 import * as shared from "../shared/options.ts";
 import { CLIENT_KINDS, type ClientKind } from "./client-kinds.ts";
@@ -22,7 +21,7 @@ interface Values extends Pick<Options, "rounds" | "seconds">, shared.ComparisonV
   readonly mild: boolean;
   readonly fault?: readonly string[];
   readonly client?: readonly string[];
-  readonly only?: "etcd" | "kvorum";
+  readonly only?: shared.Side;
   readonly verbose: boolean;
   readonly keep: boolean;
 }
@@ -51,7 +50,7 @@ export function faultsCommand(): Command {
     )
     .addOption(namesOption("--fault <a,b>", "only these faults, or these cases of --mild"))
     .addOption(namesOption("--client <a,b>", "only these clients"))
-    .addOption(new Option("--only <server>", "only this side of the comparison").choices(["etcd", "kvorum"]))
+    .addOption(shared.ONLY_SIDE)
     .addOption(shared.roundsOption(3))
     .addOption(countOption("--seconds <n>", "duration of a lasting fault", 15))
     .option("--verbose", "print the failed calls by kind and error. With --mild, print every violation", false)
@@ -84,10 +83,7 @@ function commonOptions(name: string, values: Values): Omit<MildOptions, "cases">
     isVerbose: values.verbose,
     keepsLogs: values.keep,
     fileName: [name, ...fault, ...client, ...(only ? [only] : [])].join("-"),
-    contenders: [
-      ...(only === "kvorum" ? [] : [etcdContender()]),
-      ...(only === "etcd" ? [] : shared.kvorumContenders(values)),
-    ],
+    contenders: shared.sideContenders(values, only),
   };
 }
 

@@ -3,10 +3,13 @@ import { Lease } from "../../../server/proto/gen/rpc_pb.js";
 import type { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
+import { CpuMeter } from "../shared/cpu-meter.ts";
+import { perOperation } from "../shared/cpu-usage.ts";
+import type { Figures } from "../shared/driver.ts";
 import type { ClientKind } from "./client-kinds.ts";
 import { ClientProgram } from "./client-program.ts";
 import type { Fault } from "./fault-list.ts";
-import { failureCounts, historyFigures, type FaultFigures } from "./figures.ts";
+import { callsIn, failureCounts, historyFigures, type FaultFigures } from "./figures.ts";
 import type { History } from "./history.ts";
 import type { Options } from "./options.ts";
 import { safetyViolations } from "./safety.ts";
@@ -15,6 +18,8 @@ import { monotonicMs } from "./workload.ts";
 
 /** How long the clients run before a fault, so that it does not measure their start. */
 const WARM_UP_MS = 500;
+/** A member that exits loses at most this much of its CPU time. */
+const CPU_SAMPLE_EVERY_MS = 250;
 
 /** A running cluster, which the faults of one round share. */
 export interface Testbed {
@@ -27,6 +32,8 @@ export interface Testbed {
 export interface FaultResult {
   readonly client: ClientKind["name"];
   readonly figures: FaultFigures;
+  /** The CPU time per call of all kinds of client together. */
+  readonly cpu: Figures;
   readonly failures: Readonly<Record<string, number>>;
   readonly violations: readonly string[];
 }
@@ -55,21 +62,29 @@ export async function runFault(fault: Fault, testbed: Testbed, options: Options)
   if ((await agreedLeader(members)) !== leader) throw new Error("the leader changed before the fault began");
 
   const startMs = monotonicMs();
+  const meter = new CpuMeter(members);
+  programs.adopt(
+    setInterval(() => meter.sample(), CPU_SAMPLE_EVERY_MS),
+    clearInterval,
+  );
   const scene = { machines, leader, victim, others, lastingMs: options.seconds * 1000 };
   const { exitSeconds, ...times } = (await fault.inject(scene)) ?? {};
   await machines.repair();
   await agreedLeader(members);
   const period = { startMs, endMs: monotonicMs(), ...times };
+  const cpuUsages = meter.read();
   await pass(period.endMs);
 
   const reader = await agreedLeader(members);
   for (const { program } of clients) await markExpiredLeases(reader, program.history);
   await programs.disposeAsync();
   const allCalls = clients.flatMap(({ program }) => program.history.calls);
+  const cpu = perOperation(cpuUsages, callsIn({ calls: allCalls }, period).length);
   return await Promise.all(
     clients.map(async ({ name, prefix, program: { history } }) => ({
       client: name,
       figures: { ...historyFigures(history, period), ...(exitSeconds !== undefined && { exitSeconds }) },
+      cpu,
       failures: failureCounts(history, period),
       violations: safetyViolations(history, await storedKeys(reader, prefix), allCalls),
     })),

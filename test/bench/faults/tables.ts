@@ -1,4 +1,5 @@
 import type { Contender } from "../shared/contender.ts";
+import { cpuLabels, withWholeTimeOfEtcd } from "../shared/cpu-usage.ts";
 import { median } from "../shared/summary.ts";
 import { formatNumber, markdownTable, type FigureVerdicts } from "../shared/table.ts";
 import type { ClientKind } from "./client-kinds.ts";
@@ -29,6 +30,22 @@ export function faultTables(samples: readonly FaultSample[], options: Options, v
     );
     return [`## ${client.title}`, markdownTable(["Fault", "Server", ...Object.values(LABELS)], rows)];
   });
+}
+
+/** Renders the CPU time per call, with the medians of the rounds. It includes the start of a member that returns. */
+export function cpuTable(samples: readonly FaultSample[], { faults, contenders }: Options): string[] {
+  const labels = cpuLabels("call");
+  const rows = faults.flatMap(({ name, title }) =>
+    contenders.flatMap(({ label }, index) => {
+      const rounds = samples
+        .filter(({ fault, server }) => fault === name && server === label)
+        .map(({ server, cpu }) => withWholeTimeOfEtcd({ server, figures: cpu }).figures);
+      if (rounds.length === 0) return [];
+      const values = Object.keys(labels).map((figure) => median(rounds.map((each) => each[figure] ?? Number.NaN)));
+      return [[index === 0 ? title : "", label, ...values.map(formatNumber)]];
+    }),
+  );
+  return ["## CPU time, for all clients together", markdownTable(["Fault", "Server", ...Object.values(labels)], rows)];
 }
 
 /** Formats the figures of one run for the log. */

@@ -129,5 +129,5 @@ async function runLoad(
   };
   const running = driverWith({ flags, onPhase })(member.clientUrl, "steady", API_SERVERS);
   const load = await withPeakMemory({ peakMib: member.pid }, running);
-  return { ...load, ...usageMeter.figures(load["valueBytes"] ?? Number.NaN) };
+  return { ...load, ...usageMeter.figures(load) };
 }

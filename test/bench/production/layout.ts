@@ -1,3 +1,4 @@
+import { cpuLabels } from "../shared/cpu-usage.ts";
 import type { Figures, Workload } from "../shared/driver.ts";
 import { formatNumber, type TableLayout } from "../shared/table.ts";
 import { findTarget } from "./targets.ts";
@@ -7,7 +8,7 @@ const FIGURES = {
   warmPerSecond: "per second, warm",
   firstPerSecond: "per second, first seconds",
   p99Ms: "p99, ms",
-  cpuMicros: "server CPU per operation, µs",
+  ...cpuLabels("operation"),
   watcherLagMs: "watcher's lag at the end, ms",
   seconds: "time, s",
   longestWaitMs: "writer's longest wait, ms",

@@ -18,6 +18,7 @@ interface Values extends Workload, shared.ComparisonValues {
   readonly only?: RegExp;
   readonly memoryLimit?: number;
   readonly apart?: true;
+  readonly tls?: true;
 }
 
 export interface Options extends Workload, shared.ComparisonOptions {
@@ -27,6 +28,7 @@ export interface Options extends Workload, shared.ComparisonOptions {
   readonly memoryLimitMib: number | undefined;
   /** Whether each server runs all its steps before the next server starts. */
   readonly isApart: boolean;
+  readonly hasTls: boolean;
 }
 
 /** Declares the subcommand and its options. */
@@ -51,6 +53,7 @@ export function productionCommand(): Command {
         "run all steps on one server before the next starts, for stores that do not fit on the machine together",
       ),
     )
+    .option("--tls", "connect the clients with mutual TLS; has its own result files")
     .addOption(shared.SERVER)
     .addOption(shared.FLAGS)
     .addOption(shared.ALSO)
@@ -67,6 +70,7 @@ export function readOptions(command: Command): Options {
     contenders: [etcdContender(), ...shared.kvorumContenders(values, values.memoryLimit)],
     memoryLimitMib: values.memoryLimit,
     isApart: values.apart ?? false,
+    hasTls: values.tls ?? false,
   };
 }
 

@@ -48,15 +48,17 @@ export async function production(command: Command, verdicts: Verdicts): Promise<
   ];
   const text = `${["# Production workloads: Kvorum beside etcd 3.7", ...tables, ...notRun, ...rounds.report()].join("\n\n")}\n`;
   console.log(`\n${text}`);
-  const name = `production-${String(options.keys)}x${String(options.valueBytes)}${limitSuffix(options.memoryLimitMib)}`;
+  const suffix = `${options.hasTls ? "-tls" : ""}${limitSuffix(options.memoryLimitMib)}`;
+  const name = `production-${String(options.keys)}x${String(options.valueBytes)}${suffix}`;
   console.log(writeResults(out, name, text, { setup: Object.fromEntries(setup), samples, notRun }));
 }
 
-function describeWorkload({ keys, valueBytes, seconds, rounds, isApart }: Options): Setup {
+function describeWorkload({ keys, valueBytes, seconds, rounds, isApart, hasTls }: Options): Setup {
   const slices = isApart ? "" : `, loads alternating every ${String(SLICE_MS)} ms`;
   const repeats = rounds === 1 ? "one round" : `medians of ${String(rounds)} rounds with the range of their ratios`;
   return [
     ["Store", `${keys.toLocaleString("en-US")} keys with values of ${valueBytes.toLocaleString("en-US")} bytes`],
     ["Method", `${String(seconds)} s per timed step${slices}, ${repeats}`],
+    ...(hasTls ? [["TLS", "Mutual, with ECDSA certificates"] as const] : []),
   ];
 }

@@ -1,9 +1,11 @@
+import type { ClientTls } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { startCluster, type Contender } from "../shared/contender.ts";
+import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import { driverFor } from "../shared/driver.ts";
 import { withDiskReads } from "../shared/measurements.ts";
+import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";
 import { interleave } from "./interleave.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
@@ -47,15 +49,16 @@ export async function* runRoundPart(
   const groups = options.isApart ? ordered.map((contender) => [contender]) : [ordered];
   for (const contenders of groups) {
     await using cleanUp = new AsyncDisposableStack();
+    const tls = options.hasTls ? await issueCertificate(scratchFolder(cleanUp)) : undefined;
     const members = new Map<string, ClusterMember>();
     for (const contender of contenders) {
-      members.set(contender.label, await startPaused(contender, options, hasSlowSyncs, cleanUp));
+      members.set(contender.label, await startPaused(contender, options, { hasSlowSyncs, tls }, cleanUp));
     }
     for (const step of steps) {
       yield* await interleave(
         Array.from(members, ([server, member]) => async (yieldSlice) => ({
           round,
-          ...(await runStep({ server, member, step, driverProgram, yieldSlice }, options)),
+          ...(await runStep({ server, member, step, driverProgram, tls, yieldSlice }, options)),
         })),
       );
     }
@@ -65,11 +68,12 @@ export async function* runRoundPart(
 async function startPaused(
   contender: Contender,
   options: Options,
-  hasSlowSyncs: boolean,
+  { hasSlowSyncs, tls }: { readonly hasSlowSyncs: boolean; readonly tls: ClientTls | undefined },
   cleanUp: AsyncDisposableStack,
 ): Promise<ClusterMember> {
   const wrapper = hasSlowSyncs ? slowSyncWrapper(contender.binary.isKvorum) : [];
-  const cluster = await startCluster(contender, { size: 1, quotaBytes: quotaBytes(options), wrapper }, cleanUp);
+  const layout = { size: 1, quotaBytes: quotaBytes(options), wrapper, ...(tls && { tls }) };
+  const cluster = await startCluster(contender, layout, cleanUp);
   cluster.member(0).signal("SIGSTOP");
   return cluster.member(0);
 }
@@ -79,12 +83,13 @@ interface StepRun {
   readonly member: ClusterMember;
   readonly step: Step;
   readonly driverProgram: string;
+  readonly tls: ClientTls | undefined;
   readonly yieldSlice: () => Promise<void>;
 }
 
 /** Resumes the member only for its own time slices, so that its background work does not slow down the other servers. */
 async function runStep(
-  { server, member, step, driverProgram, yieldSlice }: StepRun,
+  { server, member, step, driverProgram, tls, yieldSlice }: StepRun,
   options: Options,
 ): Promise<Omit<Sample, "round">> {
   using machine = new DisturbanceMeter();
@@ -93,7 +98,10 @@ async function runStep(
     await machine.suspendProbe(yieldSlice());
     member.signal("SIGCONT");
   };
-  const driver = driverFor(driverProgram, options, options.isApart ? {} : { slices: { lengthMs: SLICE_MS, pause } });
+  const driver = driverFor(driverProgram, options, {
+    flags: driverTlsFlags(tls),
+    ...(!options.isApart && { slices: { lengthMs: SLICE_MS, pause } }),
+  });
   member.signal("SIGCONT");
   try {
     const figures = await supervise(`${step.name}, ${server}`, [member], () => withDiskReads(step.run)(member, driver));

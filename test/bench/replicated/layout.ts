@@ -1,3 +1,4 @@
+import { cpuLabels } from "../shared/cpu-usage.ts";
 import type { TableLayout } from "../shared/table.ts";
 
 /** The rows and targets of the replicated benchmark. */
@@ -21,6 +22,7 @@ export const REPLICATED_LAYOUT: TableLayout = {
     compactingPerSecond: "per second during the compaction",
     compactingShare: "the rate during it ÷ the rate before it",
     compactionSeconds: "the compaction, s",
+    ...cpuLabels("update"),
     watcherLagMs: "the watchers' lag at the end, ms",
     readMib: "MiB read from disk",
     writtenMib: "MiB written to disk",

@@ -8,6 +8,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import { COMPACTION_FINISHED } from "../large/compactions.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { startCluster, type Contender } from "../shared/contender.ts";
+import { withCpuPerOperation } from "../shared/cpu-meter.ts";
 import { withDeviceTraffic } from "../shared/device.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { driverFor, type Driver, type DriverOptions, type Figures } from "../shared/driver.ts";
@@ -69,7 +70,9 @@ export async function* runServer(options: Options, server: Contender, program: s
   const others = cluster.members.filter((member) => member !== absent);
   yield await measure("absent follower", () => measureAbsence(absent, leader, options, driverWith), others);
   await settle(cluster.members);
-  yield await measure("Kubernetes updates", () => saturate(cluster, options, driverWith));
+  yield await measure("Kubernetes updates", () =>
+    withCpuPerOperation(cluster.members, () => saturate(cluster, options, driverWith)),
+  );
   for (const member of cluster.members)
     await supervise("key count", [member], () => checkKeyCount(member, driverWith()));
 }

@@ -1,5 +1,6 @@
 import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { KVORUM, type Contender } from "./contender.ts";
+import { ETCD, KVORUM, type Contender } from "./contender.ts";
+import { withWholeTimeOfEtcd } from "./cpu-usage.ts";
 import { disturbanceReasons } from "./disturbance.ts";
 import { summarizeFigure, type Sample, type Summary } from "./summary.ts";
 import { formatNumber, markdownTable, meetsTarget, ratioCell, type TableLayout, type Target } from "./table.ts";
@@ -41,12 +42,16 @@ export function comparisonTable(
 ): string {
   const labels = servers.map(({ label }) => label);
   const columns = ratioColumns(servers);
-  const rows = [...Map.groupBy(allSamples, ({ step }) => step)].flatMap(([step, samples]) =>
+  const steps = Map.groupBy(allSamples.map(withWholeTimeOfEtcd), ({ step }) => step);
+  const rows = [...steps].flatMap(([step, samples]) =>
     Object.entries(layout.labels)
       .filter(([figure]) => samples[0]?.figures[figure] !== undefined)
       .map(([figure, label], index) => {
         const target = layout.target(step, figure);
         const row = { name: `${step}, ${label}`, samples, figure, target, kind: layout.stableFigures?.[figure] };
+        const firstCells = [index === 0 ? stepCell(step, samples) : "", label];
+        if (layout.failureCounts?.includes(figure) === true)
+          return [...firstCells, ...failureCells(row, labels, columns, verdicts)];
         const limit = layout.limits?.[figure];
         const valueCell = (server: string): string => {
           const { value } = summarizeFigure(samples, figure, server, server);
@@ -54,8 +59,7 @@ export function comparisonTable(
         };
         const limitText = limit ? `${KVORUM}: ${limit.bound} ${formatNumber(limit.ratio)}` : "";
         return [
-          index === 0 ? stepCell(step, samples) : "",
-          label,
+          ...firstCells,
           ...labels.map(valueCell),
           ...columns.map((column) => judgedCell(row, column, verdicts)),
           target ? `${target.bound} ${target.ratio.toFixed(1)}` : limitText,
@@ -84,6 +88,25 @@ function heading({ server, baseline }: RatioColumn): string {
 function stepCell(step: string, samples: readonly Sample[]): string {
   const rounds = [...Map.groupBy(samples, ({ round }) => round).values()];
   return rounds.some((round) => disturbanceReasons(round).length > 0) ? `${step} **disturbed**` : step;
+}
+
+/** Returns each server's total, how each differs from its baseline, and the target. */
+function failureCells(
+  { name, samples, figure }: Row,
+  servers: readonly string[],
+  columns: readonly RatioColumn[],
+  verdicts: TableVerdicts,
+): readonly string[] {
+  const total = (server: string): number =>
+    samples.reduce((sum, sample) => sum + (sample.server === server ? (sample.figures[figure] ?? Number.NaN) : 0), 0);
+  const differences = columns.map(({ server, baseline, judges }) => {
+    const excess = total(server) - total(baseline);
+    const text = excess === 0 ? "equal" : `${formatNumber(Math.abs(excess))} ${excess < 0 ? "fewer" : "more"}`;
+    if (judges !== "targets") return text;
+    verdicts.checkFigure(excess <= 0, `${name}, ${server}: ${text}, no more than ${baseline}`);
+    return excess <= 0 ? text : `${text} **missed**`;
+  });
+  return [...servers.map((server) => formatNumber(total(server))), ...differences, `no more than ${ETCD}`];
 }
 
 function judgedCell(row: Row, column: RatioColumn, verdicts: TableVerdicts): string {

@@ -18,6 +18,8 @@ export interface Contender {
 
 /** The label of the server that --server selects. */
 export const KVORUM = "Kvorum";
+/** The label of the baseline. */
+export const ETCD = "etcd";
 
 /** The folders to remove if the run is interrupted. The exit handler of `Cluster` has killed the members by then. */
 const folders = new Set<string>();
@@ -47,7 +49,7 @@ export function parseContender(label: string, text: string, memoryLimitMib?: num
 
 /** Returns etcd 3.7, which is the baseline of the comparisons. */
 export function etcdContender(flags = ""): Contender {
-  return parseContender("etcd", `etcd-3.7 ${flags}`);
+  return parseContender(ETCD, `etcd-3.7 ${flags}`);
 }
 
 export interface Layout extends Pick<ClusterOptions, "size" | "tls" | "advertisedPeerPort"> {
@@ -65,7 +67,11 @@ export async function startCluster(
   const cluster = await Cluster.create({
     ...layout,
     binary: server.binary,
-    flags: [`--quota-backend-bytes=${String(quotaBytes)}`, ...server.flags],
+    flags: [
+      `--quota-backend-bytes=${String(quotaBytes)}`,
+      ...(layout.tls ? separateHttpPortFlags(server.binary) : []),
+      ...server.flags,
+    ],
     wrapper: () => [...limitWrapper(server, cgroups), ...wrapper],
   });
   folders.add(cluster.folder);
@@ -88,6 +94,6 @@ function limitWrapper({ memoryLimitMib }: Contender, cleanUp: DisposableStack): 
 }
 
 /** Returns the flags that give etcd's HTTP API another port. Under TLS, etcd then serves gRPC much faster. */
-export function separateHttpPortFlags({ isKvorum }: ServerBinary): readonly string[] {
+function separateHttpPortFlags({ isKvorum }: ServerBinary): readonly string[] {
   return isKvorum ? [] : ["--listen-client-http-urls=https://127.0.0.1:0"];
 }

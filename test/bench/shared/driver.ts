@@ -25,10 +25,13 @@ export type Figures = Readonly<Record<string, number>>;
  */
 export type Driver = (endpoint: string, step: string, clients: number) => Promise<Figures>;
 
+/** The flags of `driver/main.go`, by name. */
+export type DriverFlags = Readonly<Record<string, string | number>>;
+
 /** Options that only some steps need. */
 export interface DriverOptions {
   /** Additional flags for `driver/main.go`. */
-  readonly flags?: Readonly<Record<string, string | number>>;
+  readonly flags?: DriverFlags;
   /** Called at the end of each phase of a step. */
   readonly onPhase?: (figures: Figures) => void;
   /** Divides a load into time slices. After each, no request is in flight until `pause` resolves. */
@@ -47,6 +50,11 @@ export function buildDriver(): string {
   return goBinary([module], NAME);
 }
 
+/** Returns the command line of one step. */
+export function driverCommand(program: string, step: string, flags: DriverFlags): readonly string[] {
+  return [program, ...Object.entries(flags).map(([name, value]) => `-${name}=${String(value)}`), step];
+}
+
 /** Binds the built program to a workload. */
 export function driverFor(
   program: string,
@@ -63,8 +71,7 @@ export function driverFor(
       slice: `${String(options.slices?.lengthMs ?? 0)}ms`,
       ...options.flags,
     };
-    const args = Object.entries(flags).map(([name, value]) => `-${name}=${String(value)}`);
-    const running = runProgram([program, ...args, step], options.signal);
+    const running = runProgram(driverCommand(program, step, flags), options.signal);
     createInterface(must(running.child.stdout ?? undefined)).on("line", (line) => {
       const figures = JSON.parse(line) as Figures;
       if ("sliceEnded" in figures) void options.slices?.pause().then(() => running.child.stdin?.write("\n"));

@@ -1,5 +1,6 @@
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processCpuSeconds, processDiskReadBytes, processMemory } from "../../support/processes/process-stats.ts";
+import { processDiskReadBytes, processMemory } from "../../support/processes/process-stats.ts";
+import { withCpuPerOperation } from "./cpu-meter.ts";
 import { usedBytes } from "./disk.ts";
 import type { Driver, Figures } from "./driver.ts";
 
@@ -22,11 +23,7 @@ export function sequence(...runs: readonly Run[]): Run {
 
 /** Runs a load step of the driver, and adds the member's CPU time per operation. */
 export function measureLoad(step: string, clients: number): Run {
-  return async (member, driver) => {
-    const cpuSecondsBefore = processCpuSeconds(member.pid);
-    const { operations = Number.NaN, ...figures } = await driver(member.clientUrl, step, clients);
-    return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - cpuSecondsBefore) * 1e6) / operations };
-  };
+  return (member, driver) => withCpuPerOperation([member], () => driver(member.clientUrl, step, clients));
 }
 
 /** Adds the member's reads from the disk, which show whether the machine has kept the store in its page cache. */

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option } from "commander";
 import { serverOption } from "../../support/harness/suite-command.ts";
-import { KVORUM, parseContender, type Contender } from "./contender.ts";
+import { etcdContender, KVORUM, parseContender, type Contender } from "./contender.ts";
 import { extraContenders } from "./extra-contenders.ts";
 import { countOption, nonNegativeInteger, positiveInteger } from "./numbers.ts";
 import { NO_FOLDER, RESULT_FOLDER } from "./result-files.ts";
@@ -19,6 +19,7 @@ export const ALSO = new Option(
   "one more column: a name or path as for --server, or an earlier commit, followed by its own flags. Repeatable, as in " +
     '--also HEAD~3 --also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"',
 ).argParser((text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text]);
+export const ONLY_SIDE = new Option("--only <server>", "only this side of the comparison").choices(["etcd", "kvorum"]);
 export const MAX_REPEATS = new Option(
   "--max-repeats <n>",
   "how often to repeat a round in which the machine was disturbed; 0 never repeats",
@@ -47,6 +48,14 @@ export interface ComparisonOptions {
 /** Returns the server of --server and --flags, and then those of --also. */
 export function kvorumContenders({ server, flags, also = [] }: ComparisonValues, memoryLimitMib?: number): Contender[] {
   return [parseContender(KVORUM, `${server} ${flags}`, memoryLimitMib), ...extraContenders(also, memoryLimitMib)];
+}
+
+/** The value of `ONLY_SIDE`. */
+export type Side = "etcd" | "kvorum";
+
+/** Returns etcd and then the servers of `kvorumContenders`, or only one side. */
+export function sideContenders(values: ComparisonValues, only: Side | undefined): readonly Contender[] {
+  return [...(only === "kvorum" ? [] : [etcdContender()]), ...(only === "etcd" ? [] : kvorumContenders(values))];
 }
 
 export function roundsOption(defaultValue: number): Option {

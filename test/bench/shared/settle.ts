@@ -32,6 +32,6 @@ export async function waitUntilIdle(
 }
 
 /** Returns the mean of the CPU times that the members have used since they started. */
-export function meanCpuSeconds(members: readonly ClusterMember[]): number {
+function meanCpuSeconds(members: readonly ClusterMember[]): number {
   return members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0) / members.length;
 }

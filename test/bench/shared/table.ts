@@ -18,6 +18,11 @@ export interface TableLayout {
   readonly target: (step: string, figure: string) => Target | undefined;
   /** The targets for figures of Kvorum that are not compared with another server. */
   readonly limits?: Readonly<Record<string, Target>>;
+  /**
+   * The figures that count failures. A row has the total of all rounds, because a median would hide a bad round. The
+   * target is to have no more than the first server, whose count is often zero and so gives no ratio.
+   */
+  readonly failureCounts?: readonly string[];
   /** The figures that repeat well enough to be judged against an earlier commit. A rate must not fall, and a cost must not rise. */
   readonly stableFigures?: Readonly<Record<string, "rate" | "cost">>;
 }

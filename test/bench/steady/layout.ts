@@ -1,3 +1,4 @@
+import { cpuLabels } from "../shared/cpu-usage.ts";
 import type { TableLayout } from "../shared/table.ts";
 import { stepName, type SteadyCase } from "./cases.ts";
 
@@ -24,6 +25,7 @@ export const STEADY_LABELS = {
   watchP99Ms: "watch delay, p99 ms",
   listMedianMs: "namespace list, median ms",
   cpuPercent: "CPU of a member, % of a core",
+  ...cpuLabels("update"),
   writtenPerByte: "bytes that a member writes per byte of value",
   diskReadMib: "read from the disk by a member, MiB",
   anonymousMib: "anonymous memory of a member, MiB",

@@ -1,10 +1,9 @@
-import { TestCA } from "../../support/tls/certificates.ts";
-import type { ClientTls } from "../../support/clients/etcd-client.ts";
 import type { StepResult } from "../shared/comparison.ts";
-import { scratchFolder, separateHttpPortFlags, startCluster, type Contender } from "../shared/contender.ts";
+import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import type { Disturbance } from "../shared/disturbance.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
+import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
 import { stepName, type SteadyCase } from "./cases.ts";
@@ -46,8 +45,7 @@ export async function* runCase(
     ...(tls && { tls }),
     ...(relays && { advertisedPeerPort: (_index: number, peerPort: number) => relays.start(peerPort) }),
   };
-  const serverFlags = tls ? [...separateHttpPortFlags(server.binary), ...server.flags] : server.flags;
-  const { members, endpoints, folder } = await startCluster({ ...server, flags: serverFlags }, layout, cleanUp);
+  const { members, endpoints, folder } = await startCluster(server, layout, cleanUp);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
   const flags = {
     rate,
@@ -56,7 +54,7 @@ export async function* runCase(
     // The Go client would otherwise hide a failed read by repeating it.
     attempts: 1,
     folder,
-    ...(tls && { "ca-file": tls.caFile, "cert-file": tls.certFile, "key-file": tls.keyFile }),
+    ...driverTlsFlags(tls),
     ...(relays && { echo: relays.echoAddress }),
   };
   const meter = cleanUp.use(new UsageMeter(members));
@@ -83,12 +81,7 @@ export async function* runCase(
   );
   yield {
     step: stepName(steadyCase),
-    figures: { ...load, ...meter.figures(load["valueBytes"] ?? Number.NaN) },
+    figures: { ...load, ...meter.figures(load) },
     disturbance,
   };
-}
-
-async function issueCertificate(folder: string): Promise<ClientTls> {
-  const ca = await TestCA.make(folder, "bench");
-  return { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
 }

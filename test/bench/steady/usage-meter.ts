@@ -1,8 +1,9 @@
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { anonymousMib } from "../shared/peak-memory.ts";
+import { CpuMeter } from "../shared/cpu-meter.ts";
+import { perOperation, type CpuUsage } from "../shared/cpu-usage.ts";
 import { deviceBytes } from "../shared/device.ts";
 import type { Figures } from "../shared/driver.ts";
-import { meanCpuSeconds } from "../shared/settle.ts";
 import { median } from "../shared/summary.ts";
 
 const MEMORY_SAMPLE_EVERY_MS = 1000;
@@ -13,8 +14,10 @@ export class UsageMeter implements Disposable {
   readonly #pids: readonly number[];
   readonly #memorySamples: number[] = [];
   #timer: NodeJS.Timeout | undefined;
-  #start = { ms: Number.NaN, cpuSeconds: Number.NaN, read: Number.NaN, written: Number.NaN };
-  #cpuPercent = Number.NaN;
+  #start = { ms: Number.NaN, read: Number.NaN, written: Number.NaN };
+  #cpuMeter: CpuMeter | undefined;
+  #cpuUsages: readonly CpuUsage[] = [];
+  #seconds = Number.NaN;
 
   constructor(members: readonly ClusterMember[]) {
     this.#members = members;
@@ -22,7 +25,8 @@ export class UsageMeter implements Disposable {
   }
 
   start(): void {
-    this.#start = { ms: performance.now(), cpuSeconds: this.#cpuSeconds(), ...deviceBytes() };
+    this.#start = { ms: performance.now(), ...deviceBytes() };
+    this.#cpuMeter = new CpuMeter(this.#members);
     this.#timer = setInterval(() => this.#sampleMemory(), MEMORY_SAMPLE_EVERY_MS);
   }
 
@@ -30,14 +34,16 @@ export class UsageMeter implements Disposable {
   stop(): void {
     clearInterval(this.#timer);
     this.#sampleMemory();
-    const seconds = (performance.now() - this.#start.ms) / 1000;
-    this.#cpuPercent = (100 * (this.#cpuSeconds() - this.#start.cpuSeconds)) / seconds;
+    this.#seconds = (performance.now() - this.#start.ms) / 1000;
+    this.#cpuUsages = this.#cpuMeter?.read() ?? [];
   }
 
-  /** Returns the figures. The disk writes count until this call, so that the members' files can be flushed first. */
-  figures(valueBytes: number): Figures {
+  /** Returns the figures for a load. The disk writes count until this call, so that the members' files can be flushed first. */
+  figures({ valueBytes = Number.NaN, operations = Number.NaN }: Figures): Figures {
+    const cpuSeconds = this.#cpuUsages.reduce((sum, { seconds }) => sum + seconds, 0);
     return {
-      cpuPercent: this.#cpuPercent,
+      cpuPercent: (100 * cpuSeconds) / this.#cpuUsages.length / this.#seconds,
+      ...perOperation(this.#cpuUsages, operations),
       anonymousMib: median(this.#memorySamples),
       peakAnonymousMib: Math.max(...this.#memorySamples),
       diskReadMib: Math.round((deviceBytes().read - this.#start.read) / this.#members.length / 1024 ** 2),
@@ -47,11 +53,6 @@ export class UsageMeter implements Disposable {
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
-  }
-
-  /** Returns NaN if a member has exited. The supervisor reports that failure. */
-  #cpuSeconds(): number {
-    return this.#members.every(({ isRunning }) => isRunning) ? meanCpuSeconds(this.#members) : Number.NaN;
   }
 
   #sampleMemory(): void {

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { etcdContender, scratchFolder } from "../shared/contender.ts";
+import { CpuMeter } from "../shared/cpu-meter.ts";
+import { perOperation, type CpuUsage } from "../shared/cpu-usage.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
 import type { Histogram } from "../shared/histogram.ts";
 import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";
@@ -49,6 +51,11 @@ interface Bench {
   readonly signal: AbortSignal;
 }
 
+/** One run of the quiet tenant, with the member's CPU time during its measured part. */
+interface QuietRun extends Omit<StepResult, "step"> {
+  readonly cpu: readonly CpuUsage[];
+}
+
 /** Returns the servers on which the floods run. */
 export function floodContenders({ kvorum }: Options): readonly PolicyContender[] {
   const limits = [{ prefix: "/registry/" }, { prefix: "/flood/", ...FLOOD_LIMITS }];
@@ -79,11 +86,18 @@ export async function* runFloods(
     await waitUntilIdle([member], BETWEEN_RUNS);
     const step = flood?.title ?? ALONE;
     const measure = () => (flood ? underFlood(bench, flood, run) : runQuietTenant(bench, run));
-    yield { step, ...(await supervise(`${step}, ${server.label}`, [member], measure)) };
+    const { cpu, figures, ...result } = await supervise(`${step}, ${server.label}`, [member], measure);
+    yield { step, ...result, figures: { ...figures, ...perOperation(cpu, requests(figures, options.seconds)) } };
   }
 }
 
-async function underFlood(bench: Bench, flood: Flood, run: number): Promise<Omit<StepResult, "step">> {
+/** Counts the quiet tenant's updates and the flood's requests during the measured time. */
+function requests(figures: Figures, seconds: number): number {
+  const { operations = Number.NaN, acceptedPerSecond = 0, refusedPerSecond = 0 } = figures;
+  return operations + (acceptedPerSecond + refusedPerSecond) * seconds;
+}
+
+async function underFlood(bench: Bench, flood: Flood, run: number): Promise<QuietRun> {
   const { member, program, scratch, signal } = bench;
   const stopFile = join(scratch, `stop-${flood.step}`);
   const started = Promise.withResolvers<Figures>();
@@ -100,7 +114,7 @@ async function underFlood(bench: Bench, flood: Flood, run: number): Promise<Omit
 }
 
 /** Runs the load of the steady benchmark, without compactions. */
-async function runQuietTenant(bench: Bench, run: number): Promise<Omit<StepResult, "step">> {
+async function runQuietTenant(bench: Bench, run: number): Promise<QuietRun> {
   const { member, program, options, scratch, signal } = bench;
   const file = join(scratch, "histograms.json");
   const warmUpSeconds = WARM_UP_SECONDS[options.isTrial ? "trial" : run === 0 ? "first" : "later"];
@@ -115,6 +129,12 @@ async function runQuietTenant(bench: Bench, run: number): Promise<Omit<StepResul
     file,
   };
   const workload = { keys: QUIET_TENANT.pods, valueBytes: 0, seconds: options.seconds };
-  const figures = await driverFor(program, workload, { flags, signal })(member.clientUrl, "steady", 1);
-  return { figures, histograms: JSON.parse(readFileSync(file, "utf8")) as Record<string, Histogram> };
+  let meter: CpuMeter | undefined;
+  let cpu: readonly CpuUsage[] = [];
+  const onPhase = ({ measuring }: Figures): void => {
+    if (measuring === 1) meter = new CpuMeter([member]);
+    if (measuring === 0) cpu = meter?.read() ?? [];
+  };
+  const figures = await driverFor(program, workload, { flags, signal, onPhase })(member.clientUrl, "steady", 1);
+  return { figures, cpu, histograms: JSON.parse(readFileSync(file, "utf8")) as Record<string, Histogram> };
 }

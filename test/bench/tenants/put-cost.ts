@@ -1,7 +1,7 @@
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { metricFamilies } from "../../support/metrics/metric-families.ts";
-import { processCpuSeconds } from "../../support/processes/process-stats.ts";
+import { CpuMeter } from "../shared/cpu-meter.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
 import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";
 import type { Sample } from "../shared/summary.ts";
@@ -57,14 +57,14 @@ export async function* measurePutCost(program: string, options: Options, verdict
 
 async function runPuts(member: ClusterMember, program: string, seconds: number): Promise<Figures> {
   const driver = driverFor(program, { keys: PUTS.tenants, valueBytes: PUTS.valueBytes, seconds });
-  const cpuSecondsBefore = processCpuSeconds(member.pid);
+  const meter = new CpuMeter([member]);
   const { operations = Number.NaN, perSecond = Number.NaN } = await driver(
     member.clientUrl,
     "tenant-put",
     PUTS.clients,
   );
   await waitUntilIdle([member], AFTER_TURN);
-  return { perSecond, cpuMicros: ((processCpuSeconds(member.pid) - cpuSecondsBefore) * 1e6) / operations };
+  return { perSecond, ...meter.perOperation(operations) };
 }
 
 /** Checks that the member has written audit lines and dropped none. Otherwise its CPU time would be too low. */

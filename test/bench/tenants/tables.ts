@@ -1,3 +1,4 @@
+import { cpuLabels, withWholeTimeOfEtcd } from "../shared/cpu-usage.ts";
 import { summarizeFigure, type Sample } from "../shared/summary.ts";
 import { formatNumber, markdownTable, ratioCell, type FigureVerdicts } from "../shared/table.ts";
 import { ALONE, WITH_LIMITS } from "./floods.ts";
@@ -15,11 +16,12 @@ const FLOOD_FIGURES = {
   acceptedPerSecond: "flood, accepted per second",
   refusedPerSecond: "flood, refused per second",
   eventsPerSecond: "flood, watch events per second",
+  ...cpuLabels("request of either tenant"),
 };
 
 /** Renders the quiet tenant's latencies, with one column for each server. */
 export function floodTable(samples: readonly Sample[], servers: readonly string[], verdicts: FigureVerdicts): string {
-  const byStep = Map.groupBy(samples, ({ step }) => step);
+  const byStep = Map.groupBy(samples.map(withWholeTimeOfEtcd), ({ step }) => step);
   const value = (step: string, figure: string, server: string): number =>
     summarizeFigure(byStep.get(step) ?? [], figure, server, server).value;
   const rows = [...byStep].flatMap(([step, stepSamples]) => {
@@ -51,6 +53,7 @@ export function costTable(samples: readonly Sample[], servers: readonly string[]
     const baseline = index === 0 ? undefined : server === NO_POLICY ? servers[0] : NO_POLICY;
     const { value, ratio = Number.NaN } = summarizeFigure(samples, "cpuMicros", server, baseline ?? server);
     const perSecond = summarizeFigure(samples, "perSecond", server, server).value;
+    const threadMicros = summarizeFigure(samples, "threadMicros", server, server).value;
     const maxRatio = MAX_CPU_RATIOS[server] ?? Infinity;
     const name = `CPU per put, ${server} ÷ ${baseline ?? ""}`;
     const comparison = baseline
@@ -60,7 +63,18 @@ export function costTable(samples: readonly Sample[], servers: readonly string[]
           `at most ${String(maxRatio)}`,
         ]
       : ["", "", ""];
-    return [server, formatNumber(perSecond), formatNumber(value), ...comparison];
+    return [server, formatNumber(perSecond), formatNumber(value), ...comparison, formatNumber(threadMicros)];
   });
-  return markdownTable(["Kvorum", "Puts per second", "CPU per put, µs", "Compared with", "Ratio", "Target"], rows);
+  return markdownTable(
+    [
+      "Kvorum",
+      "Puts per second",
+      "CPU per put, µs",
+      "Compared with",
+      "Ratio",
+      "Target",
+      "CPU per put of the busiest thread, µs",
+    ],
+    rows,
+  );
 }

@@ -20,7 +20,12 @@ export function processMemory(pid: number): ProcessMemory {
 
 /** Returns the CPU time that a process has used since it started, in seconds. */
 export function processCpuSeconds(pid: number): number {
-  const fields = statFields(readFileSync(`/proc/${String(pid)}/stat`, "utf8"));
+  return statCpuSeconds(readFileSync(`/proc/${String(pid)}/stat`, "utf8"));
+}
+
+/** Returns the user and system time in the `stat` file of a process or a thread, in seconds. */
+export function statCpuSeconds(text: string): number {
+  const fields = statFields(text);
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 

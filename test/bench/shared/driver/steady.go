@@ -193,6 +193,7 @@ func (l *steadyLoad) currentRevision(ctx context.Context) (int64, error) {
 
 func (p *period) figures(elapsed time.Duration) figures {
 	result := figures{
+		"operations":  float64(len(p.updates.sorted())),
 		"perSecond":   float64(len(p.updates.sorted())) / elapsed.Seconds(),
 		"valueBytes":  float64(p.valueBytes.Load()),
 		"compactions": float64(p.compactions.Load()),

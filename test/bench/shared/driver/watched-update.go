@@ -56,6 +56,7 @@ func (s *store) watchedUpdate(ctx context.Context) (figures, error) {
 			return nil, err
 		}
 	}
+	result["operations"] = float64(updates.Load())
 	result["watcherLagMs"] = milliseconds(time.Since(lastUpdate))
 	return result, nil
 }
