@@ -1,6 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { Command } from "commander";
 import { Verdicts } from "../support/harness/verdicts.ts";
+import { crowd } from "./crowd/crowd.ts";
+import { crowdCommand } from "./crowd/options.ts";
 import { faults } from "./faults/faults.ts";
 import { faultsCommand } from "./faults/options.ts";
 import { large } from "./large/large.ts";
@@ -27,6 +29,7 @@ const BENCHMARKS = [
   [tenantsCommand(), tenants],
   [replicatedCommand(), replicated],
   [faultsCommand(), faults],
+  [crowdCommand(), crowd],
 ] as const;
 
 const MISSED_TARGETS = `

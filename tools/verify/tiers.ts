@@ -220,6 +220,7 @@ const verify: readonly Step[] = [
     { name: "bench-steady", command: bench("steady", "--also", BASELINE_COMMIT) },
     { name: "bench-replicated", command: bench("replicated") },
     { name: "bench-faults", command: bench("faults") },
+    { name: "bench-crowd", command: bench("crowd") },
   ]),
 ];
 

@@ -70,16 +70,20 @@ func (s *store) recordHistory() error {
 	return atFixedRate(ctx, s.rate, stepTimeout, h.calls(caller, s.prefix))
 }
 
-// connectAsAPIServer uses the timeouts of kube-apiserver's storage/storagebackend/factory/etcd3.go.
 func connectAsAPIServer(endpoints []string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{
+	return clientv3.New(apiServerConfig(endpoints))
+}
+
+// apiServerConfig has the timeouts of kube-apiserver's storage/storagebackend/factory/etcd3.go.
+func apiServerConfig(endpoints []string) clientv3.Config {
+	return clientv3.Config{
 		Endpoints:            endpoints,
 		DialTimeout:          20 * time.Second,
 		DialKeepAliveTime:    30 * time.Second,
 		DialKeepAliveTimeout: 10 * time.Second,
 		DialOptions:          []grpc.DialOption{grpc.WithNoProxy()},
 		Logger:               zap.NewNop(),
-	})
+	}
 }
 
 // calls returns the load: puts of new keys, and gets of the key that was acknowledged last.

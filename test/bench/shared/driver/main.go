@@ -43,6 +43,8 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"flood-lists":   flooding((*flood).lists),
 	"flood-watches": flooding((*flood).watches),
 	"tenant-put":    (*store).tenantPut,
+
+	"watch-burst": (*store).watchBurst,
 }
 
 // localSteps use none of the store's connections.
@@ -53,6 +55,11 @@ var localSteps = map[string]func(*store) error{
 	"history":          (*store).recordHistory,
 	"balanced-history": (*store).recordBalancedHistory,
 	"applications":     (*store).recordApplications,
+
+	"crowd":            (*store).runCrowd,
+	"bystander":        (*store).bystand,
+	"renewals":         (*store).renewLeases,
+	"idle-connections": (*store).holdConnections,
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -84,7 +91,7 @@ func main() {
 	flag.IntVar(&s.largeKeys, "large-keys", 0, "large objects that the store holds beside those of the steady load")
 	flag.IntVar(&s.largeValueBytes, "large-value-bytes", 0, "size of each large object")
 	flag.IntVar(&s.largeRate, "large-rate", 0, "updates of large objects per second")
-	flag.StringVar(&s.prefix, "prefix", "", "the prefix of the keys whose history is recorded")
+	flag.StringVar(&s.prefix, "prefix", "", "the prefix of the keys whose history is recorded, or that a burst watches")
 	flag.StringVar(&s.listen, "listen", "", "the relay's address")
 	flag.StringVar(&s.target, "target", "", "the address to which the relay forwards")
 	flag.StringVar(&s.echo, "echo", "", "the address at which the relay returns what it receives")
