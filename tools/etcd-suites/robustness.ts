@@ -17,13 +17,14 @@ import { writeAsEtcd36 } from "./suite-server.ts";
 const SCENARIO_COUNT = 8;
 /** The maximum number of retries for a scenario that was too slow to give a result. */
 const MAX_RETRIES = 4;
+/** The suite's error if the clients wrote too little. */
+const TOO_FEW_WRITES = /Requiring minimal/;
 /**
- * Matches the errors of a scenario that was too slow. Either the clients wrote too little, or the fault was not
- * triggered within a minute. The latter happens when a partially partitioned follower keeps up with the few writes and
- * never needs a snapshot.
+ * The suite's error if a fault was not triggered within a minute. Its black hole leaves some peer connections open, so a
+ * follower can keep up and never need the snapshot that the suite waits for. The suite then abandons its clients'
+ * reports, which makes all its later checks fail.
  */
-const TOO_SLOW_PATTERN =
-  /Requiring minimal|failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
+const NOT_TRIGGERED = /failed triggering failpoint, err: .*(?:context deadline exceeded|DeadlineExceeded)/;
 
 const ALL_SCENARIOS = "TestRobustnessExploratory";
 
@@ -87,10 +88,15 @@ function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario
 function parseScenarios(log: string): readonly Scenario[] {
   return Array.from(log.matchAll(/^ {4}--- (PASS|FAIL): (\S+)/gm), ([, verdict, name = ""]) => {
     if (verdict === "PASS") return { name, verdict: "passed" };
-    const failureLines = findFailureLines(log, name);
-    const isSlow = failureLines.length > 0 && failureLines.every((line) => TOO_SLOW_PATTERN.test(line));
-    return { name, verdict: isSlow ? "too slow" : "failed" };
+    return { name, verdict: wasTooSlow(log, name) ? "too slow" : "failed" };
   });
+}
+
+function wasTooSlow(log: string, name: string): boolean {
+  const lines = findFailureLines(log, name);
+  if (lines[0] === undefined) return false;
+  if (NOT_TRIGGERED.test(lines[0])) return log.includes(`--- FAIL: ${name}/blackholePeerNetwork `);
+  return lines.every((line) => TOO_FEW_WRITES.test(line));
 }
 
 /** Returns the messages of a scenario, except for its log output and its reports of network faults. */
