@@ -7,30 +7,26 @@ import type { Slices } from "../base/slices.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Node } from "../node/node.ts";
 import {
-  LeaseKeepAliveResponseSchema,
   LeaseTimeToLiveResponseSchema,
   type Lease,
   type LeaseGrantResponse,
-  type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
   type LeaseRevokeResponse,
 } from "../proto/gen/rpc_pb.js";
-import type { CallContext, Implementation, StreamCall } from "../rpc/service.ts";
+import type { CallContext, Implementation } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
+import { KeepAliveStreams } from "./keep-alive-streams.ts";
 import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-responses.ts";
 import { finalizeResponse, headerOf } from "./header.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
-import { Fifo } from "../base/fifo.ts";
-
-/** The concurrent renewals of one stream on a standby. Each crosses the link, and a client has one stream for all leases. */
-const MAX_STANDBY_RENEWALS = 32;
 
 /** Lease IDs that the server chooses are positive int64 values. */
 const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
 
 /** etcd's Lease service: grants, revokes, renews and lists leases. */
 export function leaseService(node: Node, access: Access, nextId: () => bigint): Implementation<typeof Lease> {
+  const streams = new KeepAliveStreams((id, call) => renew(node, access, call, id));
   return {
     leaseGrant(request, call) {
       refuseOnLearner(node);
@@ -42,7 +38,10 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
       refuseOnLearner(node);
       return write<LeaseRevokeResponse>(node, access, call, { leaseRevoke: request });
     },
-    leaseKeepAlive: (call) => keepAlive(node, access, call),
+    async leaseKeepAlive(call) {
+      refuseOnLearner(node);
+      await streams.serve(call);
+    },
     async leaseTimeToLive(request, call) {
       refuseOnLearner(node);
       const caller = await access.requireCaller(call);
@@ -81,31 +80,7 @@ function* listLeases(node: Node, caller: Caller): Fetching<LeaseListWireResponse
   return response;
 }
 
-/** Renews leases and responds in the order of the requests. An unknown lease gets TTL 0. */
-async function keepAlive(
-  node: Node,
-  access: Access,
-  call: StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>,
-): Promise<void> {
-  refuseOnLearner(node);
-  const failure = Promise.withResolvers<never>();
-  const serve = async (): Promise<void> => {
-    const pending = new Fifo<Promise<void>>();
-    let sent: Promise<void> | undefined;
-    for await (const { ID } of call.requests) {
-      sent = Promise.all([renew(node, access, call, ID), sent]).then(([response]) =>
-        call.send(response) ? undefined : call.drained(),
-      );
-      sent.catch(failure.reject);
-      pending.push(sent);
-      const limit = node.machine.membership.isStandby(node.selfId) ? MAX_STANDBY_RENEWALS : 1;
-      while (pending.length >= limit) await pending.take();
-    }
-    await sent;
-  };
-  await Promise.race([serve(), failure.promise]);
-}
-
+/** Renews a lease. An unknown lease gets TTL 0. */
 async function renew(node: Node, access: Access, call: CallContext, ID: LeaseId): Promise<LeaseKeepAliveResponse> {
   let ttl = 0;
   // Build the header before the renewal. Otherwise the response could report a successful renewal at a revision at
@@ -118,7 +93,7 @@ async function renew(node: Node, access: Access, call: CallContext, ID: LeaseId)
   } catch (error) {
     if (!isUnknownLease(error)) throw error;
   }
-  return create(LeaseKeepAliveResponseSchema, { header, ID, TTL: BigInt(ttl) });
+  return { $typeName: "etcdserverpb.LeaseKeepAliveResponse", header, ID, TTL: BigInt(ttl) };
 }
 
 /**

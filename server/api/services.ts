@@ -13,11 +13,13 @@ import {
   RangeStreamResponseSchema,
   TxnResponseSchema,
   Watch,
+  type LeaseKeepAliveResponse,
   type PutResponse,
 } from "../proto/gen/rpc_pb.js";
 import { Election } from "../proto/gen/v3election_pb.js";
 import { Lock } from "../proto/gen/v3lock_pb.js";
 import { wireResponseEncoder } from "../mvcc/wire-response.ts";
+import { decodeKeepAlive, encodeKeepAliveResponse } from "../proto/keep-alive-codec.ts";
 import { decodeTxn, decodeTxnInSlices } from "../proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
 import { decodeRange } from "../proto/range-codec.ts";
@@ -99,6 +101,10 @@ export function clientServices(
       "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeShared: sharedWatchEncoder },
     }),
     ...bindService(Lease, lease, {
+      "/etcdserverpb.Lease/LeaseKeepAlive": {
+        decode: decodeKeepAlive,
+        encode: (response) => encodeKeepAliveResponse(response as LeaseKeepAliveResponse),
+      },
       "/etcdserverpb.Lease/LeaseLeases": { encode: wireResponseEncoder(LeaseLeasesResponseSchema) },
       "/etcdserverpb.Lease/LeaseTimeToLive": { encode: wireResponseEncoder(LeaseTimeToLiveResponseSchema) },
     }),

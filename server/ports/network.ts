@@ -78,6 +78,15 @@ export interface LeaseTimeToLive {
   readonly keys: readonly Uint8Array[];
 }
 
+/** The maximum number of leases in a batch of renewals. */
+export const MAX_BATCH_RENEWALS = 1024;
+
+/**
+ * The leader's result for one lease of a batch: its new TTL in seconds, or why it has none. An "expired" lease awaits
+ * its revocation. A lease is "left-out" if its result would delay the batch, and must then be renewed alone.
+ */
+export type BatchedRenewal = number | "expired" | "left-out";
+
 /**
  * The result of applying a log entry on a member. "pending" means that the member has not reached the entry or cannot
  * be queried.
@@ -134,7 +143,14 @@ export interface PeerCalls {
   version(peerUrls: readonly string[], timeoutMs: number): Promise<PeerVersion>;
   members(peerUrls: readonly string[], timeoutMs: number): Promise<RemoteMembers>;
   downgradeEnabled(peerUrls: readonly string[], timeoutMs: number): Promise<boolean>;
+  /** The caller limits its concurrent renewals, so that they never wait behind other calls. */
   renewLease(peerUrls: readonly string[], id: LeaseId, timeoutMs: number): Promise<number>;
+  /** Like `renewLease`, for a batch. Fails with `not-capable` if the peer is an etcd or an older release. */
+  renewLeases(
+    peerUrls: readonly string[],
+    ids: readonly LeaseId[],
+    timeoutMs: number,
+  ): Promise<readonly BatchedRenewal[]>;
   leaseTimeToLive(peerUrls: readonly string[], id: LeaseId, keys: boolean, timeoutMs: number): Promise<LeaseTimeToLive>;
   promote(peerUrls: readonly string[], id: NodeId, timeoutMs: number): Promise<readonly RemoteMember[]>;
   hashKv(peerUrls: readonly string[], revision: Revision, timeoutMs: number): Promise<PeerHashKv>;

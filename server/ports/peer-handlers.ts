@@ -2,6 +2,7 @@ import type { ClusterId, Index, LeaseId, NodeId, Revision } from "../base/ids.ts
 import type { Message } from "../proto/raft-message.ts";
 import type { LogComparison, LogHistory } from "./log-comparison.ts";
 import type {
+  BatchedRenewal,
   EntryOutcome,
   LeaseTimeToLive,
   PeerHashKv,
@@ -44,6 +45,7 @@ export interface PeerRequestHandlers {
   version(): Promise<PeerVersion>;
   downgradeEnabled(): Promise<boolean>;
   renewLease(id: LeaseId, context: PeerCaller): Promise<number>;
+  renewLeases(ids: readonly LeaseId[], context: PeerCaller): Promise<readonly BatchedRenewal[]>;
   leaseTimeToLive(id: LeaseId, keys: boolean): Promise<LeaseTimeToLive>;
   promote(id: NodeId, context: PeerCaller): Promise<readonly RemoteMember[]>;
   hashKv(revision: Revision): Promise<PeerHashKv>;

@@ -5,16 +5,19 @@ import { NO_NODE, type Index, type LeaseId } from "../base/ids.ts";
 import type { Leadership } from "../consensus/leadership.ts";
 import type { Replica } from "../data-dir/replica.ts";
 import { RENEWAL_WINDOW_ELECTION_TIMEOUTS } from "../lease/handover.ts";
+import type { LeaseRenewalResult } from "../lease/lessor.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
+import type { BatchedRenewal, LeaseTimeToLive, PeerCalls } from "../ports/network.ts";
 import { pause } from "../ports/pause.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
+import { SharedPause } from "../scheduling/shared-pause.ts";
 import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import type { Command } from "./command.ts";
 import type { Impairment } from "./impairment.ts";
 import { NodeStats } from "./node-stats.ts";
 import type { RequestContext } from "./proposals.ts";
+import { RenewalForwarder } from "./renewal-forwarder.ts";
 
 /** How long a lease request waits for committed entries to be applied (etcd's applyTimeout). */
 const APPLY_TIMEOUT_MS = 1000;
@@ -59,21 +62,39 @@ export interface LeaseRequestsOptions {
 export class LeaseRequests {
   readonly #options: LeaseRequestsOptions;
   readonly #stats: NodeStats;
+  readonly #poll: SharedPause;
+  /** The forwarder to the current leader. A new leader gets a new one, because it may run another release. */
+  #forwarder: RenewalForwarder | undefined;
 
   constructor(options: LeaseRequestsOptions) {
     this.#options = options;
     this.#stats = options.stats ?? new NodeStats();
+    this.#poll = new SharedPause(options.clock, POLL_MS);
+    const { leadership } = options;
+    leadership.onChange(() => {
+      if (leadership.leader === NO_NODE) return;
+      this.#forwarder?.abandon();
+      this.#forwarder = undefined;
+      this.#poll.end();
+    });
   }
 
   /**
    * Renews a lease, and resolves with its new TTL in seconds. Fails with `lease-not-found`, `timeout` or `no-leader`.
    */
-  async renew(id: LeaseId, context: RequestContext): Promise<number> {
+  renew(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#runOnLeader(
       context,
-      () => this.#renewLocally(id, context, () => pause(this.#options.clock, POLL_MS)),
-      (urls, timeoutMs) => this.#options.calls.renewLease(urls, id, timeoutMs),
+      () => this.#renewLocally(id, context, () => this.#poll.wait()),
+      () => (this.#forwarder ??= this.#makeForwarder()).renew(id),
     );
+  }
+
+  #makeForwarder(): RenewalForwarder {
+    const { clock, calls, replica, leadership } = this.#options;
+    const { leader } = leadership;
+    const peerUrls = (): readonly string[] => replica.machine.membership.member(leader)?.peerUrls ?? [];
+    return new RenewalForwarder({ clock, calls, peerUrls, timeoutMs: ATTEMPT_TIMEOUT_MS });
   }
 
   /**
@@ -87,29 +108,51 @@ export class LeaseRequests {
   }
 
   /**
-   * Renews a lease on the leader. If the lease has expired, it awaits `onExpired` and then checks again.
-   *
-   * Outside the renewal window, the response waits until a quorum has confirmed the leader. The TTL restarts before that
-   * wait, so that the wait cannot make the lease expire, and again after it, because clients count from the response.
+   * Like `renewAsLeader`, for a batch. It leaves out a lease that would delay the others: an unknown one needs a read
+   * index, and one with a checkpoint needs a log entry.
    */
+  async renewBatchAsLeader(ids: readonly LeaseId[], context: RequestContext): Promise<readonly BatchedRenewal[]> {
+    return (await this.#restartTtls(ids, context)).map((renewal) => {
+      if (renewal.kind === "expired") return "expired";
+      if (renewal.kind !== "renewed" || (renewal.hadCheckpoint && this.#options.hasCheckpoints)) return "left-out";
+      this.#stats.leases.renewed++;
+      return renewal.ttlSeconds;
+    });
+  }
+
+  /** Renews a lease on the leader. If the lease has expired, it awaits `onExpired` and then checks again. */
   async #renewLocally(id: LeaseId, context: RequestContext, onExpired: () => Promise<void>): Promise<number> {
-    const { replica, clock, leadership, electionTimeoutMs, hasCheckpoints, hasFastKeepAlive } = this.#options;
+    for (;;) {
+      const [renewal] = await this.#restartTtls([id], context);
+      if (renewal?.kind === "renewed") {
+        this.#stats.leases.renewed++;
+        if (renewal.hadCheckpoint && this.#options.hasCheckpoints) await this.#clearCheckpoint(id);
+        return renewal.ttlSeconds;
+      }
+      await (renewal?.kind === "expired" ? onExpired() : this.#waitUntilAuthoritative(id, this.#options.commitIndex));
+    }
+  }
+
+  /**
+   * Restarts the TTLs of the leases that the leader knows. Resolves once those renewals may be acknowledged.
+   *
+   * Outside the renewal window, that waits until a quorum has confirmed the leader. The TTLs restart before that wait,
+   * so that the wait cannot make a lease expire, and again after it, because clients count from the response.
+   */
+  async #restartTtls(ids: readonly LeaseId[], context: RequestContext): Promise<readonly LeaseRenewalResult[]> {
+    const { replica, clock, leadership, electionTimeoutMs, hasFastKeepAlive, commitIndex } = this.#options;
     const windowMs = RENEWAL_WINDOW_ELECTION_TIMEOUTS * electionTimeoutMs;
     let isConfirmedSinceArrival = false;
     for (;;) {
       if (context.isCancelled) throw new DomainError("canceled");
-      const isFast =
-        hasFastKeepAlive === true && leadership.isConfirmedLeader && replica.machine.lessor.lookup(id) !== undefined;
-      if (!isFast) await this.#waitUntilAuthoritative(id, this.#options.commitIndex);
-      const renewal = replica.machine.lessor.renew(id, clock.monotonicMs());
-      if (renewal.kind === "unknown") throw new DomainError("lease-not-found");
-      if (renewal.kind === "not-primary") throw new DomainError("not-primary-lessor");
-      if (renewal.kind === "expired") await onExpired();
-      else if (isConfirmedSinceArrival || leadership.confirmation.ageMs < windowMs) {
-        this.#stats.leases.renewed++;
-        if (renewal.hadCheckpoint && hasCheckpoints) await this.#clearCheckpoint(id);
-        return renewal.ttlSeconds;
-      } else isConfirmedSinceArrival = await this.#tryConfirm();
+      if (hasFastKeepAlive !== true || !leadership.isConfirmedLeader) await this.#waitUntilApplied(commitIndex);
+      const { lessor } = replica.machine;
+      if (!lessor.isPrimary) throw new DomainError("not-primary-lessor");
+      const nowMs = clock.monotonicMs();
+      const renewals = ids.map((id) => lessor.renew(id, nowMs));
+      if (isConfirmedSinceArrival || leadership.confirmation.ageMs < windowMs) return renewals;
+      if (!renewals.some(({ kind }) => kind === "renewed")) return renewals;
+      isConfirmedSinceArrival = await this.#tryConfirm();
     }
   }
 
@@ -119,7 +162,7 @@ export class LeaseRequests {
       return true;
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
-      await pause(this.#options.clock, POLL_MS);
+      await this.#poll.wait();
       return false;
     }
   }
@@ -134,7 +177,8 @@ export class LeaseRequests {
     return this.#runOnLeader(
       context,
       () => this.timeToLiveAsLeader(id, withKeys),
-      (urls, timeoutMs) => this.#options.calls.leaseTimeToLive(urls, id, withKeys, timeoutMs),
+      (urls, timeoutMs) =>
+        this.#rejectOnLeaderChange(this.#options.calls.leaseTimeToLive(urls, id, withKeys, timeoutMs)),
     );
   }
 
@@ -169,22 +213,29 @@ export class LeaseRequests {
    * election timeout. Any leader could also miss a grant that a follower has committed early.
    */
   async #waitUntilAuthoritative(id: LeaseId, commitIndex: () => Index): Promise<void> {
-    const { leadership, applied, catchUp, clock, replica } = this.#options;
-    while (!leadership.isConfirmedLeader) {
-      if (!leadership.isLeader) throw new DomainError("not-primary-lessor");
-      await pause(clock, POLL_MS);
-    }
-    const isApplied = await applied.waitForWithTimeout(commitIndex(), APPLY_TIMEOUT_MS, clock);
-    if (!isApplied) throw new DomainError("timeout-wait-applied");
+    const { catchUp, replica } = this.#options;
+    await this.#waitUntilApplied(commitIndex);
     const leaseExists = (): boolean => replica.machine.lessor.lookup(id) !== undefined;
     if (leaseExists()) return;
     await catchUp();
     if (!leaseExists()) throw new DomainError("lease-not-found");
   }
 
+  /** Waits until this member is the confirmed leader, and has applied the entries that were committed by then. */
+  async #waitUntilApplied(commitIndex: () => Index): Promise<void> {
+    const { leadership, applied, clock } = this.#options;
+    while (!leadership.isConfirmedLeader) {
+      if (!leadership.isLeader) throw new DomainError("not-primary-lessor");
+      await this.#poll.wait();
+    }
+    const isApplied = await applied.waitForWithTimeout(commitIndex(), APPLY_TIMEOUT_MS, clock);
+    if (!isApplied) throw new DomainError("timeout-wait-applied");
+  }
+
   /**
    * Runs a request locally if this member is the leader, and forwards it to the leader otherwise. Retries across leader
-   * changes until the request times out.
+   * changes until the request times out. `forward` must reject as soon as there is a new leader, because a paused one
+   * does not respond.
    */
   async #runOnLeader<T>(
     context: RequestContext,
@@ -194,28 +245,25 @@ export class LeaseRequests {
     const { leadership, replica, clock, requestTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
-      let waitMs = POLL_MS;
+      let fault: Fault | undefined;
       try {
         if (leadership.isLeader) return await runLocally();
         const leader = leadership.leader === NO_NODE ? undefined : replica.machine.membership.member(leadership.leader);
         const timeoutMs = deadlineMs - clock.monotonicMs();
-        // A paused leader does not respond, and the lease may expire in the meantime. The request is therefore retried
-        // as soon as there is a new leader.
-        if (leader && timeoutMs > 0) {
-          return await this.#rejectOnLeaderChange(forward(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS)));
-        }
+        if (leader && timeoutMs > 0) return await forward(leader.peerUrls, Math.min(timeoutMs, ATTEMPT_TIMEOUT_MS));
       } catch (error) {
         // A retry may get a different response, from another leader or from the same one. An error that is neither a
         // DomainError nor a PeerCallError is a bug.
         const isTransient =
           error instanceof DomainError ? !NON_RETRYABLE_FAULTS.has(error.fault) : error instanceof PeerCallError;
         if (!isTransient) throw error;
-        if (error instanceof DomainError && error.fault === "timeout-wait-applied") waitMs = EXPIRED_RETRY_MS;
+        if (error instanceof DomainError) fault = error.fault;
       }
       if (context.isCancelled) throw new DomainError("canceled");
       if (context.redirection && this.#options.impairment.cause !== undefined) throw context.redirection.refuse();
       if (clock.monotonicMs() >= deadlineMs) throw new DomainError("timeout");
-      await pause(clock, waitMs);
+      if (fault === "timeout-wait-applied") await pause(clock, EXPIRED_RETRY_MS);
+      else if (fault !== "leader-changed") await this.#poll.wait();
     }
   }
 

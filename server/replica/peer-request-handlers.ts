@@ -45,6 +45,7 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
       return membership().downgrade.isEnabled;
     },
     renewLease: (id, context) => options.leases().renewAsLeader(id, context),
+    renewLeases: (ids, context) => options.leases().renewBatchAsLeader(ids, context),
     leaseTimeToLive: (id, keys) => options.leases().timeToLiveAsLeader(id, keys),
     async promote(id: NodeId, context) {
       await options.changes().promote(id, context);

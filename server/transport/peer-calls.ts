@@ -6,12 +6,21 @@ import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { EntryOutcome, PeerCalls, RecordRevision } from "../ports/network.ts";
 import {
+  decodeRenewBatchResponse,
   decodeRenewResponse,
   decodeTimeToLiveResponse,
+  encodeRenewBatch,
   encodeRenewRequest,
   encodeTimeToLiveRequest,
 } from "./lease-messages.ts";
-import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX, RECORD_CRC_HEADER, RECORD_PREFIX } from "./peer-paths.ts";
+import {
+  APPLIED_HEADER,
+  APPLIED_TERM_HEADER,
+  ENTRY_PREFIX,
+  RECORD_CRC_HEADER,
+  RECORD_PREFIX,
+  RENEWALS_PATH,
+} from "./peer-paths.ts";
 import { getHeader, parseHexId } from "./network-identity.ts";
 import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
@@ -22,7 +31,7 @@ export interface PeerCallsOptions {
   readonly client: PeerClient;
   readonly clock: Clock;
   /**
-   * The cluster ID, which is sent with requests for hashes and records so that the peer can check it. It is unknown
+   * The cluster ID, which is sent with requests for hashes, records and batches of renewals so that the peer can check it. It is unknown
    * before this member has joined.
    */
   readonly clusterId?: ClusterId | undefined;
@@ -31,7 +40,6 @@ export interface PeerCallsOptions {
 /** Creates the client for requests to other members' peer ports. It reuses connections. */
 export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
   const send = makeSender(client, clock);
-  const protobufHeaders = { "Content-Type": "application/protobuf" };
   const clusterHeaders = { ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }) };
   return {
     version: (urls, timeoutMs) =>
@@ -46,30 +54,7 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
       }),
     downgradeEnabled: (urls, timeoutMs) =>
       send(urls, timeoutMs, { path: "/downgrade/enabled" }, ({ body }) => parseBoolean(decodeUtf8(body))),
-    renewLease: (urls, id, timeoutMs) =>
-      send(
-        urls,
-        timeoutMs,
-        {
-          method: "POST",
-          path: "/leases",
-          headers: protobufHeaders,
-          body: encodeRenewRequest(id),
-          toFault: leaseFault,
-        },
-        ({ body }) => decodeRenewResponse(body, id),
-      ),
-    leaseTimeToLive(urls, id, keys, timeoutMs) {
-      const body = encodeTimeToLiveRequest(id, keys);
-      const request = {
-        method: "POST",
-        path: "/leases/internal",
-        headers: protobufHeaders,
-        body,
-        toFault: leaseFault,
-      } as const;
-      return send(urls, timeoutMs, request, (response) => decodeTimeToLiveResponse(response.body, id));
-    },
+    ...leaseCalls(send, clusterHeaders),
     promote: (urls, id, timeoutMs) =>
       send(
         urls,
@@ -85,7 +70,7 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
     },
     async entryOutcome(urls, index, timeoutMs) {
       try {
-        const request = { path: `${ENTRY_PREFIX}${String(index)}`, toFault: entryFault };
+        const request = { path: `${ENTRY_PREFIX}${String(index)}`, toFault: missingPathFault };
         return await send(urls, timeoutMs, request, ({ body }) => parseEntryOutcome(decodeUtf8(body)));
       } catch (error) {
         // etcd does not have this endpoint. etcd exits if it cannot apply an entry, so a running etcd member counts as
@@ -99,6 +84,54 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
   };
 }
 
+function leaseCalls(
+  send: ReturnType<typeof makeSender>,
+  clusterHeaders: Readonly<Record<string, string>>,
+): Pick<PeerCalls, "renewLease" | "renewLeases" | "leaseTimeToLive"> {
+  const protobufHeaders = { "Content-Type": "application/protobuf" };
+  return {
+    renewLease: (urls, id, timeoutMs) =>
+      send(
+        urls,
+        timeoutMs,
+        {
+          method: "POST",
+          path: "/leases",
+          headers: protobufHeaders,
+          body: encodeRenewRequest(id),
+          toFault: leaseFault,
+          isUnlimited: true,
+        },
+        ({ body }) => decodeRenewResponse(body, id),
+      ),
+    renewLeases: (urls, ids, timeoutMs) =>
+      send(
+        urls,
+        timeoutMs,
+        {
+          method: "POST",
+          path: RENEWALS_PATH,
+          headers: clusterHeaders,
+          body: encodeRenewBatch(ids),
+          toFault: missingPathFault,
+          isUnlimited: true,
+        },
+        ({ body }) => decodeRenewBatchResponse(body, ids.length),
+      ),
+    leaseTimeToLive(urls, id, keys, timeoutMs) {
+      const body = encodeTimeToLiveRequest(id, keys);
+      const request = {
+        method: "POST",
+        path: "/leases/internal",
+        headers: protobufHeaders,
+        body,
+        toFault: leaseFault,
+      } as const;
+      return send(urls, timeoutMs, request, (response) => decodeTimeToLiveResponse(response.body, id));
+    },
+  };
+}
+
 interface CallSpec {
   readonly method?: "GET" | "POST";
   readonly path: string;
@@ -109,6 +142,8 @@ interface CallSpec {
    * URL is tried.
    */
   readonly toFault?: (response: PeerResponse) => DomainError | undefined;
+  /** Whether the call bypasses the `CallLimiter`, because its caller has a limit of its own. */
+  readonly isUnlimited?: boolean;
 }
 
 /**
@@ -129,18 +164,19 @@ function makeSender(client: PeerClient, clock: Clock) {
   return async <T>(
     urls: readonly string[],
     timeoutMs: number,
-    { method = "GET", path, headers = {}, body, toFault }: CallSpec,
+    { method = "GET", path, headers = {}, body, toFault, isUnlimited = false }: CallSpec,
     read: (response: PeerResponse) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     // These calls are safe to repeat: a second lease renewal only extends the lease again, and a second promotion is
     // rejected.
     const call = { method, path, headers, body, isIdempotent: true };
-    let failure = new PeerCallError(`${method} ${path}: the peer has no URL`);
+    let failure: PeerCallError | undefined;
     for (const [i, url] of urls.entries()) {
       const attemptTimeoutMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
       try {
-        const response = await limitedCall({ ...call, url, timeoutMs: Math.ceil(attemptTimeoutMs) });
+        const attempt = { ...call, url, timeoutMs: Math.ceil(attemptTimeoutMs) };
+        const response = await (isUnlimited ? client.call(attempt) : limitedCall(attempt));
         if (response.status === 200) return parseResponse(response, read, `${method} ${url}${path}`);
         const fault = toFault?.(response);
         if (fault) throw fault;
@@ -151,7 +187,7 @@ function makeSender(client: PeerClient, clock: Clock) {
         failure = error;
       }
     }
-    throw failure;
+    throw failure ?? new PeerCallError(`${method} ${path}: the peer has no URL`);
   };
 }
 
@@ -179,7 +215,7 @@ function hashFault({ status, body }: PeerResponse): DomainError | undefined {
   return status === 412 ? findFault(decodeUtf8(body), ["cluster-id-mismatch"]) : undefined;
 }
 
-function entryFault({ status }: PeerResponse): DomainError | undefined {
+function missingPathFault({ status }: PeerResponse): DomainError | undefined {
   return status === 404 ? new DomainError("not-capable") : undefined;
 }
 

@@ -14,8 +14,8 @@ import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
  * connection.
  */
 const IDLE_CONNECTION_MS = 4000;
-/** The maximum number of idle connections that are kept for one peer URL. */
-const MAX_IDLE_CONNECTIONS = 32;
+/** The maximum number of idle connections that are kept for one peer URL. It covers renewals and other calls together. */
+const MAX_IDLE_CONNECTIONS = 72;
 /** The TCP keepalive time. The kernel closes a connection after about ten probes without a response. */
 const TCP_KEEPALIVE_MS = 5000;
 /** The size limit of a response. The /members endpoint returns the largest responses. */

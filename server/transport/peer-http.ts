@@ -5,15 +5,24 @@ import { hexId } from "../base/ids.ts";
 import { HISTORY_PATH, serveHistory } from "./history-call.ts";
 import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import {
+  decodeRenewBatch,
   decodeRenewRequest,
   decodeTimeToLiveRequest,
+  encodeRenewBatchResponse,
   encodeRenewResponse,
   encodeTimeToLiveResponse,
 } from "./lease-messages.ts";
 import { getHeader } from "./network-identity.ts";
 import { peerFaultMessage } from "./peer-fault-messages.ts";
 import { hashKvJson, membersJson, parseHashKvRequest, versionJson } from "./peer-json.ts";
-import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX, RECORD_CRC_HEADER, RECORD_PREFIX } from "./peer-paths.ts";
+import {
+  APPLIED_HEADER,
+  APPLIED_TERM_HEADER,
+  ENTRY_PREFIX,
+  RECORD_CRC_HEADER,
+  RECORD_PREFIX,
+  RENEWALS_PATH,
+} from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { RaftHttp } from "./raft-http.ts";
@@ -69,6 +78,8 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
     case "/leases":
     case "/leases/internal":
       return serveLease(exchange, options);
+    case RENEWALS_PATH:
+      return serveRenewals(exchange, options);
     default:
       if (path.startsWith(PROMOTE_PREFIX)) return servePromote(exchange, options);
       if (path.startsWith(ENTRY_PREFIX)) return serveEntryOutcome(exchange, options);
@@ -145,6 +156,19 @@ async function serveLease(exchange: Exchange, { handlers }: PeerPortOptions): Pr
   );
   if (result instanceof DomainError) sendError(exchange, leaseStatus(result, isRenewal), peerFaultMessage(result));
   else sendBody(exchange, "application/protobuf", result);
+}
+
+async function serveRenewals(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
+  if (!requireMethod(exchange, "POST")) return;
+  if (getHeader(exchange.request.headers, "x-etcd-cluster-id") !== hexId(handlers.clusterId))
+    return sendError(exchange, 412, "cluster ID mismatch");
+  const body = await readBody(exchange, MAX_CALL_BYTES).catch(() => undefined);
+  const ids = body && tryParse(() => decodeRenewBatch(body));
+  if (!ids) return sendError(exchange, 400, "error unmarshalling request");
+  const results = await catchDomainError(handlers.renewLeases(ids, toPeerCaller(exchange)));
+  // Not `leaseStatus`, because status 404 means that a member lacks this path.
+  if (results instanceof DomainError) sendError(exchange, 503, peerFaultMessage(results));
+  else sendBody(exchange, "application/octet-stream", encodeRenewBatchResponse(results));
 }
 
 function leaseStatus({ fault }: DomainError, isRenewal: boolean): number {

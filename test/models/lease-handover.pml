@@ -1,6 +1,6 @@
 /*
  * The handover of one lease from leader to leader, in discrete time. The names are those of Lessor, LeaseExpiry,
- * LeaseRequests, Leadership and LeaderConfirmation. server/lease/handover.ts has the two periods.
+ * LeaseRequests, RenewalQueue, Leadership and LeaderConfirmation. server/lease/handover.ts has the two periods.
  *
  * Rule
  * - Unless a client revokes it, a lease lasts for its TTL from the moment when an acknowledged renewal was sent.
@@ -14,6 +14,7 @@
  * - MEMBERS members can lead, or believe that they do. The number of terms and the time are not limited.
  * - Raft is assumed to be correct. The log holds only the grant and the revocation for expiry.
  * - A renewal that is acknowledged more than a TTL after it was sent is ignored.
+ * - One follower forwards renewals. Its batches are independent of each other, so one at a time is followed.
  * - There are no checkpoints, and no member is an etcd.
  *
  * Each BUG_ switch plants a bug that the search must find.
@@ -89,6 +90,10 @@ byte longestLog;
 /* The time for which the acknowledged renewals oblige the lease to last. */
 byte promised;
 
+/* RenewalQueue: the age of the youngest renewal in the batch that is in flight, and whether a leader has renewed it. */
+byte batchAge = NEVER;
+bool isBatchRenewed;
+
 hidden byte i;
 
 #define self members[id]
@@ -103,10 +108,7 @@ hidden byte i;
  */
 #define youngestRenewalAge max(0, self.confirmedAge - RENEWAL_WINDOW)
 
-inline acknowledgeRenewal() {
-  assert(committed < REVOCATION);
-  promised = max(promised, TTL - youngestRenewalAge)
-}
+#define acknowledgeRenewal(sentAge) assert(committed < REVOCATION); promised = max(promised, TTL - (sentAge))
 
 inline commitTo(index) {
   assert(index < REVOCATION || promised == 0);
@@ -195,7 +197,25 @@ inline renew() {
 #endif
 }
 
+#ifdef BUG_BATCH_IGNORES_WINDOW
+#define mayRenewBatch true
+#else
+#define mayRenewBatch (youngestRenewalAge <= batchAge)
+#endif
+
 /* ---- The steps ---- */
+
+/* A renewal promises the most if it was sent just before its batch left. The response may be late or lost. */
+proctype Follower() {
+end:
+  do
+  :: d_step { batchAge == NEVER -> batchAge = 0 }
+#ifdef BUG_RIDE_ON_EARLIER_BATCH
+  :: d_step { batchAge != NEVER -> batchAge = 0 }
+#endif
+  :: d_step { isBatchRenewed -> acknowledgeRenewal(batchAge); batchAge = NEVER; isBatchRenewed = false }
+  od
+}
 
 proctype Member(byte id) {
 end:
@@ -229,7 +249,14 @@ end:
   :: d_step {
     self.isPrimary && hasLease && !isExpired && youngestRenewalAge < TTL ->
     renew();
-    acknowledgeRenewal()
+    acknowledgeRenewal(youngestRenewalAge)
+  }
+
+  /* A batch has arrived at some time since it left. It passes the same check as a client's renewal. */
+  :: d_step {
+    self.isPrimary && hasLease && !isExpired && batchAge != NEVER && mayRenewBatch ->
+    renew();
+    isBatchRenewed = true
   }
 
   /* Lessor.postpone, after a pause or an impairment. The bound only keeps the number of states finite. */
@@ -258,6 +285,8 @@ proctype Clock() {
       age(members[i].pendingAge);
       age(members[i].confirmedAge)
     }
+    batchAge = (batchAge + 1 < TTL -> batchAge + 1 : NEVER);
+    isBatchRenewed = isBatchRenewed && batchAge != NEVER;
     countDown(promised)
   }
   od
@@ -268,6 +297,7 @@ init {
     for (i : 0 .. MEMBERS - 1) {
       run Member(i)
     }
+    run Follower();
     run Clock()
   }
 }

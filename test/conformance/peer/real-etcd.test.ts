@@ -61,6 +61,9 @@ test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", a
   const lease = BigInt(`0x${must(/lease ([0-9a-f]+)/.exec(etcd.etcdctl("lease", "grant", "60"))?.[1])}`);
   etcd.etcdctl("put", "leased", "x", `--lease=${lease.toString(16)}`);
   expect(await createPeerCalls().renewLease(urls, lease, CALL_TIMEOUT_MS)).toBe(60);
+  await expect(createPeerCalls(clusterId).renewLeases(urls, [lease], CALL_TIMEOUT_MS)).rejects.toMatchObject({
+    fault: "not-capable",
+  });
   const timeToLive = await createPeerCalls().leaseTimeToLive(urls, lease, true, CALL_TIMEOUT_MS);
   expect(timeToLive).toMatchObject({ id: lease, grantedTtl: 60 });
   expect(timeToLive.keys.map((key) => Buffer.from(key).toString())).toEqual(["leased"]);

@@ -44,6 +44,12 @@ export async function fuzzPeer(
       () => ({ method: "POST", path: "/raft", headers, body: raftBytes }),
       () => ({ method: "POST", path: "/raft/snapshot", headers, body: snapshotBody(raftBytes, random) }),
       () => ({ method: "POST", path: "/leases", body: mutate(Buffer.from("0807", "hex"), random) }),
+      () => ({
+        method: "POST",
+        path: "/kvorum/renewals",
+        headers,
+        body: mutate(Buffer.from("0000000000000007", "hex"), random),
+      }),
       () => ({ method: "POST", path: "/leases/internal", body: mutate(Buffer.from("0a0408071001", "hex"), random) }),
       () => ({ method: "GET", path: "/members/hashkv", body: mutate(Buffer.from('{"revision":1}'), random) }),
       () => ({ method: "POST", path: `/members/promote/${mutatedText("12345", random)}`, body: new Uint8Array() }),

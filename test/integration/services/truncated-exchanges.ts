@@ -12,7 +12,7 @@ import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "../
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Health];
 const PROBES = ["/health", "/livez", "/readyz", "/version", "/metrics", "/debug/vars", "/nothing"];
 const PEER_PATHS = ["/members", "/version", "/raft/probing", "/downgrade/enabled", "/members/hashkv"];
-const PEER_POSTS = ["/raft", "/raft/snapshot", "/leases", "/leases/internal", "/members/promote/1"];
+const PEER_POSTS = ["/raft", "/raft/snapshot", "/leases", "/leases/internal", "/kvorum/renewals", "/members/promote/1"];
 
 /** The bytes that a client sends to make one request, with a name for that request. */
 export interface Exchange {

@@ -110,8 +110,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: "renew-after-failed-confirmation",
     rule: "A failed confirmation allows no renewal.",
     file: "server/replica/lease-requests.ts",
-    find: "POLL_MS);\n      return false;",
-    replace: "POLL_MS);\n      return true;",
+    find: "wait();\n      return false;",
+    replace: "wait();\n      return true;",
     tests: "test/unit/replica/lease-expiry.test.ts",
   },
   {
@@ -145,6 +145,23 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     find: "      if (overdue !== this.#overdue) continue;\n",
     replace: "",
     tests: "test/unit/consensus/leader-confirmation.test.ts",
+  },
+  {
+    name: "ride-on-earlier-batch",
+    rule: "A renewal never rides on a batch that left before it arrived.",
+    file: "server/replica/renewal-queue.ts",
+    find: "      this.#waitingById.delete(renewal.id);\n",
+    replace:
+      "      const forget = () => this.#waitingById.delete(renewal.id);\n      renewal.result.promise.then(forget, forget);\n",
+    tests: "test/simulation/cluster/forwarded-renewals.test.ts",
+  },
+  {
+    name: "keep-checkpoint-in-batch",
+    rule: "A batch acknowledges no renewal whose checkpoint is not cleared.",
+    file: "server/replica/lease-requests.ts",
+    find: ' || (renewal.hadCheckpoint && this.#options.hasCheckpoints)) return "left-out"',
+    replace: ') return "left-out"',
+    tests: "test/unit/replica/lease-expiry.test.ts",
   },
   {
     name: "lead-before-first-entry",

@@ -1,3 +1,4 @@
+import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Index, NodeId } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { Network, PeerAddress, PeerCalls, SnapshotBody } from "../../../server/ports/network.ts";
@@ -62,8 +63,9 @@ export class SimulatedNetwork {
   extraLatencyMs = 0;
   /** Selects messages that are lost in addition to the random ones. */
   isDropped: (message: Message) => boolean = () => false;
-  /** The peer URLs of the members that report a release without standbys. */
+  /** The peer URLs of the members that run a release without standbys and batches of renewals. */
   readonly olderReleases = new Set<string>();
+  readonly renewalCalls = { batch: 0, single: 0 };
   sent = 0;
   lost = 0;
   snapshots = 0;
@@ -180,7 +182,18 @@ export class SimulatedNetwork {
           members: await handlers.members(),
         })),
       downgradeEnabled: (urls, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.downgradeEnabled()),
-      renewLease: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.renewLease(id, context)),
+      renewLease: (urls, id, timeoutMs) => {
+        this.renewalCalls.single++;
+        return call(urls, timeoutMs, (handlers) => handlers.renewLease(id, context));
+      },
+      renewLeases: (urls, ids, timeoutMs) => {
+        this.renewalCalls.batch++;
+        return call(urls, timeoutMs, (handlers) =>
+          this.olderReleases.has(urls[0] ?? "")
+            ? Promise.reject(new DomainError("not-capable"))
+            : handlers.renewLeases(ids, context),
+        );
+      },
       leaseTimeToLive: (urls, id, keys, timeoutMs) =>
         call(urls, timeoutMs, (handlers) => handlers.leaseTimeToLive(id, keys)),
       promote: (urls, id, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.promote(id, context)),

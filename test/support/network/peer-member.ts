@@ -124,6 +124,7 @@ export class RecordingHandlers implements PeerHandlers {
   version: PeerHandlers["version"] = () =>
     Promise.resolve({ etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" });
   downgradeEnabled: PeerHandlers["downgradeEnabled"] = () => Promise.resolve(false);
+  renewLeases: PeerHandlers["renewLeases"] = (ids) => Promise.resolve(ids.map(() => "left-out"));
   renewLease: PeerHandlers["renewLease"] = () => Promise.reject(new DomainError("lease-not-found"));
   leaseTimeToLive: PeerHandlers["leaseTimeToLive"] = () => Promise.reject(new DomainError("lease-not-found"));
   promote: PeerHandlers["promote"] = () => Promise.reject(new DomainError("member-not-found"));

@@ -26,6 +26,7 @@ const calls: PeerCalls = {
   members: unreachable,
   downgradeEnabled: unreachable,
   renewLease: unreachable,
+  renewLeases: unreachable,
   leaseTimeToLive: unreachable,
   promote: unreachable,
   hashKv: unreachable,

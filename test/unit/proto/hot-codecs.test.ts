@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import {
+  LeaseKeepAliveRequestSchema,
+  LeaseKeepAliveResponseSchema,
   PutRequestSchema,
   PutResponseSchema,
   RangeRequestSchema,
@@ -16,6 +18,7 @@ import { concatBytes } from "../../../server/base/bytes.ts";
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { encodeHeader } from "../../../server/proto/header-codec.ts";
 import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
+import { decodeKeepAlive, encodeKeepAliveResponse } from "../../../server/proto/keep-alive-codec.ts";
 import { decodeTxn, decodeTxnInSlices } from "../../../server/proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
 import {
@@ -298,4 +301,17 @@ test("thousands of deeply nested operations are decoded in slices", () => {
   const putOp = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
   const message = create(TxnRequestSchema, wrapInTxns({ success: Array.from({ length: 5000 }, () => putOp) }, 3));
   expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(5);
+});
+
+test("the fast codec for renewals matches the generated codec, also on repeated and unknown fields", () => {
+  const suffix = fc.constantFrom([], [0x08, 0x05], [0x10, 0x01]);
+  fc.assert(
+    fc.property(header, int64, int64, suffix, (headerInit, ID, TTL, extra) => {
+      const request = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID }));
+      const wire = Uint8Array.of(...request, ...extra);
+      expect(decodeKeepAlive(wire)).toEqual(decodeRequest(LeaseKeepAliveRequestSchema, wire));
+      const response = create(LeaseKeepAliveResponseSchema, { header: headerInit, ID, TTL });
+      expect(encodeKeepAliveResponse(response)).toEqual(toBinary(LeaseKeepAliveResponseSchema, response));
+    }),
+  );
 });

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Caller } from "../../../server/auth/caller.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
@@ -132,20 +132,20 @@ test("a follower revokes nothing", () => {
 test("a follower forwards a renewal to the leader", async () => {
   const forwarded: unknown[] = [];
   const setup = setUp({
-    renewLease: async (urls, id) => {
-      forwarded.push([urls, id]);
-      return 42;
+    renewLeases: async (urls, ids) => {
+      forwarded.push([urls, ids]);
+      return [42];
     },
   });
   setLeader(setup, OTHER);
   expect(await setup.requests.renew(7n, INTERNAL_CONTEXT)).toBe(42);
-  expect(forwarded).toEqual([[["http://other:2380"], 7n]]);
+  expect(forwarded).toEqual([[["http://other:2380"], [7n]]]);
 });
 
 test("a renewal that is canceled while it is being forwarded fails with etcd 3.7's error", async () => {
   const context = { ...INTERNAL_CONTEXT, isCancelled: false };
   const setup = setUp({
-    renewLease: async () => {
+    renewLeases: async () => {
       context.isCancelled = true;
       throw new PeerCallError("connection refused");
     },
@@ -158,7 +158,7 @@ test("a renewal that is canceled while it is being forwarded fails with etcd 3.7
 test("a renewal is retried on an unreachable leader until the request times out", async () => {
   let calls = 0;
   const setup = setUp({
-    renewLease: async () => {
+    renewLeases: async () => {
       calls++;
       throw new PeerCallError("connection refused");
     },
@@ -168,6 +168,7 @@ test("a renewal is retried on an unreachable leader until the request times out"
   const outcome = expect(renewal).rejects.toMatchObject({ fault: "timeout" });
   for (let passedMs = 0; passedMs <= 5000; passedMs += 50) {
     await settle();
+    await settle();
     setup.clock.advance(50);
   }
   await outcome;
@@ -175,19 +176,18 @@ test("a renewal is retried on an unreachable leader until the request times out"
 });
 
 test("a renewal that the leader does not respond to is retried on the next leader", async () => {
-  const setup = setUp({ renewLease: () => new Promise(() => undefined) });
+  const setup = setUp({ renewLeases: () => new Promise(() => undefined) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   setLeader(setup, OTHER);
   const renewal = setup.requests.renew(7n, INTERNAL_CONTEXT);
   await settle();
   setLeader(setup);
-  await settle();
-  setup.clock.advance(50);
   expect(await renewal).toBe(10);
 });
 
 test("a renewal is not retried if the leader does not have the lease", async () => {
   const setup = setUp({
+    renewLeases: async () => ["left-out"],
     renewLease: async () => {
       throw new DomainError("lease-not-found");
     },
@@ -400,4 +400,38 @@ test("a renewal clears a checkpoint that is still on its way through the log", a
     3301n,
     0n,
   ]);
+});
+
+test("each lease of a batch gets its own result, without a read index or a log entry", async () => {
+  const setup = setUp({}, { hasCheckpoints: true, catchUp: () => new Promise(() => undefined) });
+  for (const [ID, TTL] of [
+    [1n, 100n],
+    [2n, 5n],
+    [3n, 1000n],
+  ])
+    setup.machine.apply({ leaseGrant: { ID, TTL } });
+  setup.machine.apply({ leaseCheckpoint: { checkpoints: [{ ID: 3n, remainingTTL: 500n }] } });
+  setLeader(setup);
+  setup.clock.advance(7000);
+  const results = await setup.requests.renewBatchAsLeader([1n, 2n, 3n, 4n], INTERNAL_CONTEXT);
+  expect(results).toEqual([100, "expired", "left-out", "left-out"]);
+});
+
+test("a batch waits for a quorum outside the renewal window", async () => {
+  const confirmation = Object.assign(new FakeConfirmation(), { ageMs: 1500, confirm: () => new Promise(() => {}) });
+  const setup = setUp({}, { leadership: new TestLeadership(confirmation) });
+  setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+  setLeader(setup);
+  const results = setup.requests.renewBatchAsLeader([8n, 7n], INTERNAL_CONTEXT);
+  expect(await Promise.race([results, settle().then(() => "waits")])).toBe("waits");
+});
+
+test("thousands of renewals that wait for a leader share one timer, and continue as soon as there is one", async () => {
+  const setup = setUp({ renewLeases: async (_urls, ids) => ids.map(() => 10) });
+  const after = vi.spyOn(setup.clock, "after");
+  const renewals = Array.from({ length: 3000 }, (_, id) => setup.requests.renew(BigInt(id), INTERNAL_CONTEXT));
+  await settle();
+  expect(after).toHaveBeenCalledTimes(1);
+  setLeader(setup, OTHER);
+  expect(new Set(await Promise.all(renewals))).toEqual(new Set([10]));
 });

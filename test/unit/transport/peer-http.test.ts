@@ -6,6 +6,7 @@ import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import { encodeMessage } from "../../../server/proto/raft-codec.ts";
 import { encodeMessageFrame } from "../../../server/transport/message-codec.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
+import { MAX_CALLS } from "../../../server/transport/call-limiter.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
 import { goldenHex } from "../../support/harness/golden.ts";
@@ -391,6 +392,48 @@ test.each<[Fault, number, string, number, string]>([
     );
   },
 );
+
+test("a batch of renewals carries each lease's result", async () => {
+  const member2 = await TestMember.start(N2);
+  const results = new Map([
+    [-5n, 9_000_000_000],
+    [2n ** 63n - 1n, "expired"],
+    [7n, "left-out"],
+  ]);
+  member2.handlers.renewLeases = async (ids) => ids.map((id) => results.get(id));
+  const calls = createPeerCalls({ clusterId: member2.handlers.clusterId });
+  expect(await calls.renewLeases([member2.url], [...results.keys()], CALL_TIMEOUT_MS)).toEqual([...results.values()]);
+  member2.handlers.renewLeases = async () => [1];
+  await expect(calls.renewLeases([member2.url], [1n, 2n], CALL_TIMEOUT_MS)).rejects.toThrow("different batch");
+  member2.handlers.renewLeases = () => Promise.reject(new DomainError("not-primary-lessor"));
+  await expect(calls.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).rejects.toThrow("HTTP status 503");
+  const stranger = createPeerCalls({ clusterId: 5n });
+  await expect(stranger.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).rejects.toThrow("HTTP status 412");
+});
+
+test.each([
+  [8 * 1024, 200],
+  [8 * 1025, 400],
+  [7, 400],
+  [65_544, 400],
+])("a batch of %i bytes gets status %i", async (length, status) => {
+  const member2 = await TestMember.start(N2);
+  const batch = { headers: COMPATIBLE_HEADERS, body: new Uint8Array(length) };
+  expect(await send(member2, "POST", "/kvorum/renewals", batch)).toMatchObject({ status });
+});
+
+test("renewals do not wait behind other calls to the leader", async () => {
+  const member2 = await TestMember.start(N2);
+  const release = Promise.withResolvers<void>();
+  member2.handlers.leaseTimeToLive = (id) => release.promise.then(() => ({ id, ttl: 1, grantedTtl: 1, keys: [] }));
+  member2.handlers.renewLease = async () => 60;
+  const calls = createPeerCalls({ clusterId: member2.handlers.clusterId });
+  const others = Array.from({ length: MAX_CALLS }, () => calls.leaseTimeToLive([member2.url], 1n, false, 30_000));
+  expect(await calls.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).toEqual(["left-out"]);
+  expect(await calls.renewLease([member2.url], 1n, CALL_TIMEOUT_MS)).toBe(60);
+  release.resolve();
+  await Promise.all(others);
+});
 
 test("a lease request with an oversized or malformed body is rejected", async () => {
   const member2 = await TestMember.start(N2);

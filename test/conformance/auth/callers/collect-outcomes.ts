@@ -28,6 +28,7 @@ const PEER_HTTP_REQUESTS = [
   "GET /downgrade/enabled",
   "GET /kvorum/entries/1",
   "GET /kvorum/records/2_0",
+  "POST /kvorum/renewals",
   "GET /",
 ] as const;
 

@@ -57,6 +57,7 @@ function join(
     downgradeEnabled: (urls) =>
       membersServingReads.some(({ peerUrls }) => peerUrls === urls) ? Promise.resolve(false) : unexpectedCall(),
     renewLease: unexpectedCall,
+    renewLeases: unexpectedCall,
     leaseTimeToLive: unexpectedCall,
     promote: unexpectedCall,
     hashKv: unexpectedCall,

@@ -1,0 +1,64 @@
+import { Fifo } from "../base/fifo.ts";
+import type { LeaseId } from "../base/ids.ts";
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../proto/gen/rpc_pb.js";
+import type { StreamCall } from "../rpc/service.ts";
+
+/** The renewals of one stream that may be under way. A client has one stream for all its leases. */
+export const MAX_STREAM_RENEWALS = 1024;
+/** While this many renewals are under way on a member, each stream has only one at a time. */
+export const MAX_MEMBER_RENEWALS = 16_384;
+
+type KeepAliveCall = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
+
+/** Serves a member's keep-alive streams. A stream has many renewals under way, and gets the responses in order. */
+export class KeepAliveStreams {
+  readonly #renew: (id: LeaseId, call: KeepAliveCall) => Promise<LeaseKeepAliveResponse>;
+  #underWay = 0;
+
+  constructor(renew: (id: LeaseId, call: KeepAliveCall) => Promise<LeaseKeepAliveResponse>) {
+    this.#renew = renew;
+  }
+
+  /** A renewal that fails ends the stream, after the responses to the earlier ones. */
+  serve(call: KeepAliveCall): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#read(call, reject).then(resolve, reject);
+    });
+  }
+
+  async #read(call: KeepAliveCall, fail: (error: unknown) => void): Promise<void> {
+    const unanswered = new Fifo<Promise<void>>();
+    const onAnswered = (): void => {
+      this.#underWay--;
+      void unanswered.take();
+    };
+    const onFailed = (error: unknown): void => {
+      this.#underWay--;
+      fail(error);
+    };
+    let last: Promise<void> | undefined;
+    for await (const { ID } of call.requests) {
+      this.#underWay++;
+      last = respondAfter(last, this.#renew(ID, call), call);
+      last.then(onAnswered, onFailed);
+      unanswered.push(last);
+      while (unanswered.length >= this.#streamLimit) await unanswered.peek();
+    }
+    await last;
+  }
+
+  get #streamLimit(): number {
+    return this.#underWay < MAX_MEMBER_RENEWALS ? MAX_STREAM_RENEWALS : 1;
+  }
+}
+
+async function respondAfter(
+  previous: Promise<void> | undefined,
+  response: Promise<LeaseKeepAliveResponse>,
+  call: KeepAliveCall,
+): Promise<void> {
+  // A failure is reported in its turn.
+  response.catch(() => undefined);
+  await previous;
+  if (!call.send(await response)) await call.drained();
+}

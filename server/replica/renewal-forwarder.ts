@@ -1,0 +1,82 @@
+import { DomainError } from "../base/domain-error.ts";
+import type { LeaseId } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
+import { MAX_BATCH_RENEWALS, type BatchedRenewal, type PeerCalls } from "../ports/network.ts";
+import { RenewalQueue } from "./renewal-queue.ts";
+
+/** The maximum numbers of concurrent calls to the leader. Each takes a connection. */
+export const MAX_BATCH_CALLS = 8;
+export const MAX_SINGLE_CALLS = 32;
+
+export interface RenewalForwarderOptions {
+  readonly clock: Clock;
+  readonly calls: PeerCalls;
+  /** Returns the leader's current peer URLs. */
+  readonly peerUrls: () => readonly string[];
+  /** The timeout of each call. It starts when the call leaves its queue. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Forwards renewals to one leader, in batches. It uses etcd's call for a lease that the leader leaves out of a batch,
+ * and for every lease if the leader is an etcd or an older release.
+ */
+export class RenewalForwarder {
+  readonly #options: RenewalForwarderOptions;
+  readonly #batches: RenewalQueue<BatchedRenewal>;
+  readonly #singles: RenewalQueue<number | DomainError>;
+  #acceptsBatches = true;
+
+  constructor(options: RenewalForwarderOptions) {
+    this.#options = options;
+    const { clock } = options;
+    this.#batches = new RenewalQueue({
+      clock,
+      maxLeasesPerCall: MAX_BATCH_RENEWALS,
+      maxCalls: MAX_BATCH_CALLS,
+      send: (ids) => this.#sendBatch(ids),
+    });
+    this.#singles = new RenewalQueue({
+      clock,
+      maxLeasesPerCall: 1,
+      maxCalls: MAX_SINGLE_CALLS,
+      send: (ids) => Promise.all(ids.map((id) => this.#sendSingle(id))),
+    });
+  }
+
+  /** Resolves with the new TTL in seconds. Rejects like `PeerCalls.renewLease`. */
+  async renew(id: LeaseId): Promise<number> {
+    const batched = this.#acceptsBatches ? await this.#batches.add(id) : "left-out";
+    if (batched === "expired") throw new DomainError("timeout-wait-applied");
+    const result = batched === "left-out" ? await this.#singles.add(id) : batched;
+    if (result instanceof DomainError) throw result;
+    return result;
+  }
+
+  /** Rejects all renewals with leader-changed. A paused leader would not respond before their leases expire. */
+  abandon(): void {
+    const error = new DomainError("leader-changed");
+    this.#batches.fail(error);
+    this.#singles.fail(error);
+  }
+
+  async #sendBatch(ids: readonly LeaseId[]): Promise<readonly BatchedRenewal[]> {
+    const { calls, peerUrls, timeoutMs } = this.#options;
+    try {
+      return await calls.renewLeases(peerUrls(), ids, timeoutMs);
+    } catch (error) {
+      if (!(error instanceof DomainError && error.fault === "not-capable")) throw error;
+      this.#acceptsBatches = false;
+      return ids.map(() => "left-out");
+    }
+  }
+
+  /** A fault is the result of this lease, and must not fail the others in the queue. */
+  #sendSingle(id: LeaseId): Promise<number | DomainError> {
+    const { calls, peerUrls, timeoutMs } = this.#options;
+    return calls.renewLease(peerUrls(), id, timeoutMs).catch((error: unknown) => {
+      if (error instanceof DomainError) return error;
+      throw error;
+    });
+  }
+}

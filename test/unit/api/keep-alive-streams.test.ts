@@ -1,0 +1,70 @@
+import { expect, test } from "vitest";
+import { KeepAliveStreams, MAX_MEMBER_RENEWALS, MAX_STREAM_RENEWALS } from "../../../server/api/keep-alive-streams.ts";
+
+const settle = () => new Promise((resolve) => setImmediate(resolve));
+
+function setUp() {
+  const renewals: { succeed: () => void; fail: (error: Error) => void }[] = [];
+  const streams = new KeepAliveStreams(
+    (ID) => new Promise((resolve, fail) => renewals.push({ succeed: () => resolve({ ID } as never), fail })),
+  );
+  /** Opens a stream that sends `count` renewals and then half-closes. */
+  const open = async (count: number, { isReading = true } = {}) => {
+    const answered: number[] = [];
+    const call = {
+      requests: (async function* () {
+        for (let id = 0; id < count; id++) yield { ID: BigInt(id) };
+      })(),
+      send: ({ ID }) => answered.push(Number(ID)) > 0 && isReading,
+      drained: () => new Promise(() => undefined),
+    };
+    const ended = streams.serve(call as never).catch((error: Error) => error.message);
+    await settle();
+    return { answered, ended };
+  };
+  return { renewals, open };
+}
+
+test("responses keep the order of the requests, and the stream ends after the last", async () => {
+  const { renewals, open } = setUp();
+  const { answered, ended } = await open(3);
+  renewals[2].succeed();
+  renewals[1].succeed();
+  await settle();
+  expect(answered).toEqual([]);
+  renewals[0].succeed();
+  await ended;
+  expect(answered).toEqual([0, 1, 2]);
+});
+
+test("a failed renewal ends the stream after the earlier responses", async () => {
+  const { renewals, open } = setUp();
+  const { answered, ended } = await open(3);
+  renewals[1].fail(new Error("denied"));
+  renewals[2].succeed();
+  await settle();
+  renewals[0].succeed();
+  expect([await ended, answered]).toEqual(["denied", [0]]);
+});
+
+test.each([MAX_STREAM_RENEWALS - 1, MAX_STREAM_RENEWALS, MAX_STREAM_RENEWALS + 1])(
+  "a stream that sends %i renewals and reads nothing has a limited number under way",
+  async (count) => {
+    const { renewals, open } = setUp();
+    await open(count, { isReading: false });
+    for (const { succeed } of renewals) succeed();
+    await settle();
+    expect(renewals).toHaveLength(Math.min(count, MAX_STREAM_RENEWALS));
+  },
+);
+
+test("at the member's limit a stream has one renewal at a time, until failed streams return their share", async () => {
+  const { renewals, open } = setUp();
+  while (renewals.length < MAX_MEMBER_RENEWALS) await open(MAX_STREAM_RENEWALS);
+  await open(5);
+  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + 1);
+  renewals[0].fail(new Error("timeout"));
+  await settle();
+  await open(5);
+  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + 6);
+});
