@@ -16,6 +16,7 @@ import {
   ANNOTATIONS,
 } from "../../types/names.ts";
 import { quantityValue } from "../../types/schema/quantity.ts";
+import { isStandbyClaim } from "../../resources/storage/claim-record.ts";
 import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
@@ -148,7 +149,7 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     isOwned,
     ...(!isOwned && owner !== undefined && { formerUid: owner }),
     isRestored: annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster),
-    ...(annotations?.[ANNOTATIONS.standby] === "true" && { isStandby: true }),
+    ...(isStandbyClaim(claim) && { isStandby: true }),
     ...(size !== undefined && { size }),
     ...(capacity !== undefined && { capacity }),
   };

@@ -90,7 +90,8 @@ export function recordPatch(
   return isUpToDate ? undefined : { metadata: { annotations } };
 }
 
-function isStandbyClaim({ metadata }: AnnotatedClaim): boolean {
+/** Checks whether a claim holds the data of a standby's member. */
+export function isStandbyClaim({ metadata }: AnnotatedClaim): boolean {
   return metadata.annotations?.[ANNOTATIONS.standby] === "true";
 }
 

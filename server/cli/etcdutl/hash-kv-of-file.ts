@@ -7,6 +7,7 @@ import { DomainError } from "../../base/domain-error.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { HashKv, KeepSet, type HashKvResult } from "../../mvcc/hash.ts";
+import { MACHINE_OPTIONS } from "../../data-dir/restore/apply-remaining-log.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import type { DiskFile } from "../../ports/disk.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
@@ -41,7 +42,7 @@ export async function hashKvOfFile(path: string, revision: Revision, waitMs: num
 }
 
 async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashKvResult> {
-  const machine = createEmptyStateMachine();
+  const machine = new StateMachine(MACHINE_OPTIONS);
   try {
     const loader = machine.loader();
     for await (const rows of readDatabase(file)) {
@@ -63,7 +64,7 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
 function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   const advice = 'stop the member, or query it with "etcdctl endpoint hashkv"';
   return withStoppedMember(dataDir, { waitMs, advice }, async ({ store }) => {
-    const machine = createEmptyStateMachine();
+    const machine = new StateMachine(MACHINE_OPTIONS);
     await loadStore(store, machine);
     const hasher = createHasher(machine, revision);
     const scan = store.scan(bucketRange("key"));
@@ -81,18 +82,6 @@ function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Prom
 
 function isLoadedBucket(bucket: string): bucket is Bucket {
   return (LOADED_BUCKETS as readonly string[]).includes(bucket);
-}
-
-/** Creates an empty state machine that is used only for reading. */
-function createEmptyStateMachine(): StateMachine {
-  return new StateMachine({
-    memberId: 0n,
-    quotaBytes: 0,
-    maxLearners: 1,
-    minLeaseTtlSeconds: 1,
-    valueCacheBytes: 0,
-    persistLeaseCheckpoints: false,
-  });
 }
 
 function createHasher({ mvcc }: StateMachine, revision: Revision): HashKv {
