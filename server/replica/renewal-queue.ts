@@ -23,8 +23,8 @@ interface Renewal<T> {
  * Groups renewals into calls to the leader. A renewal only joins a call that has not left yet, because the leader must
  * restart the TTL after the client has sent it.
  *
- * A call waits until it has as many leases as were under way at the last response, or for `MAX_FILL_MS`. Calls
- * therefore grow with the load, and clients that send each renewal after the previous response do not wait.
+ * A call fills for `MAX_FILL_MS`. That would slow down clients that send each renewal after the previous response. A
+ * call therefore leaves at once if it has exactly as many leases as were under way at the last response.
  */
 export class RenewalQueue<T> {
   readonly #options: RenewalQueueOptions<T>;
@@ -58,38 +58,38 @@ export class RenewalQueue<T> {
   }
 
   #schedule(): void {
-    const { clock, maxCalls } = this.#options;
-    if (this.#isScheduled || this.#waiting.length === 0 || this.#calls.size >= maxCalls) return;
-    if (this.#waiting.length < this.#expectedLeases) {
-      this.#fillTimer ??= clock.after(MAX_FILL_MS, this.#flush);
-      return;
-    }
+    if (this.#isScheduled || this.#waiting.length === 0 || this.#calls.size >= this.#options.maxCalls) return;
     this.#isScheduled = true;
-    clock.nextIteration(this.#flush);
+    this.#options.clock.nextIteration(this.#flushIfComplete);
   }
+
+  readonly #flushIfComplete = (): void => {
+    const { clock, maxLeasesPerCall } = this.#options;
+    const { length } = this.#waiting;
+    this.#isScheduled = false;
+    if (length === this.#expectedLeases || length >= maxLeasesPerCall) this.#flush();
+    else if (length > 0) this.#fillTimer ??= clock.after(MAX_FILL_MS, this.#flush);
+  };
 
   readonly #flush = (): void => {
     const { maxCalls, maxLeasesPerCall } = this.#options;
-    this.#isScheduled = false;
     this.#fillTimer?.cancel();
     this.#fillTimer = undefined;
     while (this.#waiting.length > 0 && this.#calls.size < maxCalls) void this.#call(this.#take(maxLeasesPerCall));
   };
 
   async #call(renewals: readonly Renewal<T>[]): Promise<void> {
-    const { send, maxLeasesPerCall } = this.#options;
     this.#calls.add(renewals);
     try {
-      const results = await send(renewals.map(({ id }) => id));
+      const results = await this.#options.send(renewals.map(({ id }) => id));
       for (const [position, result] of results.entries()) renewals[position]?.result.resolve(result);
     } catch (error) {
       this.#reject(renewals, error);
       // Behind calls that time out one after another, the waiting renewals would miss their deadlines.
       this.#reject(this.#take(Infinity), error);
     }
-    let underWay = this.#waiting.length;
-    for (const { length } of this.#calls) underWay += length;
-    this.#expectedLeases = Math.min(underWay, maxLeasesPerCall);
+    this.#expectedLeases = this.#waiting.length;
+    for (const { length } of this.#calls) this.#expectedLeases += length;
     this.#calls.delete(renewals);
     this.#schedule();
   }

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { readMessage } from "./read-message.ts";
 
 /** A request and its response, as passed to the handlers of the peer port. */
 export interface Exchange {
@@ -31,13 +32,6 @@ export function requireMethod(exchange: Exchange, method: "GET" | "POST"): boole
 }
 
 /** Reads the whole body. Returns undefined if it exceeds the limit, and rejects if it is truncated. */
-export async function readBody({ request }: Exchange, limitBytes: number): Promise<Buffer | undefined> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > limitBytes) return undefined;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+export function readBody({ request }: Exchange, limitBytes: number): Promise<Buffer | undefined> {
+  return readMessage(request, limitBytes);
 }

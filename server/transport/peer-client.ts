@@ -8,6 +8,7 @@ import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
 import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
+import { readMessage } from "./read-message.ts";
 
 /**
  * etcd closes a connection after 5 idle seconds. This client closes it earlier, so that no request is sent on a closing
@@ -260,14 +261,10 @@ export function awaitResponse(request: ClientRequest): Promise<PeerResponse> {
 
 /** Reads the status, the headers and the body of a response. */
 export async function readResponse(response: IncomingMessage): Promise<PeerResponse> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > MAX_RESPONSE_BYTES) throw new Error(`the response exceeds ${String(MAX_RESPONSE_BYTES)} bytes`);
-    chunks.push(chunk);
-  }
-  return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };
+  const body = await readMessage(response, MAX_RESPONSE_BYTES);
+  if (body) return { status: response.statusCode ?? 0, headers: response.headers, body };
+  response.destroy();
+  throw new Error(`the response exceeds ${String(MAX_RESPONSE_BYTES)} bytes`);
 }
 
 interface Agents {

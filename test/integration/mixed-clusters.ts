@@ -1,4 +1,5 @@
 import { Option } from "commander";
+import { Lease } from "../../server/proto/gen/rpc_pb.js";
 import { hashAgreement, hashText } from "../support/clients/hash-agreement.ts";
 import { FaultMachines } from "../support/faults/fault-machines.ts";
 import type { RoutedNetwork } from "../support/faults/routed-network.ts";
@@ -15,7 +16,7 @@ const values = suiteCommand(
   "mixed-clusters",
   `Clusters of three in which one or two members are etcd or an earlier Kvorum, under writes through every member. With each side
 as the leader, the leader transfers leadership, is killed, is paused, is cut off and stops gracefully. No member may exit, no
-write may be lost or applied twice, and the hashes must be equal. It needs root.`,
+write may be lost or applied twice, and the hashes must be equal. Every member must renew leases. It needs root.`,
 )
   .addOption(new Option("--with <names...>", "only these other servers").choices(Object.keys(PAIRINGS)))
   .option("--rounds <n>", "repetitions of the faults in each cluster", parseNumber, 1)
@@ -68,10 +69,23 @@ async function deposeEachSide(cluster: Cluster, network: RoutedNetwork, writes: 
     for (const [fault, inject] of Object.entries(LEADER_FAULTS)) {
       await makeLeader(members, leader);
       await writes.progress();
+      await renewThroughEach(members);
       await inject({ network, leader, followers, writes });
       await writes.progress();
       verdicts.report(`${side} leads and ${fault}; then ${(await agreedLeader(members)).name} leads`);
     }
+  }
+}
+
+/** A follower forwards the renewal to a leader that may lack Kvorum's call for batches. */
+async function renewThroughEach(members: readonly ClusterMember[]): Promise<void> {
+  for (const { name, client } of members) {
+    const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 600n });
+    const renew = async (id: bigint) =>
+      (await Array.fromAsync(client.stream(Lease.method.leaseKeepAlive, { ID: id })))[0]?.TTL;
+    const ttls = await Promise.all([renew(ID), renew(-ID)]);
+    if (ttls.join() !== "600,0")
+      throw new Error(`${name} renews a lease and an unknown one with the TTLs ${ttls.join()}`);
   }
 }
 

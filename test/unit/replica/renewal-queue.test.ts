@@ -25,9 +25,10 @@ function setUp({ maxLeasesPerCall = 4, maxCalls = 2 } = {}) {
   return { clock, calls, queue, add, sent: () => calls.map(({ ids }) => ids) };
 }
 
-test("the renewals of one iteration share a call, and those of one lease share a place in it", async () => {
-  const { add, calls, sent } = setUp();
+test("renewals share a call, and those of one lease share a place in it", async () => {
+  const { add, calls, clock, sent } = setUp();
   const { results } = await add(1, 2, 1);
+  clock.advance(MAX_FILL_MS);
   expect(sent()).toEqual([[1, 2]]);
   await calls[0].respond();
   expect((await results).map(({ value }) => value)).toEqual(["1 in call 0", "2 in call 0", "1 in call 0"]);
@@ -42,27 +43,31 @@ test("a renewal never gets the result of a call that left before it arrived", as
   expect(await results).toMatchObject([{ value: "1 in call 1" }]);
 });
 
-test.each([[[1]], [[1, 2, 3]]])("clients that renew %j after each response never wait", async (ids) => {
+test("a client that renews after each response never waits", async () => {
   const { add, calls, sent } = setUp();
-  for (let round = 0; round < 3; round++) {
-    await add(...ids);
-    await calls[round].respond();
+  for (const id of [0, 1, 2]) {
+    await add(id);
+    await calls[id].respond();
   }
-  expect(sent()).toEqual([ids, ids, ids]);
+  expect(sent()).toEqual([[0], [1], [2]]);
 });
 
 test.each([
-  [MAX_FILL_MS - 1, []],
-  [MAX_FILL_MS, [[4, 5]]],
-])("after a larger call, the next one has filled for %i ms and sent %j", async (waitMs, expected) => {
+  { more: [], waitMs: MAX_FILL_MS - 1, next: [] },
+  { more: [], waitMs: MAX_FILL_MS, next: [[3]] },
+  { more: [4], waitMs: 0, next: [[3, 4]] },
+  { more: [4, 5], waitMs: MAX_FILL_MS - 1, next: [] },
+  { more: [4, 5], waitMs: MAX_FILL_MS, next: [[3, 4, 5]] },
+  { more: [4, 5, 6], waitMs: 0, next: [[3, 4, 5, 6]] },
+])("after a call of two, lease 3 and then $more have sent $next within $waitMs ms", async ({ more, waitMs, next }) => {
   const { add, calls, clock, sent } = setUp();
-  await add(1, 2, 3);
+  await add(1, 2);
+  clock.advance(MAX_FILL_MS);
   await calls[0].respond();
-  await add(4);
-  clock.advance(1);
-  await add(5);
-  clock.advance(waitMs - 1);
-  expect(sent().slice(1)).toEqual(expected);
+  await add(3);
+  await add(...more);
+  clock.advance(waitMs);
+  expect(sent().slice(1)).toEqual(next);
 });
 
 test("the calls and their size are limited, and the rest leaves in order as calls end", async () => {
