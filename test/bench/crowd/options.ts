@@ -31,7 +31,13 @@ export function crowdCommand(): Command {
     .description(DESCRIPTION)
     .addOption(shared.caseOption("only this case", CASES))
     .addOption(shared.ONLY_SIDE)
-    .addOption(countOption("--agents <n>", "agents of the crowd. The other cases scale with it", DEFAULT_AGENTS))
+    .addOption(
+      countOption(
+        "--agents <n>",
+        "agents of the crowd. Fewer than the default also shrink the other cases",
+        DEFAULT_AGENTS,
+      ),
+    )
     .addOption(shared.roundsOption(3))
     .addOption(shared.SERVER)
     .addOption(shared.FLAGS)

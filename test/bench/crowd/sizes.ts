@@ -3,7 +3,8 @@ export const LEASE_TTL_SECONDS = 10;
 export const KEY_UPDATE_SECONDS = 30;
 export const SERVED_TIMEOUT_SECONDS = 60;
 
-export const DEFAULT_AGENTS = 2000;
+/** Twice as many would leave etcd and the agents hardly any spare time on two cores. */
+export const DEFAULT_AGENTS = 1000;
 export const MIN_AGENTS = 20;
 export const VALUE_BYTES = 256;
 /** The changes per second of the prefix that all agents watch. */
@@ -24,16 +25,17 @@ export interface Sizes {
   readonly connections: number;
 }
 
-/** Scales every case with the number of agents. */
+/** Shrinks every case with fewer agents than the default. More agents enlarge only the crowd. */
 export function sizesFor(agents: number): Sizes {
+  const unit = Math.min(agents, DEFAULT_AGENTS);
   return {
     agents,
     fewAgents: Math.round(agents / 10),
-    leases: Math.round(2.5 * agents),
-    leaseConnections: Math.round(agents / 20),
-    revisions: 10 * agents,
-    fewWatches: agents,
-    manyWatches: 5 * agents,
-    connections: Math.round(2.5 * agents),
+    leases: 5 * unit,
+    leaseConnections: Math.round(unit / 10),
+    revisions: 20 * unit,
+    fewWatches: 2 * unit,
+    manyWatches: 10 * unit,
+    connections: 5 * unit,
   };
 }

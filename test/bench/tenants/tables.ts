@@ -16,7 +16,7 @@ const FLOOD_FIGURES = {
   acceptedPerSecond: "flood, accepted per second",
   refusedPerSecond: "flood, refused per second",
   eventsPerSecond: "flood, watch events per second",
-  ...cpuLabels("request of either tenant"),
+  ...cpuLabels("request"),
 };
 
 /** Renders the quiet tenant's latencies, with one column for each server. */
