@@ -10,13 +10,19 @@ export const MAX_MEMBER_RENEWALS = 16_384;
 
 type KeepAliveCall = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
+export interface Renewer {
+  /** Rejects unless the caller may renew the lease. Returns undefined if there is nothing to check. */
+  authorize(id: LeaseId, call: KeepAliveCall): Promise<void> | undefined;
+  renew(id: LeaseId, call: KeepAliveCall): Promise<LeaseKeepAliveResponse>;
+}
+
 /** Serves a member's keep-alive streams. A stream has many renewals under way, and gets the responses in order. */
 export class KeepAliveStreams {
-  readonly #renew: (id: LeaseId, call: KeepAliveCall) => Promise<LeaseKeepAliveResponse>;
+  readonly #renewer: Renewer;
   #underWay = 0;
 
-  constructor(renew: (id: LeaseId, call: KeepAliveCall) => Promise<LeaseKeepAliveResponse>) {
-    this.#renew = renew;
+  constructor(renewer: Renewer) {
+    this.#renewer = renewer;
   }
 
   /** A renewal that fails ends the stream, after the responses to the earlier ones. */
@@ -38,8 +44,11 @@ export class KeepAliveStreams {
     };
     let last: Promise<void> | undefined;
     for await (const { ID } of call.requests) {
+      // One check at a time, because it may wait for a login or verify a signature.
+      const authorizing = this.#renewer.authorize(ID, call);
+      if (authorizing) await authorizing.catch((error: unknown) => rejectAfter(last, error));
       this.#underWay++;
-      last = respondAfter(last, this.#renew(ID, call), call);
+      last = respondAfter(last, this.#renewer.renew(ID, call), call);
       last.then(onAnswered, onFailed);
       unanswered.push(last);
       while (unanswered.length >= this.#streamLimit) await unanswered.peek();
@@ -50,6 +59,11 @@ export class KeepAliveStreams {
   get #streamLimit(): number {
     return this.#underWay < MAX_MEMBER_RENEWALS ? MAX_STREAM_RENEWALS : 1;
   }
+}
+
+async function rejectAfter(previous: Promise<void> | undefined, error: unknown): Promise<never> {
+  await previous;
+  throw error;
 }
 
 async function respondAfter(

@@ -26,7 +26,10 @@ const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
 
 /** etcd's Lease service: grants, revokes, renews and lists leases. */
 export function leaseService(node: Node, access: Access, nextId: () => bigint): Implementation<typeof Lease> {
-  const streams = new KeepAliveStreams((id, call) => renew(node, access, call, id));
+  const streams = new KeepAliveStreams({
+    authorize: (id, call) => (access.isEnabled ? authorizeRenewal(node, access, call, id) : undefined),
+    renew: (id, call) => renew(node, call, id),
+  });
   return {
     leaseGrant(request, call) {
       refuseOnLearner(node);
@@ -80,14 +83,16 @@ function* listLeases(node: Node, caller: Caller): Fetching<LeaseListWireResponse
   return response;
 }
 
+async function authorizeRenewal(node: Node, access: Access, call: CallContext, id: LeaseId): Promise<void> {
+  await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), id), call);
+}
+
 /** Renews a lease. An unknown lease gets TTL 0. */
-async function renew(node: Node, access: Access, call: CallContext, ID: LeaseId): Promise<LeaseKeepAliveResponse> {
+async function renew(node: Node, call: CallContext, ID: LeaseId): Promise<LeaseKeepAliveResponse> {
   let ttl = 0;
   // Build the header before the renewal. Otherwise the response could report a successful renewal at a revision at
   // which the lease has already been revoked.
   const header = headerOf(node);
-  if (access.isEnabled)
-    await node.read(checkLeasePermission(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
   try {
     ttl = await node.leases.renew(ID, call);
   } catch (error) {

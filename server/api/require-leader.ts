@@ -1,6 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 import { NO_NODE } from "../base/ids.ts";
 import type { Node } from "../node/node.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc/service.ts";
 import { InterruptibleStream } from "./interruptible-stream.ts";
 import { followsRedirects } from "./redirect/follows-redirects.ts";
@@ -20,6 +21,7 @@ export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
  * interceptor).
  */
 export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[]): readonly BoundMethod[] {
+  const monitor = new LeaderMonitor(node);
   return methods.map((method) => {
     if (method.kind === "unary") {
       const { handle } = method;
@@ -38,26 +40,43 @@ export function requireLeader(node: LeaderSource, methods: readonly BoundMethod[
       ...method,
       handle: async (call: StreamCall<unknown, unknown>) => {
         if (!mayAwaitElection(node, call)) checkLeader(node, call);
-        if (needsLeader(call)) await runWhileLeaderExists(node, call, handle);
+        if (needsLeader(call)) await monitor.run(call, handle);
         else await handle(call);
       },
     };
   });
 }
 
-async function runWhileLeaderExists(
-  node: LeaderSource,
-  call: StreamCall<unknown, unknown>,
-  handle: StreamHandler<unknown, unknown>,
-): Promise<void> {
-  const stream = new InterruptibleStream(call);
-  const timer = node.clock.every(node.config.tickMs * node.config.electionTicks, () => {
-    if (isLeaderOverdue(node)) stream.interrupt(new DomainError("no-leader"));
-  });
-  try {
-    await stream.run(handle);
-  } finally {
-    timer.cancel();
+/** Ends the streams that require a leader once it is overdue. They share one timer, because there may be thousands. */
+class LeaderMonitor {
+  readonly #node: LeaderSource;
+  readonly #streams = new Set<InterruptibleStream>();
+  #timer: Timer | undefined;
+
+  constructor(node: LeaderSource) {
+    this.#node = node;
+  }
+
+  async run(call: StreamCall<unknown, unknown>, handle: StreamHandler<unknown, unknown>): Promise<void> {
+    const { clock, config } = this.#node;
+    const stream = new InterruptibleStream(call);
+    this.#streams.add(stream);
+    this.#timer ??= clock.every(config.tickMs * config.electionTicks, () => this.#check());
+    try {
+      await stream.run(handle);
+    } finally {
+      this.#streams.delete(stream);
+      if (this.#streams.size === 0) {
+        this.#timer?.cancel();
+        this.#timer = undefined;
+      }
+    }
+  }
+
+  #check(): void {
+    if (!isLeaderOverdue(this.#node)) return;
+    const error = new DomainError("no-leader");
+    for (const stream of this.#streams) stream.interrupt(error);
   }
 }
 

@@ -4,8 +4,11 @@ import { errors, jwtVerify, SignJWT } from "jose";
 import type { Clock } from "../../ports/clock.ts";
 import type { TokenClaims, TokenSigner } from "../../ports/token-signer.ts";
 
-/** The size of the cache of verified tokens. Verifying a signature on every request would cost more than a Put. */
-const MAX_CACHED_TOKENS = 1000;
+/**
+ * The size of the cache of verified tokens. Verifying a signature on every request would cost more than a Put. Clients
+ * that renew leases take turns, so a cache that is smaller than their number would never hit.
+ */
+const MAX_CACHED_TOKENS = 10_000;
 
 /** JSON Web Signature algorithms (RFC 7518, RFC 8037) by the kind of key that they need. */
 const SIGN_METHODS = {
@@ -22,6 +25,8 @@ export interface SignedTokenOptions {
   readonly publicKeyFile: string | undefined;
   readonly privateKeyFile: string | undefined;
   readonly ttlMs: number;
+  /** Defaults to `MAX_CACHED_TOKENS`. */
+  readonly maxCachedTokens?: number;
 }
 
 /** Thrown if the keys for signed tokens are unusable. The message explains what to fix. */
@@ -45,6 +50,7 @@ export class JwtSigner implements TokenSigner {
   readonly #method: string;
   readonly #keys: Keys;
   readonly #ttlMs: number;
+  readonly #maxCachedTokens: number;
   readonly #clock: Clock;
   /** The verified tokens. The oldest entry is evicted first. */
   readonly #cache = new Map<string, CachedToken>();
@@ -53,6 +59,7 @@ export class JwtSigner implements TokenSigner {
     this.#method = options.signMethod;
     this.#keys = keys;
     this.#ttlMs = options.ttlMs;
+    this.#maxCachedTokens = options.maxCachedTokens ?? MAX_CACHED_TOKENS;
     this.#clock = clock;
   }
 
@@ -114,7 +121,7 @@ export class JwtSigner implements TokenSigner {
 
   #addToCache(token: string, cached: CachedToken): void {
     this.#cache.set(token, cached);
-    if (this.#cache.size <= MAX_CACHED_TOKENS) return;
+    if (this.#cache.size <= this.#maxCachedTokens) return;
     for (const oldest of this.#cache.keys()) {
       this.#cache.delete(oldest);
       break;

@@ -3,11 +3,12 @@ import { KeepAliveStreams, MAX_MEMBER_RENEWALS, MAX_STREAM_RENEWALS } from "../.
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
-function setUp() {
+function setUp(authorize = () => undefined) {
   const renewals: { succeed: () => void; fail: (error: Error) => void }[] = [];
-  const streams = new KeepAliveStreams(
-    (ID) => new Promise((resolve, fail) => renewals.push({ succeed: () => resolve({ ID } as never), fail })),
-  );
+  const streams = new KeepAliveStreams({
+    authorize,
+    renew: (ID) => new Promise((resolve, fail) => renewals.push({ succeed: () => resolve({ ID } as never), fail })),
+  });
   /** Opens a stream that sends `count` renewals and then half-closes. */
   const open = async (count: number, { isReading = true } = {}) => {
     const answered: number[] = [];
@@ -40,11 +41,11 @@ test("responses keep the order of the requests, and the stream ends after the la
 test("a failed renewal ends the stream after the earlier responses", async () => {
   const { renewals, open } = setUp();
   const { answered, ended } = await open(3);
-  renewals[1].fail(new Error("denied"));
+  renewals[1].fail(new Error("timeout"));
   renewals[2].succeed();
   await settle();
   renewals[0].succeed();
-  expect([await ended, answered]).toEqual(["denied", [0]]);
+  expect([await ended, answered]).toEqual(["timeout", [0]]);
 });
 
 test.each([MAX_STREAM_RENEWALS - 1, MAX_STREAM_RENEWALS, MAX_STREAM_RENEWALS + 1])(
@@ -67,4 +68,17 @@ test("at the member's limit a stream has one renewal at a time, until failed str
   await settle();
   await open(5);
   expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + 6);
+});
+
+test("a stream checks one permission at a time, and a denial ends it after the earlier responses", async () => {
+  const checks = [];
+  const { renewals, open } = setUp(() => new Promise((permit, deny) => checks.push({ permit, deny })));
+  const { answered, ended } = await open(3);
+  expect([checks.length, renewals.length]).toEqual([1, 0]);
+  checks[0].permit();
+  await settle();
+  checks[1].deny(new Error("denied"));
+  await settle();
+  renewals[0].succeed();
+  expect([await ended, answered, renewals.length]).toEqual(["denied", [0], 1]);
 });

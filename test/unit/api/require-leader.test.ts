@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { requireLeader } from "../../../server/api/require-leader.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -34,4 +34,27 @@ test("rejects calls that require a leader when there is none", async () => {
   const { handled, methods } = methodsWith(0n);
   for (const method of methods) await expect(call(method, "true")).rejects.toMatchObject({ fault: "no-leader" });
   expect(handled).toEqual([]);
+});
+
+test("streams share one timer, and all end after three election timeouts without a leader", async () => {
+  const clock = new ManualClock();
+  const every = vi.spyOn(clock, "every");
+  const leadership = { leader: 1n, leaderlessSinceMs: undefined };
+  const node = { leadership, clock, config: { tickMs: 100, electionTicks: 10 } };
+  const [method] = requireLeader(node as never, [{ kind: "bidi_streaming", handle: () => new Promise(() => {}) }]);
+  for (const timers of [1, 2]) {
+    Object.assign(leadership, { leader: 1n, leaderlessSinceMs: undefined });
+    const faults = [];
+    for (let i = 0; i < 100; i++) call(method, "true").catch(({ fault }) => faults.push(fault));
+    Object.assign(leadership, { leader: 0n, leaderlessSinceMs: clock.nowMs });
+    for (const [waitMs, ended] of [
+      [2999, 0],
+      [1, 100],
+    ]) {
+      clock.advance(waitMs);
+      await new Promise((resolve) => setImmediate(resolve));
+      expect(faults).toEqual(Array(ended).fill("no-leader"));
+    }
+    expect(every).toHaveBeenCalledTimes(timers);
+  }
 });

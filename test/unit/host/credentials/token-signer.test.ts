@@ -194,12 +194,12 @@ test("cannot sign without a private key", async () => {
   await expect(signer.sign(CLAIMS)).rejects.toThrow("cannot sign tokens without a private key");
 });
 
-test("caches the last 1,000 verified tokens", async () => {
-  const signer = await openSigner({ signMethod: "HS256", privateKeyFile: secretFile("s") });
+test("caches the last verified tokens", async () => {
+  const signer = await openSigner({ signMethod: "HS256", privateKeyFile: secretFile("s"), maxCachedTokens: 3 });
   const tokens = await Promise.all(
-    Array.from({ length: 1001 }, (_, revision) => signer.sign({ username: "alice", revision })),
+    Array.from({ length: 4 }, (_, revision) => signer.sign({ username: "alice", revision })),
   );
   for (const token of tokens) await signer.verify(token);
+  expect(signer.verify(tokens[1]!)).toEqual({ username: "alice", revision: 1 });
   expect(signer.verify(tokens[0]!)).toBeInstanceOf(Promise);
-  expect(signer.verify(tokens[1000]!)).toEqual({ username: "alice", revision: 1000 });
 });
