@@ -1,22 +1,24 @@
 import { byteString } from "../base/byte-string.ts";
 import { must } from "../base/assert.ts";
+import { Fifo } from "../base/fifo.ts";
 import type { Revision } from "../base/ids.ts";
 import { keyUnits } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
-import { LargeMap } from "../base/large-map.ts";
 import type { StoreRow } from "../backend/store.ts";
-import { Event_EventType as EventType, type Event } from "../proto/gen/kv_pb.js";
+import type { Event } from "../proto/gen/kv_pb.js";
+import { putEventOf } from "../proto/watch-codec.ts";
 import { deleteEvent } from "./events.ts";
-import { isWithin, keyRange, type KeyRange } from "./key-range.ts";
-import { decodeRecord } from "./record-codec.ts";
+import { KeyRangeMap } from "./key-range-map.ts";
+import { keyRange } from "./key-range.ts";
+import { decodeRecord, recordKey } from "./record-codec.ts";
 import { decodeRevision } from "../backend/revision.ts";
-import { passesFilter, type WatchTarget } from "./watch-target.ts";
+import { MAX_EVENTS_AT_ONCE } from "./watch-hub.ts";
+import { hasSameFilters, type WatchTarget } from "./watch-target.ts";
 
-/**
- * The number of times that an event is matched against a group of readers between two pauses. A large record counts
- * several times.
- */
-const CHECKS_PER_SLICE = 20_000;
+/** The work between two pauses. Adding an event to a list, or delivering it to a reader, is one unit. */
+const WORK_PER_SLICE = 20_000;
+/** The units of work for looking up a row's key or for grouping a reader, and again for each KiB of it. */
+const LOOKUP_WORK = 16;
 
 /**
  * The limit on the total length of one revision's event lists, of which each group of readers has one. Hundreds of
@@ -44,26 +46,26 @@ export function sharedRevisionCopy(events: readonly Event[]): RevisionCopy | und
   return copies.get(events);
 }
 
-/** A watcher that reads events from history. */
-export type HistoryReader = Omit<WatchTarget, "minRevision">;
-
 /**
  * Readers with the same range and filters. They share one array, because a revision may have hundreds of thousands of
  * events.
  */
 interface ReaderGroup<Reader> {
-  readonly target: HistoryReader;
-  readonly range: KeyRange;
-  readonly readers: Reader[];
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readers: Reader[];
   events: Event[];
 }
 
 /**
  * Assembles rows of the bucket `key` into complete revisions, however the rows are batched, and delivers the events to
- * many readers.
+ * many readers. A row costs nothing for a reader that watches other keys, or that starts at a later revision.
  */
-export class HistoryEvents<Reader extends HistoryReader> {
-  #groups: readonly ReaderGroup<Reader>[];
+export class HistoryEvents<Reader extends WatchTarget> {
+  /** The readers whose first revision has not been reached, in the order of that revision. */
+  readonly #upcoming = new Fifo<{ readonly reader: Reader; readonly from: Revision }>();
+  /** The groups of each range. They differ in their filters. */
+  readonly #groups = new KeyRangeMap<ReaderGroup<Reader>[]>();
   readonly #deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void;
   readonly #onDropped: (reader: Reader) => void;
   /** The groups that match at least one event of the current revision. */
@@ -71,6 +73,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
   #revision: Revision = 0;
   #copy: RevisionCopy = { eventCount: 0, bytes: 0 };
   #listEntries = 0;
+  #work = 0;
 
   /**
    * `onDropped` is called for a reader that is dropped because a revision's event lists have grown too large. The
@@ -81,89 +84,99 @@ export class HistoryEvents<Reader extends HistoryReader> {
     deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void,
     onDropped: (reader: Reader) => void,
   ) {
-    this.#groups = groupReaders(readers);
+    const starts = readers.map((reader) => ({ reader, from: reader.minRevision }));
+    this.#upcoming.pushAll(starts.toSorted((a, b) => a.from - b.from));
     this.#deliver = deliver;
     this.#onDropped = onDropped;
   }
 
+  /** The revision that is being assembled. All earlier ones have been delivered. */
+  get revision(): Revision {
+    return this.#revision;
+  }
+
   /** Processes the next rows, which must be in revision order. */
   *addRows(rows: readonly StoreRow[]): Slices<void> {
-    let checks = 0;
     for (const [storeKey, record] of rows) {
       const { main, isTombstone } = must(
         decodeRevision(storeKey, 1),
         "a row in the key bucket has a revision as its key",
       );
-      if (main !== this.#revision) this.finish();
+      if (main !== this.#revision && this.#groupsWithEvents.size > 0) yield* this.finish();
       this.#revision = main;
-      this.#addEvent(record, isTombstone ? main : undefined);
-      checks += (1 + this.#groups.length) * keyUnits(record.length);
-      if (checks < CHECKS_PER_SLICE) continue;
-      checks = 0;
-      yield;
+      for (let next = this.#upcoming.peek(); next && next.from <= main; next = this.#upcoming.peek()) {
+        const { reader } = must(this.#upcoming.take());
+        this.#addReader(reader);
+        if (this.#shouldYield(LOOKUP_WORK * keyUnits(reader.key.length + reader.rangeEnd.length))) yield;
+      }
+      const matches = this.#addEvent(record, isTombstone ? main : undefined);
+      if (this.#shouldYield(LOOKUP_WORK * keyUnits(record.length) + matches)) yield;
     }
   }
 
   /** Delivers the events of the current revision, which must be complete. */
-  finish(): void {
+  *finish(): Slices<void> {
     for (const group of this.#groupsWithEvents) {
       const { events, readers } = group;
       group.events = [];
       if (this.#groupsWithEvents.size > 1) copies.set(events, this.#copy);
-      for (const reader of readers) this.#deliver(reader, events, this.#revision);
+      for (const reader of readers) {
+        this.#deliver(reader, events, this.#revision);
+        // A larger list is passed on without a look at its events.
+        if (this.#shouldYield(Math.min(events.length, MAX_EVENTS_AT_ONCE))) yield;
+      }
     }
     this.#groupsWithEvents.clear();
     this.#copy = { eventCount: 0, bytes: 0 };
     this.#listEntries = 0;
   }
 
-  #addEvent(record: Uint8Array, deletedAt: Revision | undefined): void {
-    const event = decodeEvent(record, deletedAt);
-    const name = byteString(must(event.kv).key);
-    let keptEvent: Event | undefined;
-    const entriesBefore = this.#listEntries;
-    for (const group of this.#groups) {
-      if (!isWithin(group.range, name) || !passesFilter(group.target, event)) continue;
-      // A record from a value file is a view of the scan's whole read, which a queued event must not keep in memory.
-      keptEvent ??=
-        deletedAt === undefined && record.length < record.buffer.byteLength
-          ? decodeEvent(new Uint8Array(record), deletedAt)
-          : event;
-      group.events.push(keptEvent);
-      this.#groupsWithEvents.add(group);
-      this.#listEntries++;
-    }
-    if (this.#listEntries === entriesBefore) return;
+  #addReader(reader: Reader): void {
+    const range = keyRange(reader.key, reader.rangeEnd);
+    const groups = this.#groups.get(range) ?? this.#groups.add(range, []);
+    const group = groups.find((candidate) => hasSameFilters(candidate, reader));
+    if (group) group.readers.push(reader);
+    else groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, readers: [reader], events: [] });
+  }
+
+  /** Adds the record's event to the groups that match it, and returns the number of ranges that contain its key. */
+  #addEvent(record: Uint8Array, deletedAt: Revision | undefined): number {
+    let event: Event | undefined;
+    let matches = 0;
+    this.#groups.forEachContaining(byteString(recordKey(record)), (groups) => {
+      matches++;
+      for (const group of groups) {
+        if (group.readers.length === 0 || (deletedAt === undefined ? group.noPut : group.noDelete)) continue;
+        group.events.push((event ??= decodeEvent(record, deletedAt)));
+        this.#groupsWithEvents.add(group);
+        this.#listEntries++;
+      }
+    });
+    if (!event) return matches;
     this.#copy.eventCount++;
     this.#copy.bytes += record.length;
     if (this.#listEntries > MAX_LIST_ENTRIES && this.#groupsWithEvents.size > 1) this.#dropHalfOfGroups();
+    return matches;
   }
 
   #dropHalfOfGroups(): void {
     for (const group of [...this.#groupsWithEvents].slice(this.#groupsWithEvents.size >> 1)) {
+      const { events, readers } = group;
       this.#groupsWithEvents.delete(group);
-      this.#groups = this.#groups.filter((other) => other !== group);
-      this.#listEntries -= group.events.length;
-      for (const reader of group.readers) this.#onDropped(reader);
+      this.#listEntries -= events.length;
+      [group.events, group.readers] = [[], []];
+      for (const reader of readers) this.#onDropped(reader);
     }
   }
-}
 
-function groupReaders<Reader extends HistoryReader>(readers: readonly Reader[]): readonly ReaderGroup<Reader>[] {
-  const groups = new LargeMap<ReaderGroup<Reader>>();
-  for (const reader of readers) {
-    const { key, rangeEnd, noPut, noDelete } = reader;
-    const name = `${String(key.length)} ${byteString(key)}${byteString(rangeEnd)} ${String(noPut)} ${String(noDelete)}`;
-    const existingGroup = groups.get(name);
-    if (existingGroup) existingGroup.readers.push(reader);
-    else groups.set(name, { target: reader, range: keyRange(key, rangeEnd), readers: [reader], events: [] });
+  #shouldYield(work: number): boolean {
+    this.#work += work;
+    if (this.#work < WORK_PER_SLICE) return false;
+    this.#work = 0;
+    return true;
   }
-  return [...groups.values()];
 }
 
 function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined): Event {
-  const kv = decodeRecord(record);
-  return deletedAt === undefined
-    ? { $typeName: "mvccpb.Event", type: EventType.PUT, kv }
-    : deleteEvent(kv.key, deletedAt);
+  return deletedAt === undefined ? putEventOf(record, decodeRecord) : deleteEvent(recordKey(record), deletedAt);
 }

@@ -69,6 +69,13 @@ export class KeyIndex implements KeyHistory {
     return versions;
   }
 
+  /** Returns the number of versions after the revision. */
+  countAfter(revision: Revision): number {
+    if (this.#block.main(this.#slot) <= revision) return 0;
+    const { past } = this.#block;
+    return past ? 1 + past.count(this.#slot) - past.countUpTo(this.#slot, revision) : 1;
+  }
+
   add(next: KeyVersion): void {
     this.#block.add(this.#slot, next);
   }

@@ -106,12 +106,21 @@ export function decodeRecordHeader(bytes: Uint8Array): Omit<KeyValue, "value" | 
   }
 }
 
+/** Returns a view of the record's key. */
+export function recordKey(record: Uint8Array): Uint8Array {
+  return bytesField(record, TAG.key);
+}
+
 /** Returns a view of the record's value. */
 export function recordValue(record: Uint8Array): Uint8Array {
+  return bytesField(record, TAG.value);
+}
+
+function bytesField(record: Uint8Array, fieldTag: number): Uint8Array {
   const reader = new WireReader(record);
   while (!reader.done) {
     const tag = reader.tag();
-    if (tag === TAG.value) return reader.bytes();
+    if (tag === fieldTag) return reader.bytes();
     reader.skip(tag, 0);
   }
   return EMPTY;

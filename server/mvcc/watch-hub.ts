@@ -1,11 +1,9 @@
-import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { keyUnits } from "../base/pace.ts";
 import { runToCompletion, type Slices } from "../base/slices.ts";
-import { LargeMap } from "../base/large-map.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import { toWatchEvent, type KeyChange } from "./events.ts";
-import { IntervalTree } from "./interval-tree.ts";
+import { KeyRangeMap } from "./key-range-map.ts";
 import { keyRange } from "./key-range.ts";
 import { passesFilter } from "./watch-target.ts";
 import type { WatchTarget } from "./watch-target.ts";
@@ -44,13 +42,11 @@ const MAX_LIST_ENTRIES = 1_000_000;
 type WatcherGroup = Set<Watcher>;
 
 /**
- * Dispatches new events to the synced watchers that match them. Watchers of a single key are found in a hash map, and
- * watchers of a range in an interval tree. Watchers of the same keys share one entry, so thousands of them add no cost
- * to a put of another key.
+ * Dispatches new events to the synced watchers that match them. Watchers of the same keys share one entry, so thousands
+ * of them add no cost to a put of another key.
  */
 export class WatchHub {
-  readonly #byKey = new LargeMap<WatcherGroup>();
-  readonly #byRange = new IntervalTree<WatcherGroup>();
+  readonly #groups = new KeyRangeMap<WatcherGroup>();
   #watcherCount = 0;
   #isNotifying = false;
 
@@ -64,19 +60,18 @@ export class WatchHub {
   }
 
   add(watcher: Watcher): void {
-    this.#getOrCreateGroup(watcher).add(watcher);
+    const range = keyRange(watcher.key, watcher.rangeEnd);
+    (this.#groups.get(range) ?? this.#groups.add(range, new Set())).add(watcher);
     this.#watcherCount++;
   }
 
   /** Removes a watcher, and returns whether it was present. */
   remove(watcher: Watcher): boolean {
-    const { from, to, isSingle } = keyRange(watcher.key, watcher.rangeEnd);
-    const group = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
+    const range = keyRange(watcher.key, watcher.rangeEnd);
+    const group = this.#groups.get(range);
     if (!group?.delete(watcher)) return false;
     this.#watcherCount--;
-    if (group.size > 0) return true;
-    if (isSingle) this.#byKey.delete(from);
-    else this.#byRange.remove(from, to);
+    if (group.size === 0) this.#groups.remove(range);
     return true;
   }
 
@@ -103,7 +98,7 @@ export class WatchHub {
     if (weightedChangeCount * this.#watcherCount <= MAX_DELIVERIES_PER_ITERATION) return false;
     let deliveries = 0;
     return changes.some(({ name }) => {
-      this.#visitMatchingGroups(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
+      this.#groups.forEachContaining(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
       return deliveries > MAX_DELIVERIES_PER_ITERATION;
     });
   }
@@ -116,7 +111,7 @@ export class WatchHub {
     let work = 0;
     for (const change of changes) {
       let event: Event | undefined;
-      this.#visitMatchingGroups(change.name, (group) => {
+      this.#groups.forEachContaining(change.name, (group) => {
         event ??= toWatchEvent(change);
         const groupEvents = eventsByGroup.get(group);
         if (!groupEvents) eventsByGroup.set(group, [event]);
@@ -148,29 +143,13 @@ export class WatchHub {
   /** The fast path for a revision with one change, which is the common case. All its watchers get the same array. */
   #notifySingleChange(change: KeyChange, revision: Revision): void {
     const watchers: Watcher[] = [];
-    this.#visitMatchingGroups(change.name, (group) => {
+    this.#groups.forEachContaining(change.name, (group) => {
       for (const watcher of group) if (revision >= watcher.minRevision) watchers.push(watcher);
     });
     if (watchers.length === 0) return;
     const event = toWatchEvent(change);
     const events = [event];
     for (const watcher of watchers) if (passesFilter(watcher, event)) watcher.deliver(events, revision);
-  }
-
-  #visitMatchingGroups(key: ByteString, visit: (group: WatcherGroup) => void): void {
-    const single = this.#byKey.get(key);
-    if (single) visit(single);
-    this.#byRange.forEachContaining(key, visit);
-  }
-
-  #getOrCreateGroup(watcher: Watcher): WatcherGroup {
-    const { from, to, isSingle } = keyRange(watcher.key, watcher.rangeEnd);
-    const existingGroup = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
-    if (existingGroup) return existingGroup;
-    const group: WatcherGroup = new Set();
-    if (isSingle) this.#byKey.set(from, group);
-    else this.#byRange.add(from, to, group);
-    return group;
   }
 }
 

@@ -15,7 +15,13 @@ export interface WatchTarget {
   readonly minRevision: Revision;
 }
 
+type Filters = Pick<WatchTarget, "noPut" | "noDelete">;
+
 /** Checks whether an event passes the put and delete filters. Does not check its key. */
-export function passesFilter(target: Pick<WatchTarget, "noPut" | "noDelete">, event: Event): boolean {
+export function passesFilter(target: Filters, event: Event): boolean {
   return event.type === EventType.DELETE ? !target.noDelete : !target.noPut;
+}
+
+export function hasSameFilters(a: Filters, b: Filters): boolean {
+  return a.noPut === b.noPut && a.noDelete === b.noDelete;
 }

@@ -33,7 +33,8 @@ import type { Replica } from "../data-dir/replica.ts";
 import type { SnapshotReader } from "../replica/snapshots/snapshot-slots.ts";
 import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapshot-source.ts";
 import type { HeldReads, StoreReader } from "../replica/store/store-reader.ts";
-import type { WatchHandle, Watchers, WatchSink } from "../replica/store/watchers.ts";
+import type { WatchSink } from "../replica/store/watch-sink.ts";
+import type { WatchHandle, Watchers } from "../replica/store/watchers.ts";
 
 /** A summary of this member's Raft state. */
 export interface RaftStatus {

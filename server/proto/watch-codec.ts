@@ -1,5 +1,5 @@
 import { toBinary } from "@bufbuild/protobuf";
-import type { Event, KeyValue } from "./gen/kv_pb.js";
+import { Event_EventType as EventType, type Event, type KeyValue } from "./gen/kv_pb.js";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "./gen/rpc_pb.js";
 import { encodeHeader } from "./header-codec.ts";
 import type { SharedEncoding } from "./shared-encoding.ts";
@@ -89,6 +89,21 @@ function encodeAndCacheList(events: EventList): Uint8Array | undefined {
   const size = eventListSize(events);
   if (size > MAX_CACHED_LIST_BYTES) return undefined;
   return (events[CACHED_ENCODING] = writeEventList(new WireWriter(new Uint8Array(size)), events).buffer);
+}
+
+/**
+ * Returns the encoded event of a put. `record` is an encoded mvccpb.KeyValue, which is copied into the encoding as it is.
+ * `decode` turns that copy into the `kv` field. The event therefore holds its value once, and does not keep the buffer of
+ * `record` alive.
+ */
+export function putEventOf(record: Uint8Array, decode: (record: Uint8Array) => KeyValue): Event {
+  const writer = beginEventField(lengthDelimitedSize(record.length));
+  writer.byte(EVENT_TAG.kv);
+  writer.bytes(record);
+  const { buffer } = writer;
+  const kv = decode(buffer.subarray(buffer.length - record.length));
+  const event: CachedEvent = { $typeName: "mvccpb.Event", type: EventType.PUT, kv, [CACHED_ENCODING]: buffer };
+  return event;
 }
 
 /**

@@ -2,7 +2,8 @@ import type { Revision } from "../../base/ids.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
-import type { WatchHandle, WatchSink } from "../../replica/store/watchers.ts";
+import type { WatchSink } from "../../replica/store/watch-sink.ts";
+import type { WatchHandle } from "../../replica/store/watchers.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { createWatcherQueueState, type WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 

@@ -1,35 +1,17 @@
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import { runToCompletion } from "../../base/slices.ts";
-import { bucketRange } from "../../backend/buckets.ts";
-import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-aborted-error.ts";
-import { HistoryEvents } from "../../mvcc/history-events.ts";
-import { encodeRevision } from "../../backend/revision.ts";
+import type { Unpin } from "../../base/pins.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { damageOf, isUnreadable } from "../../ports/damage-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import type { Pins, Unpin } from "../../base/pins.ts";
-import type { Replica } from "../../data-dir/replica.ts";
-import type { StoreFlusher } from "./store-flusher.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
-import { indexedHistory } from "./indexed-history.ts";
-import type { RecordSource } from "./record-source.ts";
+import { CatchUpPass, type HistorySources, type PassOwner } from "./catch-up-pass.ts";
+import type { WatchSink } from "./watch-sink.ts";
 
-/** The maximum number of watchers that catch up in one pass through the history (etcd's maxWatchersPerSync). */
-const WATCHERS_PER_PASS = 512;
-/** The bytes of history that are read before yielding to the event loop. */
-const SLICE_BYTES = 256 * 1024;
-/**
- * The maximum number of rows from the write buffer that are delivered in the last step of catching up, which runs in a
- * single event-loop iteration.
- */
-const MAX_BUFFERED_ROWS = 5000;
+/** The maximum number of watchers that catch up in one pass through the history. A pass sorts them in one step. */
+const WATCHERS_PER_PASS = 16_384;
 /** The delay before a watcher whose client was too slow is checked again. */
 const RETRY_MS = 100;
-/** The revisions after an unreadable record that a pass reads through the key index. */
-const INDEXED_REVISIONS = 10_000;
 
 /** A watcher that is fewer than this many revisions behind can catch up quickly. */
 const NEAR_REVISIONS = 1000;
@@ -40,24 +22,15 @@ const NEAR_REVISIONS = 1000;
  */
 type Distance = "near" | "far";
 
-/** The receiver of a watcher's events. */
-export interface WatchSink {
-  /**
-   * Delivers all matching events of one revision, in order. For live events, `headerRevision` is the revision of the
-   * events. For events from history, it is the store's current revision. Returns false to pause delivery. The watcher
-   * then reads the remaining events from history.
-   */
-  deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
-  /** Called when the watcher becomes unsynced and must read history. */
-  onBehind?(): void;
-  /** Called when a pass through the history begins and when it ends. The events of one pass may be sent together. */
-  onCatchUpPass?(state: "begun" | "ended"): void;
-  /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
-  onCompacted(compactRevision: Revision): void;
-  /** Called when the record of an event is unreadable, and no peer has it. The watcher has been removed. */
-  onUnreadable(): void;
-  /** Whether the sink accepts events again after it has stopped delivery. */
-  isReady(): boolean;
+interface CatchUpLoop {
+  isRunning: boolean;
+  retry?: Timer | undefined;
+  pass?: CatchUpPass<Watcher> | undefined;
+}
+
+interface WatchersOptions extends HistorySources {
+  readonly clock: Clock;
+  readonly onFailure: (error: unknown) => void;
 }
 
 /** A handle to a registered watcher. Its owner removes it when its stream ends. */
@@ -128,44 +101,25 @@ class Watcher implements WatchHandle, HubWatcher {
  * whose client reads too slowly becomes unsynced.
  */
 export class Watchers {
-  readonly #replica: Replica;
-  readonly #flusher: StoreFlusher;
-  readonly #pins: Pins;
-  readonly #workQueue: WorkQueue;
-  readonly #records: RecordSource;
-  readonly #clock: Clock;
-  readonly #onFailure: (error: unknown) => void;
+  readonly #options: WatchersOptions;
   readonly #all = new Set<Watcher>();
-  readonly #unsynced = new Set<Watcher>();
-  /** The watchers whose history is currently being read. */
-  readonly #readingHistory = new Set<Watcher>();
-  readonly #catchUpLoops: Readonly<Record<Distance, { isRunning: boolean; retry?: Timer | undefined }>> = {
+  /** The unsynced watchers that are not in a pass. */
+  readonly #waiting = new Set<Watcher>();
+  readonly #catchUpLoops: Readonly<Record<Distance, CatchUpLoop>> = {
     near: { isRunning: false },
     far: { isRunning: false },
   };
-  /** Incremented when the replica is replaced, which ends any pass through the old replica's history. */
-  #generation = 0;
+  readonly #passOwner: PassOwner<Watcher> = {
+    onSynced: (watcher) => this.#addSynced(watcher),
+    onLeft: (watcher) => this.#waiting.add(watcher),
+  };
 
-  constructor(options: {
-    readonly replica: Replica;
-    readonly flusher: StoreFlusher;
-    readonly pins: Pins;
-    readonly workQueue: WorkQueue;
-    readonly records: RecordSource;
-    readonly clock: Clock;
-    readonly onFailure: (error: unknown) => void;
-  }) {
-    this.#replica = options.replica;
-    this.#flusher = options.flusher;
-    this.#pins = options.pins;
-    this.#workQueue = options.workQueue;
-    this.#records = options.records;
-    this.#clock = options.clock;
-    this.#onFailure = options.onFailure;
+  constructor(options: WatchersOptions) {
+    this.#options = options;
   }
 
   get currentRevision(): Revision {
-    return this.#replica.machine.mvcc.currentRevision;
+    return this.#options.replica.machine.mvcc.currentRevision;
   }
 
   /**
@@ -173,7 +127,7 @@ export class Watchers {
    * revision.
    */
   get isNotifying(): boolean {
-    return this.#replica.machine.watchHub.isNotifying;
+    return this.#options.replica.machine.watchHub.isNotifying;
   }
 
   get watcherCount(): number {
@@ -181,7 +135,7 @@ export class Watchers {
   }
 
   get behindCount(): number {
-    return this.#unsynced.size;
+    return this.#all.size - this.#options.replica.machine.watchHub.watcherCount;
   }
 
   /**
@@ -198,8 +152,9 @@ export class Watchers {
   }
 
   remove(watcher: Watcher): void {
-    if (watcher.state === "synced") this.#replica.machine.watchHub.remove(watcher);
-    this.#unsynced.delete(watcher);
+    if (watcher.state === "synced") this.#options.replica.machine.watchHub.remove(watcher);
+    else if (!this.#waiting.delete(watcher))
+      for (const { pass } of Object.values(this.#catchUpLoops)) pass?.remove(watcher);
     this.#all.delete(watcher);
     watcher.releaseHistory();
     watcher.state = "removed";
@@ -210,7 +165,6 @@ export class Watchers {
    * history.
    */
   onReplicaReplaced(previousRevision: Revision): void {
-    this.#generation++;
     for (const watcher of this.#all) {
       watcher.releaseHistory();
       if (watcher.state !== "synced") continue;
@@ -225,21 +179,20 @@ export class Watchers {
   /** Removes a synced watcher from the hub, so that it continues from history. */
   markUnsynced(watcher: Watcher, { keepsHistory = false } = {}): void {
     assert(watcher.state === "synced", "only a synced watcher is in the hub");
-    if (keepsHistory) watcher.historyPin = this.#pins.pin();
-    this.#replica.machine.watchHub.remove(watcher);
+    if (keepsHistory) watcher.historyPin = this.#options.pins.pin();
+    this.#options.replica.machine.watchHub.remove(watcher);
     this.#addUnsynced(watcher);
   }
 
   #addSynced(watcher: Watcher): void {
     watcher.releaseHistory();
     watcher.state = "synced";
-    this.#unsynced.delete(watcher);
-    this.#replica.machine.watchHub.add(watcher);
+    this.#options.replica.machine.watchHub.add(watcher);
   }
 
   #addUnsynced(watcher: Watcher): void {
     watcher.state = "behind";
-    this.#unsynced.add(watcher);
+    this.#waiting.add(watcher);
     watcher.sink.onBehind?.();
     this.#startCatchUp(this.#distanceOf(watcher), 0);
   }
@@ -251,8 +204,7 @@ export class Watchers {
   /** Schedules further passes for the watchers that are still behind after a pass. */
   #scheduleNextPasses(): void {
     const delays = new Map<Distance, number>();
-    for (const watcher of this.#unsynced) {
-      if (this.#readingHistory.has(watcher)) continue;
+    for (const watcher of this.#waiting) {
       const distance = this.#distanceOf(watcher);
       if (delays.get(distance) !== 0) delays.set(distance, watcher.sink.isReady() ? 0 : RETRY_MS);
       if (delays.size === 2 && delays.get("near") === 0 && delays.get("far") === 0) break;
@@ -275,185 +227,30 @@ export class Watchers {
           this.#scheduleNextPasses();
         },
         (error: unknown) => {
-          this.#onFailure(error);
+          this.#options.onFailure(error);
         },
       );
     };
-    if (delayMs === 0) this.#clock.nextIteration(run);
-    else loop.retry = this.#clock.after(delayMs, run);
+    if (delayMs === 0) this.#options.clock.nextIteration(run);
+    else loop.retry = this.#options.clock.after(delayMs, run);
   }
 
-  /**
-   * Runs one catch-up pass for a batch of unsynced watchers. The pass delivers the history in the store, and then the
-   * history in the write buffer. It waits for a flush only if the buffer holds too much, so that a slow or stalled disk
-   * does not keep a watcher behind until its history is compacted.
-   */
   async #catchUp(distance: Distance): Promise<void> {
-    const batch = this.#dropCompacted(this.#nextBatch(distance));
+    const batch = this.#takeBatch(distance);
     if (batch.length === 0) return;
-    for (const watcher of batch) this.#readingHistory.add(watcher);
-    const unpin = this.#pins.pin();
-    for (const { sink } of batch) sink.onCatchUpPass?.("begun");
-    try {
-      await this.#deliverHistory(batch, this.currentRevision);
-    } catch (error) {
-      // The next pass continues from the position that each watcher has reached.
-      if (!(error instanceof ScanAbortedError)) throw error;
-    } finally {
-      for (const watcher of batch) {
-        this.#readingHistory.delete(watcher);
-        watcher.sink.onCatchUpPass?.("ended");
-      }
-      unpin();
-    }
+    const loop = this.#catchUpLoops[distance];
+    loop.pass = new CatchUpPass(this.#options, this.#passOwner, batch);
+    await loop.pass.run();
+    loop.pass = undefined;
   }
 
-  /**
-   * Delivers the stored and the buffered history. If a flush moves rows up to `lastRevision` out of the buffer during the
-   * scan, the same pass reads them from the store. Like etcd, the member can then send them in one response.
-   */
-  async #deliverHistory(batch: readonly Watcher[], lastRevision: Revision): Promise<void> {
-    const generation = this.#generation;
-    // The scan's view holds all revisions up to this one, and may hold later ones if the scan is retried. The rest are
-    // in the buffer or in a later flush.
-    const scannedRevision = this.#flusher.flushedRevision;
-    const completed = await retryAbortedScan(() => this.#readHistory(batch, generation)).catch((error: unknown) => {
-      if (!isUnreadable(error)) throw error;
-      return this.#readAroundDamage(batch, generation, damageOf(error)?.revision ?? 0, scannedRevision);
-    });
-    if (generation !== this.#generation || completed.length === 0) return;
-    for (const watcher of completed) watcher.minRevision = Math.max(watcher.minRevision, scannedRevision + 1);
-    if (this.#flusher.flushedRevision === scannedRevision) {
-      if (!this.#trySyncFromBuffer(completed)) await this.#flusher.flush();
-    } else if (scannedRevision < lastRevision) await this.#deliverHistory(completed, lastRevision);
-  }
-
-  /**
-   * Delivers the store's history, and returns the watchers that received all of it. A watcher that stops delivery
-   * leaves the pass, even if it becomes ready again before the pass ends.
-   */
-  async #readHistory(batch: readonly Watcher[], generation: number): Promise<readonly Watcher[]> {
-    const from = Math.min(...batch.map((watcher) => watcher.minRevision));
-    const scan = this.#replica.store.scan(bucketRange("key", encodeRevision(from, 0, false)));
-    const reading = new Set(batch);
-    const events = this.#createHistoryEvents(reading);
-    try {
-      for (;;) {
-        const rows = await scan.next(SLICE_BYTES);
-        if (generation !== this.#generation) return [];
-        removeBusyWatchers(reading);
-        // Stop if no watcher is left to receive the remaining history. The next pass would have to read it again
-        // anyway.
-        if (reading.size === 0) return [];
-        if (rows.length === 0) {
-          events.finish();
-          return [...reading];
-        }
-        for (const _ of events.addRows(rows)) {
-          await this.#workQueue.next();
-          if (generation !== this.#generation) return [];
-        }
-      }
-    } finally {
-      await scan.close();
-    }
-  }
-
-  /**
-   * Takes each watcher past an unreadable record, or removes it if it needs that record and no peer has it.
-   * Returns the watchers that have received everything up to `scannedRevision`.
-   */
-  async #readAroundDamage(
-    batch: readonly Watcher[],
-    generation: number,
-    damagedRevision: Revision,
-    scannedRevision: Revision,
-  ): Promise<readonly Watcher[]> {
-    const completed: Watcher[] = [];
-    for (const watcher of batch) {
-      if (watcher.state !== "behind" || !watcher.sink.isReady()) continue;
-      const last = Math.min(Math.max(watcher.minRevision, damagedRevision) + INDEXED_REVISIONS, scannedRevision);
-      const reading = new Set([watcher]);
-      const events = this.#createHistoryEvents(reading);
-      try {
-        for await (const rows of indexedHistory(this.#replica, this.#workQueue, this.#records, watcher, last)) {
-          if (generation !== this.#generation) return [];
-          removeBusyWatchers(reading);
-          if (reading.size === 0) break;
-          runToCompletion(events.addRows(rows));
-        }
-        if (generation !== this.#generation) return [];
-        events.finish();
-      } catch (error) {
-        if (generation !== this.#generation) return [];
-        if (!isUnreadable(error)) throw error;
-        this.remove(watcher);
-        watcher.sink.onUnreadable();
-        continue;
-      }
-      if (reading.size === 0) continue;
-      watcher.minRevision = Math.max(watcher.minRevision, last + 1);
-      if (last === scannedRevision) completed.push(watcher);
-    }
-    return completed;
-  }
-
-  /**
-   * Delivers the buffered rows and registers the watchers with the hub, all in one event-loop iteration. Returns false
-   * if the buffer holds too many rows for that. The next pass must then read them from the store.
-   */
-  #trySyncFromBuffer(batch: readonly Watcher[]): boolean {
-    const from = Math.min(...batch.map((watcher) => watcher.minRevision));
-    const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_BUFFERED_ROWS + 1);
-    if (rows.length > MAX_BUFFERED_ROWS) return false;
-    const reading = new Set(batch);
-    removeBusyWatchers(reading);
-    const events = this.#createHistoryEvents(reading);
-    runToCompletion(events.addRows(rows));
-    events.finish();
-    for (const watcher of reading) {
-      if (!this.#unsynced.has(watcher)) continue;
-      watcher.minRevision = Math.max(watcher.minRevision, this.currentRevision + 1);
-      this.#addSynced(watcher);
-    }
-    return true;
-  }
-
-  /**
-   * Creates the event source that delivers history to each watcher from its own position. A watcher that stops delivery
-   * is removed from the set.
-   */
-  #createHistoryEvents(reading: Set<Watcher>): HistoryEvents<Watcher> {
-    const deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
-      if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.minRevision) return;
-      watcher.minRevision = revision + 1;
-      if (!watcher.sink.deliver(events, revision, this.currentRevision)) reading.delete(watcher);
-    };
-    return new HistoryEvents([...reading], deliver, (watcher) => reading.delete(watcher));
-  }
-
-  #nextBatch(distance: Distance): Watcher[] {
+  #takeBatch(distance: Distance): Watcher[] {
     const batch: Watcher[] = [];
-    for (const watcher of this.#unsynced) {
-      if (this.#readingHistory.has(watcher)) continue;
+    for (const watcher of this.#waiting) {
       if (!watcher.sink.isReady()) watcher.releaseHistory();
       else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
     }
+    for (const watcher of batch) this.#waiting.delete(watcher);
     return batch;
   }
-
-  #dropCompacted(batch: readonly Watcher[]): Watcher[] {
-    const { compactRevision } = this.#replica.machine.mvcc;
-    return batch.filter((watcher) => {
-      if (watcher.minRevision >= compactRevision || watcher.historyPin) return true;
-      this.remove(watcher);
-      watcher.sink.onCompacted(compactRevision);
-      return false;
-    });
-  }
-}
-
-/** Removes the watchers whose clients have not consumed the events that were already delivered. */
-function removeBusyWatchers(reading: Set<Watcher>): void {
-  for (const watcher of reading) if (!watcher.sink.isReady()) reading.delete(watcher);
 }

@@ -13,8 +13,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "skip-events-around-damage",
     rule: "A watcher that pauses while it reads around damage continues at its next event.",
-    file: "server/replica/store/watchers.ts",
-    find: "      if (reading.size === 0) continue;\n",
+    file: "server/replica/store/catch-up-pass.ts",
+    find: "      if (!this.#reading.has(watcher)) continue;\n",
     replace: "",
     tests: "test/unit/replica/store/watchers.test.ts",
   },

@@ -42,6 +42,7 @@ function readOverlappingRanges(keyCount: number, rangeCount: number) {
     rangeEnd: bytes(`z${index}`),
     noPut: false,
     noDelete: false,
+    minRevision: 1,
   }));
   const history = new HistoryEvents(
     readers,
@@ -54,7 +55,7 @@ function readOverlappingRanges(keyCount: number, rangeCount: number) {
       Array.from({ length: keyCount }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record]),
     ),
   );
-  history.finish();
+  runToCompletion(history.finish());
   return { lists, deferredCount };
 }
 

@@ -7,7 +7,7 @@ import { Fifo } from "../../../../server/base/fifo.ts";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../../server/node/node.ts";
-import type { WatchSink } from "../../../../server/replica/store/watchers.ts";
+import type { WatchSink } from "../../../../server/replica/store/watch-sink.ts";
 import { EventSchema } from "../../../../server/proto/gen/kv_pb.js";
 import {
   WatchCreateRequestSchema,

@@ -2,18 +2,15 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
-import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
-import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
-import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
-import { Watchers, type WatchSink } from "../../../../server/replica/store/watchers.ts";
+import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import type { WatchSink } from "../../../../server/replica/store/watch-sink.ts";
+import type { Watchers } from "../../../../server/replica/store/watchers.ts";
 import type { Event } from "../../../../server/proto/gen/kv_pb.js";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import type { ManualClock } from "../../../support/time/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
-import { recordSource, withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
-
-const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+import { withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
+import { WatchedStore } from "./watched-store.ts";
 
 /** A receiver of watch events that can be made to apply backpressure. */
 class TestSink implements WatchSink {
@@ -40,10 +37,6 @@ class TestSink implements WatchSink {
   }
 }
 
-const rethrow = (error: unknown): never => {
-  throw error;
-};
-
 const runIterations = async (): Promise<void> => {
   for (let iteration = 0; iteration < 20; iteration++) await new Promise(setImmediate);
 };
@@ -56,19 +49,7 @@ describe("watchers", () => {
   let watchers: Watchers;
 
   beforeEach(() => {
-    clock = new ManualClock();
-    testMachine = new TestMachine();
-    replica = { machine: testMachine.machine, store: new MemoryStore(), storeFolder: "", confState: EMPTY_CONF_STATE };
-    flusher = new StoreFlusher(replica, clock, rethrow);
-    watchers = new Watchers({
-      replica,
-      flusher,
-      records: recordSource(replica),
-      pins: new Pins(),
-      workQueue: new WorkQueue(clock, SLICED_WORK),
-      clock,
-      onFailure: rethrow,
-    });
+    ({ clock, testMachine, replica, flusher, watchers } = new WatchedStore());
   });
 
   const watch = (startRevision: Revision, sink: WatchSink) =>
@@ -157,6 +138,7 @@ describe("watchers", () => {
 
   test("history is read again if the store is reopened during the scan", async () => {
     for (const value of ["1", "2", "3"]) testMachine.put("a", value);
+    await flusher.flush();
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
     replica.store.scan = (range) => {
@@ -172,6 +154,7 @@ describe("watchers", () => {
 
   test("a watcher catches up in a later pass if its scan is aborted too often", async () => {
     testMachine.put("a", "1");
+    await flusher.flush();
     const scan = replica.store.scan.bind(replica.store);
     let scanCount = 0;
     replica.store.scan = (range) => {
@@ -210,6 +193,8 @@ describe("watchers", () => {
     replica.store = withUnreadableRecords(replica.store, [5]);
     const sink = Object.assign(new TestSink(), { accepts: 1 });
     watch(2, sink);
+    // A second watcher keeps the pass going.
+    watch(2, new TestSink());
     await runIterations();
     expect(sink.received).toEqual(["2 a=1"]);
     Object.assign(sink, { accepts: Infinity, hasRoom: true });

@@ -1,0 +1,67 @@
+import { Pace } from "../../base/pace.ts";
+import type { Slices } from "../../base/slices.ts";
+import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+
+/** The memory of the events that the sinks of one pass may hold before they have to send them. */
+const MAX_HELD_BYTES = 32 * 1024 * 1024;
+/** The memory of an event's objects, which the watchers of the same keys share. */
+const EVENT_BYTES = 300;
+/** The memory of an event's place in one watcher's list, including the list's spare capacity. */
+const REFERENCE_BYTES = 16;
+/** Sending a response takes this many units of `Pace`, and one more for each `BYTES_PER_UNIT` of its events. */
+export const RESPONSE_UNITS = 4;
+const BYTES_PER_UNIT = 4096;
+
+/**
+ * Estimates the events that the sinks of a catch-up pass hold back in order to send them together. No client's memory
+ * limit counts those events, and sending them for thousands of watchers takes several time slices.
+ */
+export class HeldEvents<Watcher> {
+  readonly #bytesByWatcher = new Map<Watcher, number>();
+  #totalBytes = 0;
+  /** The last list and its size. The watchers of the same keys get it one after the other. */
+  #lastEvents: readonly Event[] | undefined;
+  #lastBytes = 0;
+
+  get isFull(): boolean {
+    return this.#totalBytes >= MAX_HELD_BYTES;
+  }
+
+  add(watcher: Watcher, events: readonly Event[]): void {
+    // A sink does not hold back a large revision.
+    if (events.length > MAX_EVENTS_AT_ONCE) return;
+    if (events !== this.#lastEvents) {
+      this.#lastEvents = events;
+      this.#lastBytes = events.reduce(
+        (sum, { kv }) => sum + EVENT_BYTES + (kv ? kv.key.length + kv.value.length : 0),
+        0,
+      );
+      this.#totalBytes += this.#lastBytes;
+    }
+    this.#totalBytes += events.length * REFERENCE_BYTES;
+    this.#bytesByWatcher.set(watcher, (this.#bytesByWatcher.get(watcher) ?? 0) + this.#lastBytes);
+  }
+
+  /** Returns the units of `Pace` for making a watcher's sink send its events. */
+  unitsOf(watcher: Watcher): number {
+    const bytes = this.#bytesByWatcher.get(watcher);
+    return bytes === undefined ? 1 : RESPONSE_UNITS + bytes / BYTES_PER_UNIT;
+  }
+
+  /** Calls `send` for each of these watchers, in time slices. */
+  *release(watchers: Iterable<Watcher>, send: (watcher: Watcher) => void): Slices<void> {
+    const pace = new Pace();
+    for (const watcher of watchers) {
+      const units = this.unitsOf(watcher);
+      this.#bytesByWatcher.delete(watcher);
+      send(watcher);
+      if (pace.shouldYield(units)) yield;
+    }
+  }
+
+  *releaseAll(send: (watcher: Watcher) => void): Slices<void> {
+    yield* this.release(this.#bytesByWatcher.keys(), send);
+    this.#totalBytes = 0;
+  }
+}

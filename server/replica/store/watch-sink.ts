@@ -1,0 +1,25 @@
+import type { Revision } from "../../base/ids.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+
+/** The receiver of a watcher's events. */
+export interface WatchSink {
+  /**
+   * Delivers all matching events of one revision, in order. For live events, `headerRevision` is the revision of the
+   * events. For events from history, it is the store's current revision. Returns false to pause delivery. The watcher
+   * then reads the remaining events from history.
+   */
+  deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
+  /** Called when the watcher becomes unsynced and must read history. */
+  onBehind?(): void;
+  /**
+   * Called when a pass through the history begins and when it ends. The events in between may be sent together. A pass
+   * that holds too many events ends and begins again. A removed watcher gets no further call.
+   */
+  onCatchUpPass?(state: "begun" | "ended"): void;
+  /** Called when the history that the watcher needs has been compacted. The watcher has been removed. */
+  onCompacted(compactRevision: Revision): void;
+  /** Called when the record of an event is unreadable, and no peer has it. The watcher has been removed. */
+  onUnreadable(): void;
+  /** Whether the sink accepts events again after it has stopped delivery. */
+  isReady(): boolean;
+}

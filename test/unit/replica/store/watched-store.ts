@@ -1,0 +1,73 @@
+import { storeMethods } from "../../../../server/backend/store-methods.ts";
+import type { Store } from "../../../../server/backend/store.ts";
+import { Pins } from "../../../../server/base/pins.ts";
+import type { Replica } from "../../../../server/data-dir/replica.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Watchers } from "../../../../server/replica/store/watchers.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
+import { TestMachine } from "../../../support/storage/test-machine.ts";
+import { recordSource } from "../../../support/storage/unreadable-records.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+
+const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
+/** A member's watchers on a store in memory, which counts the rows that they read. */
+export class WatchedStore {
+  readonly clock = new ManualClock();
+  readonly testMachine = new TestMachine();
+  readonly rowsRead = { scanned: 0, lookedUp: 0 };
+  readonly replica: Replica = {
+    machine: this.testMachine.machine,
+    store: countRows(new MemoryStore(), this.rowsRead),
+    storeFolder: "",
+    confState: EMPTY_CONF_STATE,
+  };
+  readonly flusher = new StoreFlusher(this.replica, this.clock, rethrow);
+  readonly watchers = new Watchers({
+    replica: this.replica,
+    flusher: this.flusher,
+    records: recordSource(this.replica),
+    pins: new Pins(),
+    workQueue: new WorkQueue(this.clock, SLICED_WORK),
+    clock: this.clock,
+    onFailure: rethrow,
+  });
+
+  /** Runs the event loop until no watcher is behind, and returns the number of iterations. */
+  async catchUp(afterIteration?: () => void): Promise<number> {
+    let iterations = 0;
+    for (; this.watchers.behindCount > 0; iterations++) {
+      await new Promise(setImmediate);
+      afterIteration?.();
+      this.clock.advance(100);
+    }
+    return iterations;
+  }
+}
+
+function countRows(store: Store, counts: WatchedStore["rowsRead"]): Store {
+  return {
+    ...storeMethods(store),
+    getMany(keys) {
+      counts.lookedUp += keys.length;
+      return store.getMany(keys);
+    },
+    scan(range) {
+      const scan = store.scan(range);
+      return {
+        ...scan,
+        async next(byteLimit) {
+          const rows = await scan.next(byteLimit);
+          counts.scanned += rows.length;
+          return rows;
+        },
+      };
+    },
+  };
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}
