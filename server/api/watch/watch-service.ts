@@ -8,6 +8,7 @@ import { refuseOnLearner } from "../refusals.ts";
 import { WatchAdmitter } from "./watch-admitter.ts";
 import { watchDenialReason } from "./watch-denial-reason.ts";
 import type { WatchLimits } from "./watch-limits.ts";
+import { WatchPace } from "./watch-pace.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** etcd's Watch service. One gRPC stream carries any number of watchers. */
@@ -17,10 +18,11 @@ export function watchService(
   limits: WatchLimits,
   limiter?: RequestLimiter,
 ): Implementation<typeof Watch> {
+  const pace = new WatchPace(node.clock);
   return {
     async watch(call) {
       refuseOnLearner(node);
-      const stream = new WatchStream(node, call, limits);
+      const stream = new WatchStream(node, call, limits, pace);
       const admitter = limiter && new WatchAdmitter(limiter, stream, call);
       const serving = serve(stream, call, (request) => watchDenialReason(node, access, call, request), admitter);
       try {
@@ -50,6 +52,8 @@ async function serve(
   admitter: WatchAdmitter | undefined,
 ): Promise<void> {
   for await (const { requestUnion } of call.requests) {
+    const wait = stream.beforeRequest();
+    if (wait) await wait;
     switch (requestUnion.case) {
       case "createRequest": {
         const denial = await checkDenial(requestUnion.value);

@@ -1,6 +1,6 @@
 import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
-import { keyUnits, Pace } from "../../base/pace.ts";
+import { keyUnits } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -17,6 +17,7 @@ import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
+import { RESPONSE_UNITS, type WatchPace } from "./watch-pace.ts";
 import { NO_WATCH, WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
 /**
@@ -46,6 +47,7 @@ export class WatchStream {
   readonly #unsynced = new Set<Watcher>();
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
+  readonly #pace: WatchPace;
   readonly #memory: CallMemory | undefined;
   readonly #owner: WatcherOwner = {
     previousValueBytes: (events) => previousValueBytes(this.#node.machine.mvcc, events),
@@ -66,8 +68,9 @@ export class WatchStream {
   /** Resolves when the call is canceled. Rejects if sending fails because of a bug. */
   readonly closed: Promise<void>;
 
-  constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
+  constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits, pace: WatchPace) {
     this.#node = node;
+    this.#pace = pace;
     this.#call = call;
     this.#memory = call.consumer?.memory;
     this.#stats = node.stats.watches;
@@ -95,7 +98,7 @@ export class WatchStream {
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
       const stop = node.stats.start(node.stats.watchSending.progressSeconds);
       // Notifications would pile up for a client that does not read.
-      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watchers.values());
+      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress().catch(this.#settleClosed);
       stop();
     });
   }
@@ -130,6 +133,11 @@ export class WatchStream {
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
     watcher.handle = this.#node.watch(target, Number(request.startRevision), watcher);
+  }
+
+  /** Returns a promise if a request must wait, because the member's streams have used up this event-loop iteration. */
+  beforeRequest(): Promise<void> | undefined {
+    return this.#pace.beforeStep(RESPONSE_UNITS);
   }
 
   /** Resolves when the client has read enough responses for another request to be processed. */
@@ -176,7 +184,7 @@ export class WatchStream {
     this.#stats.streams--;
     this.#progressTimer.cancel();
     this.#queue.close();
-    this.#removeAll(this.#watchers.values());
+    void this.#removeAll(this.#watchers.values());
     this.#watchers = new IdMap();
   }
 
@@ -220,13 +228,12 @@ export class WatchStream {
    * Removes watchers in time slices, because a client may leave hundreds of thousands behind. Until a watcher is
    * removed, it still receives events, which are discarded.
    */
-  #removeAll(watchers: Iterator<Watcher>): void {
-    const pace = new Pace();
-    for (let next = watchers.next(); !next.done; next = watchers.next()) {
-      next.value.handle?.remove();
-      next.value.releaseLimits();
-      if (pace.shouldYield(keyUnits(next.value.bytes - WATCHER_BYTES)))
-        return this.#node.clock.nextIteration(() => this.#removeAll(watchers));
+  async #removeAll(watchers: Iterable<Watcher>): Promise<void> {
+    for (const watcher of watchers) {
+      const wait = this.#pace.beforeStep(keyUnits(watcher.bytes - WATCHER_BYTES));
+      if (wait) await wait;
+      watcher.handle?.remove();
+      watcher.releaseLimits();
     }
   }
 
@@ -262,18 +269,16 @@ export class WatchStream {
    * Sends progress notifications to the idle, synced watchers that requested them. Runs in time slices, because one
    * stream may have hundreds of thousands of watchers.
    */
-  #notifyProgress(watchers: Iterator<Watcher>): void {
-    this.#isNotifyingProgress = false;
-    if (this.#isClosed) return;
-    const pace = new Pace();
-    for (let next = watchers.next(); !next.done; next = watchers.next()) {
-      const watcher = next.value;
-      if (watcher.wantsProgress && !watcher.hasRecentResponse && watcher.handle?.isSynced) this.#sendProgress(watcher);
+  async #notifyProgress(): Promise<void> {
+    this.#isNotifyingProgress = true;
+    for (const watcher of this.#watchers.values()) {
+      if (this.#isClosed) return;
+      const wait = this.#pace.beforeStep(watcher.isDueForProgress ? RESPONSE_UNITS : 1);
+      if (wait) await wait;
+      if (watcher.isDueForProgress && watcher.handle?.isSynced) this.#sendProgress(watcher);
       watcher.hasRecentResponse = false;
-      if (!pace.shouldYield()) continue;
-      this.#isNotifyingProgress = true;
-      return this.#node.clock.nextIteration(() => this.#notifyProgress(watchers));
     }
+    this.#isNotifyingProgress = false;
   }
 }
 

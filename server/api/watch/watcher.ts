@@ -34,11 +34,11 @@ export class Watcher implements WatchSink {
   hasRecentResponse = true;
   /** The memory that this watcher uses. */
   readonly bytes: number;
-  readonly wantsProgress: boolean;
   /** The revision from which the client would resume, or an earlier one if the client has requested progress. */
   resumeRevision: Revision = 0;
   handle: WatchHandle | undefined;
   readonly #owner: WatcherOwner;
+  readonly #wantsProgress: boolean;
   readonly #wantsPreviousValues: boolean;
   /** The watcher's place in the accounts of the policy, if it has one. */
   #counted: CountedWatch | undefined;
@@ -47,10 +47,14 @@ export class Watcher implements WatchSink {
     this.queueState = createWatcherQueueState(id, request);
     this.#queue = queue;
     this.bytes = bytes;
-    this.wantsProgress = request.progressNotify;
+    this.#wantsProgress = request.progressNotify;
     this.#owner = owner;
     this.#wantsPreviousValues = request.prevKv;
     this.#counted = counted;
+  }
+
+  get isDueForProgress(): boolean {
+    return this.#wantsProgress && !this.hasRecentResponse;
   }
 
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean {

@@ -1,6 +1,7 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { WatchPace } from "../../../../server/api/watch/watch-pace.ts";
 import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
 import { Fifo } from "../../../../server/base/fifo.ts";
@@ -87,7 +88,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     drained: () => reading.promise,
   };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
-  const stream = new WatchStream(node as unknown as Node, call as never, limits);
+  const stream = new WatchStream(node as unknown as Node, call as never, limits, new WatchPace(node.clock));
   for (let index = 0; index < watchers; index++)
     stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
   return {
