@@ -1,7 +1,7 @@
 import { FairQueue, type Origin } from "../base/fair-queue.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { AbandonedRequests } from "./abandoned-requests.ts";
-import { ConnectionAccount, type ClientLink } from "./connection-account.ts";
+import { ConnectionAccount, type AccountOwner, type ClientLink } from "./connection-account.ts";
 import { Ledger } from "./ledger.ts";
 import {
   CONNECTION_POLL_MS,
@@ -59,6 +59,9 @@ export class ClientMemory {
   readonly #onEviction: EvictionListener | undefined;
   /** The poll timer, which runs while there are connections. */
   #timer: Timer | undefined;
+  #pollCount = 0;
+  /** The accounts that have requested the next poll. */
+  readonly #active = new Set<ConnectionAccount>();
   #isAdmitScheduled = false;
 
   constructor(limits: Limits, clock: Pick<Clock, "every" | "nextIteration">, onEviction?: EvictionListener) {
@@ -71,7 +74,7 @@ export class ClientMemory {
   open(link: ClientLink): ConnectionAccount {
     const host = this.#hosts.get(link.host) ?? { ledger: new Ledger(this.ledger), accounts: new Set() };
     this.#hosts.set(link.host, host);
-    const account = new ConnectionAccount(link, host.ledger, this.#onChange);
+    const account = new ConnectionAccount(link, host.ledger, this.#accountOwner);
     host.accounts.add(account);
     this.#timer ??= this.#clock.every(CONNECTION_POLL_MS, () => this.#poll());
     return account;
@@ -82,6 +85,7 @@ export class ClientMemory {
     if (!host?.accounts.delete(account)) return;
     if (host.accounts.size === 0) this.#hosts.delete(account.link.host);
     account.close();
+    this.#active.delete(account);
     if (this.#hosts.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -112,12 +116,13 @@ export class ClientMemory {
   }
 
   /**
-   * Updates the progress of every connection, and closes stalled connections if the budget is full. Stalls are measured
-   * in polls instead of elapsed time, so that a pause of this process does not count against a client.
+   * Updates the progress of the active connections, and closes stalled connections if the budget is full. Stalls are
+   * measured in polls instead of elapsed time, so that a pause of this process does not count against a client.
    */
   #poll(): void {
-    const accounts = [...this.#hosts.values()].flatMap((host) => Array.from(host.accounts));
-    for (const account of accounts) account.link.refresh?.();
+    this.#pollCount++;
+    const accounts = [...this.#active];
+    this.#active.clear();
     for (const account of accounts) account.poll();
     if (!this.#isBudgetFull()) return;
     const maxPolls = (this.waiting.isEmpty ? UNCONTENDED_STALL_MS : STALL_MS) / CONNECTION_POLL_MS;
@@ -145,9 +150,13 @@ export class ClientMemory {
     return ledger.responseBytes + bytes <= Math.max(share, SMALL_RESPONSE_BYTES);
   }
 
-  readonly #onChange = (chargedBytes: number, responseBytes: number): void => {
-    if (chargedBytes > 0 && this.ledger.chargedBytes > this.limits.maxClientBytes) this.#evictFromLargestHosts();
-    if (responseBytes < 0 && !this.waiting.isEmpty) this.#scheduleAdmit();
+  readonly #accountOwner: AccountOwner = {
+    pollCount: () => this.#pollCount,
+    requestPoll: (account) => void this.#active.add(account),
+    onChange: (chargedBytes, responseBytes) => {
+      if (chargedBytes > 0 && this.ledger.chargedBytes > this.limits.maxClientBytes) this.#evictFromLargestHosts();
+      if (responseBytes < 0 && !this.waiting.isEmpty) this.#scheduleAdmit();
+    },
   };
 
   #scheduleAdmit(): void {

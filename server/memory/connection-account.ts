@@ -7,15 +7,26 @@ export interface ClientLink {
   /** Returns the total number of bytes received from the client. `sentBytes` returns the total sent to it. */
   receivedBytes(): number;
   sentBytes(): number;
-  /** Called before each poll. A transport that does not report every change of its buffers calls `setBuffered` here. */
+  /**
+   * Called before each poll. A transport that does not report every change of its buffers calls `setBuffered` here, which
+   * also requests the next poll.
+   */
   refresh?(): void;
   close(): void;
 }
 
+/** The side of `ClientMemory` that its accounts use. */
+export interface AccountOwner {
+  /** Returns the number of polls so far, including those that skipped this account. */
+  readonly pollCount: () => number;
+  readonly requestPoll: (account: ConnectionAccount) => void;
+  readonly onChange: (chargedBytes: number, responseBytes: number) => void;
+}
+
 /**
  * Tracks the memory that a member uses for one connection, and whether the client is sending and reading data.
- * `ClientMemory` polls the account periodically, and uses it to choose which connections to close (evict) when memory
- * is short.
+ * `ClientMemory` uses the account to choose which connections to close (evict) when memory is short. It polls the account
+ * only after activity and while responses are unsent, so an idle connection costs no time.
  */
 export class ConnectionAccount {
   readonly link: ClientLink;
@@ -26,18 +37,20 @@ export class ConnectionAccount {
   stalledPolls = 0;
   /** The bytes of responses in the transport's buffers. */
   unsentBytes = 0;
-  readonly #onChange: (chargedBytes: number, responseBytes: number) => void;
+  readonly #owner: AccountOwner;
+  #isPollRequested = false;
   #unparsedBytes = 0;
-  /** The number of consecutive polls in which the client neither sent nor read data. */
-  #idlePolls = 0;
+  /** The last poll that found that the client had sent or read data. */
+  #lastProgressPoll: number;
   #sentBytesAtLastProgress = 0;
   #receivedBytesAtLastProgress = 0;
 
-  constructor(link: ClientLink, hostLedger: Ledger, onChange: (chargedBytes: number, responseBytes: number) => void) {
+  constructor(link: ClientLink, hostLedger: Ledger, owner: AccountOwner) {
     this.link = link;
     this.hostLedger = hostLedger;
     this.ledger = new Ledger(hostLedger);
-    this.#onChange = onChange;
+    this.#owner = owner;
+    this.#lastProgressPoll = owner.pollCount();
   }
 
   /**
@@ -46,7 +59,8 @@ export class ConnectionAccount {
    */
   get evictionScore(): number {
     const isSending = this.link.receivedBytes() - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
-    return this.ledger.chargedBytes * (isSending ? 1 : Math.min(1 + this.#idlePolls, MAX_IDLE_WEIGHT));
+    const idlePolls = this.#owner.pollCount() - this.#lastProgressPoll;
+    return this.ledger.chargedBytes * (isSending ? 1 : Math.min(1 + idlePolls, MAX_IDLE_WEIGHT));
   }
 
   /**
@@ -56,7 +70,8 @@ export class ConnectionAccount {
   add(chargedBytes: number, responseBytes: number): void {
     if (this.isClosed || (chargedBytes === 0 && responseBytes === 0)) return;
     this.ledger.add(chargedBytes, responseBytes);
-    this.#onChange(chargedBytes, responseBytes);
+    this.#requestPoll();
+    this.#owner.onChange(chargedBytes, responseBytes);
   }
 
   /** Sets the sizes of the transport's buffers: unsent responses, and input that does not belong to a call yet. */
@@ -65,6 +80,7 @@ export class ConnectionAccount {
     const unparsedDelta = unparsedBytes - this.#unparsedBytes;
     this.unsentBytes = unsentBytes;
     this.#unparsedBytes = unparsedBytes;
+    this.#requestPoll();
     this.add(unsentDelta + unparsedDelta, unsentDelta);
   }
 
@@ -73,18 +89,27 @@ export class ConnectionAccount {
    * as progress.
    */
   poll(): void {
+    this.#isPollRequested = false;
+    this.link.refresh?.();
     const [sentBytes, receivedBytes] = [this.link.sentBytes(), this.link.receivedBytes()];
     const isReading = sentBytes - this.#sentBytesAtLastProgress >= MIN_PROGRESS_BYTES;
     const isSending = receivedBytes - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
     if (isReading) this.#sentBytesAtLastProgress = sentBytes;
     if (isSending) this.#receivedBytesAtLastProgress = receivedBytes;
     this.stalledPolls = isReading || this.unsentBytes === 0 ? 0 : this.stalledPolls + 1;
-    this.#idlePolls = isReading || isSending ? 0 : this.#idlePolls + 1;
+    if (isReading || isSending) this.#lastProgressPoll = this.#owner.pollCount();
+    if (this.unsentBytes > 0) this.#requestPoll();
   }
 
   /** Releases all memory that is counted for the connection. A closed account ignores further changes. */
   close(): void {
     this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes);
     this.isClosed = true;
+  }
+
+  #requestPoll(): void {
+    if (this.#isPollRequested || this.isClosed) return;
+    this.#isPollRequested = true;
+    this.#owner.requestPoll(this);
   }
 }

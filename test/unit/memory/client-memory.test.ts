@@ -2,6 +2,8 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { beforeEach, expect, test, vi } from "vitest";
 import { CallAccount } from "../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
+import type { ConnectionAccount } from "../../../server/memory/connection-account.ts";
+import { CONNECTION_POLL_MS } from "../../../server/memory/limits.ts";
 import type { Timer } from "../../../server/ports/clock.ts";
 import type { BoundMethod } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -84,7 +86,10 @@ test("above the limit, the host that uses the most memory loses connections, idl
   otherHost.call().charge(100 * MB);
   const idle = Array.from({ length: 299 }, () => connect("a"));
   for (const { call } of idle) call().charge(MB);
-  advanceSeconds(2);
+  for (let polls = 0; polls < 8; polls++) {
+    busy.account.setBuffered(0, 0);
+    clock.advance(CONNECTION_POLL_MS);
+  }
   busy.call().charge(2 * MB);
   expect([otherHost.isEvicted, busy.isEvicted, idle.filter(({ isEvicted }) => isEvicted).length]).toEqual([
     false,
@@ -130,11 +135,34 @@ test("a host with too many abandoned requests is rejected on every connection un
   expect(() => connect("a").call().beginHandling()).not.toThrow();
 });
 
-test("connections are polled while any is open, and the timer stops when the last one closes", () => {
+test("a connection is polled once after activity and as long as responses are unsent, but not while it is idle", () => {
+  const refresh = vi.fn<() => void>();
+  const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh, close: () => {} });
+  const pollsAfter = (activity: () => void): number => {
+    refresh.mockClear();
+    activity();
+    advanceSeconds(10);
+    return refresh.mock.calls.length;
+  };
+  expect(pollsAfter(() => account.add(MB, 0))).toBe(1);
+  expect(pollsAfter(() => {})).toBe(0);
+  expect(pollsAfter(() => account.setBuffered(1, 0))).toBe(40);
+  expect(pollsAfter(() => account.setBuffered(0, 0))).toBe(1);
+});
+
+test("a transport that reports its buffers when it is polled stays polled, and the timer stops with the last connection", () => {
   let polls = 0;
-  const link = { host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh: () => void polls++, close: () => {} };
+  const open = (): ConnectionAccount => {
+    const refresh = (): void => {
+      polls++;
+      account.setBuffered(0, 0);
+    };
+    const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh, close: () => {} });
+    account.setBuffered(0, 0);
+    return account;
+  };
   const every = vi.spyOn(clock, "every");
-  const [first, second] = [memory.open(link), memory.open(link)];
+  const [first, second] = [open(), open()];
   advanceSeconds(1);
   memory.close(first);
   advanceSeconds(1);
