@@ -1,5 +1,7 @@
+import { getFips } from "node:crypto";
 import { readSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
+import { must } from "../../base/assert.ts";
 import { after, type RunningTimer } from "../../timers/after.ts";
 
 /** The same timeout as in Node's own TLS server. */
@@ -50,6 +52,7 @@ export class HandshakeInterceptor {
   #pauseMs = 1;
   #totalPauseMs = 0;
   #isIntercepting = true;
+  #nodeErrorHandler: TlsHandle["onerror"] | undefined;
 
   constructor(socket: TLSSocket, options: InterceptorOptions) {
     this.#socket = socket;
@@ -68,11 +71,11 @@ export class HandshakeInterceptor {
     // SSL library.
     // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
     handle.onerror = (error) => {
-      if (!this.#isIntercepting || error.library === undefined || error.message.includes("SSL routines"))
-        onerror.call(handle, error);
+      if (error.library === undefined || error.message.includes("SSL routines")) onerror.call(handle, error);
     };
+    this.#nodeErrorHandler = onerror;
     this.#socket.prependOnceListener("secure", () => this.#stopIntercepting());
-    this.#socket.once("close", () => this.#timer?.cancel());
+    this.#socket.once("close", this.#cancelPause);
     this.#run().catch((error: unknown) => this.#socket.destroy(error as Error));
   }
 
@@ -82,6 +85,8 @@ export class HandshakeInterceptor {
     // Let the socket's owner add its listeners first.
     await Promise.resolve();
     if (initialInput) screen(initialInput, forward);
+    // The remote side needs a round trip to respond.
+    if (this.#handle()) await this.#pause();
     for (let handle = this.#handle(); handle; handle = this.#handle()) {
       if (!this.#isIntercepting) return;
       const input = readAvailable(handle.fd);
@@ -102,11 +107,19 @@ export class HandshakeInterceptor {
     return new Promise((resolve) => (this.#timer = after(this.#pauseMs, resolve)));
   }
 
+  readonly #cancelPause = (): void => this.#timer?.cancel();
+
+  /** Returns the socket to Node, and removes the references that would keep the handshake's state in memory. */
   #stopIntercepting(): void {
     this.#isIntercepting = false;
-    // This call clears the errors that chain verification left in OpenSSL's queue.
-    this.#socket.getX509Certificate();
-    this.#handle()?.readStart();
+    this.#socket.off("close", this.#cancelPause);
+    // This is the cheapest call that clears the errors that chain verification left in OpenSSL's queue.
+    getFips();
+    const handle = this.#handle();
+    if (!handle) return;
+    // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
+    handle.onerror = must(this.#nodeErrorHandler);
+    handle.readStart();
   }
 
   #handle(): TlsHandle | undefined {
@@ -119,10 +132,15 @@ export class HandshakeInterceptor {
  * Reads without blocking. Returns undefined if no data is available yet, and an empty buffer at the end of the input.
  */
 function readAvailable(fd: number): Buffer | undefined {
+  // Node reports the absence of data with an error, whose stack trace would be most of a poll's cost.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     return Buffer.from(readBuffer.subarray(0, readSync(fd, readBuffer)));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EAGAIN") return undefined;
     throw error;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }

@@ -8,8 +8,10 @@ import { readPresentedChain } from "../x509/presented-chain.ts";
 
 const verifiedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
 
+type RemoteSide = "client" | "server";
+
 export interface ScreeningOptions extends Omit<InterceptorOptions, "screen"> {
-  readonly remoteSide: "client" | "server";
+  readonly remoteSide: RemoteSide;
   /** If undefined, certificates from any issuer are accepted. */
   readonly verifier: CertificateVerifier | undefined;
 }
@@ -23,14 +25,16 @@ export function screenCertificates(
   { remoteSide, verifier, ...interceptorOptions }: ScreeningOptions,
 ): void {
   let secret: Buffer | undefined;
-  socket.on("keylog", (line: Buffer) => {
+  const onKeylog = (line: Buffer): void => {
     const [label, , hex = ""] = line.toString("latin1").trim().split(" ");
     if (label === `${remoteSide.toUpperCase()}_HANDSHAKE_TRAFFIC_SECRET`) secret = Buffer.from(hex, "hex");
-  });
+  };
+  // A listener that stayed would keep the whole state of the handshake in memory.
+  socket.on("keylog", onKeylog).once("secure", () => socket.off("keylog", onKeylog));
   const screen = new HandshakeScreen({
     createDecrypter: () => secret && recordDecrypter(socket.getCipher().standardName, secret),
     onCertificates: (chain) => {
-      const presented = readPresentedChain(chain);
+      const presented = verifier?.recall(chain) ?? readPresentedChain(chain);
       const reason =
         presented.length === 0 ? `tls: ${remoteSide} didn't provide a certificate` : verifier?.verify(presented);
       if (reason !== undefined) throw new Error(reason);
@@ -49,10 +53,12 @@ export function screenCertificates(
  * OpenSSL has checked that the remote side holds the private key of its leaf certificate. The result is empty unless
  * the verifier saw that same leaf. A bug in the handshake parser therefore cannot authenticate an attacker.
  */
-export function provenCertificates(socket: TLSSocket): readonly Certificate[] {
+export function provenCertificates(socket: TLSSocket, remoteSide: RemoteSide): readonly Certificate[] {
   const presented = verifiedChains.get(socket) ?? [];
   verifiedChains.delete(socket);
-  // Despite its type, this returns an empty object if there is no certificate, and null once the socket is closed.
-  const handshakeLeaf = (socket.getPeerCertificate() as { readonly raw?: Buffer } | null)?.raw;
+  // `getPeerCertificate` formats every field. The cheaper call would remove a server's leaf from the socket.
+  const leaf = remoteSide === "client" ? socket.getPeerX509Certificate() : socket.getPeerCertificate();
+  // Despite the types, the leaf is an empty object if there is no certificate, and null once the socket is closed.
+  const handshakeLeaf = (leaf as { readonly raw?: Buffer } | null | undefined)?.raw;
   return handshakeLeaf && presented[0]?.x509.raw.equals(handshakeLeaf) === true ? presented : [];
 }

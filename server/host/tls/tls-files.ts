@@ -74,7 +74,7 @@ export class ServerTls {
    */
   async verifyPeer(socket: TLSSocket): Promise<string | undefined> {
     if (!this.#requiresClientCertificate) return undefined;
-    const presented = provenCertificates(socket);
+    const presented = provenCertificates(socket, "client");
     if (presented.length === 0) return "tls: client didn't provide a certificate";
     return this.#checkClient(presented, socket.remoteAddress);
   }
@@ -138,7 +138,7 @@ function expectedHost({ servername, host }: ConnectionOptions): string {
  * to servers, because every member is both.
  */
 function verifyServer(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
-  const [leaf] = provenCertificates(socket);
+  const [leaf] = provenCertificates(socket, "server");
   if (!leaf) return "tls: server didn't provide a certificate";
   const hostMismatch = verifyHostname(leaf.names, host);
   return hostMismatch === undefined

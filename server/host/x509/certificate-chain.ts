@@ -58,6 +58,9 @@ const MIN_RSA_BITS = 1024;
  */
 const MAX_CANDIDATES = 100;
 
+/** The issuer whose signature on a certificate has been verified. That result depends only on the two certificates. */
+const verifiedIssuers = new WeakMap<Certificate, Certificate>();
+
 /** The rules of Go's crypto/x509. Unlike OpenSSL, Go ignores the key usage of the leaf certificate. */
 export const CHAIN_CHECKS: ChainChecks = {
   perCertificate: {
@@ -142,9 +145,15 @@ function checkSignature(child: Certificate, issuer: Certificate): string | undef
     return "x509: cannot verify signature: insecure algorithm";
   }
   return (
-    checkKeySize(issuer) ??
-    (child.x509.verify(issuer.x509.publicKey) ? undefined : "x509: certificate signed by unknown authority")
+    checkKeySize(issuer) ?? (isSignedBy(child, issuer) ? undefined : "x509: certificate signed by unknown authority")
   );
+}
+
+function isSignedBy(child: Certificate, issuer: Certificate): boolean {
+  if (verifiedIssuers.get(child) === issuer) return true;
+  if (!child.x509.verify(issuer.x509.publicKey)) return false;
+  verifiedIssuers.set(child, issuer);
+  return true;
 }
 
 function checkKeySize({ x509 }: Certificate): string | undefined {

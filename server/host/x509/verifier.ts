@@ -6,6 +6,9 @@ import { nodeClock } from "../node-clock.ts";
 import { trustSystemCAs } from "./system-cas.ts";
 import type { ReloadingTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
 
+/** The number of accepted chains that a verifier remembers. A chain takes about 10 KiB for each certificate. */
+export const MAX_RECALLED_CHAINS = 64;
+
 /**
  * Verifies certificate chains against a port's trusted CAs by the rules of Go, and therefore of etcd. OpenSSL's own
  * result is ignored, because it rejects certificates that existing clusters use: keys marked for encipherment only, an
@@ -16,11 +19,23 @@ export class CertificateVerifier {
   readonly #purpose: Purpose;
   #loadedMaterial: TlsMaterial | undefined;
   #trusted: readonly Certificate[] = [];
+  /** The chains that were accepted most recently, oldest first. Many clients often share one certificate. */
+  #accepted: (readonly Certificate[])[] = [];
 
   /** The verifier trusts the CAs in `material`. */
   constructor(material: ReloadingTlsMaterial, purpose: Purpose) {
     this.#material = material;
     this.#purpose = purpose;
+  }
+
+  /**
+   * Returns the parsed form of a recently accepted chain with exactly these bytes. The caller must still verify it,
+   * because the time and the trusted CAs may have changed.
+   */
+  recall(chain: readonly Buffer[]): readonly Certificate[] | undefined {
+    return this.#accepted.findLast(
+      (known) => known.length === chain.length && chain.every((der, index) => known[index]?.x509.raw.equals(der)),
+    );
   }
 
   /**
@@ -34,7 +49,9 @@ export class CertificateVerifier {
       purpose: this.#purpose,
       nowMs: nodeClock.unixMs(),
     });
-    return reason && `tls: failed to verify certificate: ${reason}`;
+    if (reason !== undefined) return `tls: failed to verify certificate: ${reason}`;
+    this.#accepted = [...this.#accepted.filter((known) => known !== presented), presented].slice(-MAX_RECALLED_CHAINS);
+    return undefined;
   }
 
   #refreshTrustedCAs(): void {

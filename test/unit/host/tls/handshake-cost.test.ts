@@ -1,0 +1,101 @@
+import { X509Certificate } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import tls, { TLSSocket } from "node:tls";
+import { syncBuiltinESMExports } from "node:module";
+import { afterEach, expect, test, vi } from "vitest";
+import { nodeClock } from "../../../../server/host/node-clock.ts";
+import { buildSecureContext } from "../../../../server/host/tls/secure-context.ts";
+import type { TlsConnect } from "../../../../server/host/tls/tls-files.ts";
+import { ReloadingTlsMaterial } from "../../../../server/host/tls/tls-material.ts";
+import { CLIENT_AUTH } from "../../../../server/host/x509/certificate-chain.ts";
+import { readPresentedChain } from "../../../../server/host/x509/presented-chain.ts";
+import { CertificateVerifier, MAX_RECALLED_CHAINS } from "../../../../server/host/x509/verifier.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { silentLogger } from "../../../support/network/peer-member.ts";
+import { CA_EXTENSION, forge, LOOPBACK_SAN_EXTENSION, party } from "../../../support/tls/forged-certificates.ts";
+import { listenTls, requestOverTls } from "../../../support/tls/tls-port.ts";
+
+const [root, intermediate, member] = [party("root"), party("intermediate"), party("member")];
+const ROOT = forge(root, root, [CA_EXTENSION]);
+const INTERMEDIATE = forge(intermediate, root, [CA_EXTENSION]);
+const LEAF = forge(member, intermediate, [LOOPBACK_SAN_EXTENSION]);
+const KEY = member.privateKey.export({ type: "pkcs8", format: "pem" });
+/** A different CA with the same name. */
+const namesake = party(root.name);
+const NAMESAKE = forge(namesake, namesake, [CA_EXTENSION]);
+
+const der = (pem: string): Buffer => new X509Certificate(pem).raw;
+const client: TlsConnect = (target) =>
+  tls.connect({ ...target, cert: LEAF + INTERMEDIATE, key: KEY, rejectUnauthorized: false });
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
+
+function memberFiles() {
+  const folder = tempFolder();
+  const files = { certFile: `${folder}/cert`, keyFile: `${folder}/key`, trustedCaFile: `${folder}/ca` };
+  writeFileSync(files.certFile, LEAF);
+  writeFileSync(files.keyFile, KEY);
+  writeFileSync(files.trustedCaFile, ROOT);
+  return files;
+}
+
+test("verifies the signatures of a chain once, and formats or copies no certificate", async () => {
+  const { port } = await listenTls(memberFiles());
+  const verify = vi.spyOn(X509Certificate.prototype, "verify");
+  const format = vi.spyOn(TLSSocket.prototype, "getPeerCertificate");
+  const copy = vi.spyOn(TLSSocket.prototype, "getX509Certificate");
+  for (let count = 0; count < 3; count++) await requestOverTls(port, client);
+  // `requestOverTls` formats the server's certificate.
+  expect([verify, format, copy].map(({ mock }) => mock.calls.length)).toEqual([2, 3, 0]);
+});
+
+test.each([
+  ["it has expired", () => vi.spyOn(nodeClock, "unixMs").mockReturnValue(Date.UTC(2050, 0)), "has expired"],
+  [
+    "its CA is replaced by one of the same name",
+    (caFile: string) => writeFileSync(caFile, NAMESAKE + "\n"),
+    "unknown authority",
+  ],
+])("rejects a chain that was accepted before once %s", async (_name, change, message) => {
+  const files = memberFiles();
+  const { port, rejections } = await listenTls(files);
+  await requestOverTls(port, client);
+  change(files.trustedCaFile);
+  await expect(requestOverTls(port, client)).rejects.toThrow();
+  expect(rejections).toEqual([expect.stringContaining(message)]);
+});
+
+test("recalls only the most recent chains that were accepted, and only by all their bytes", () => {
+  const { trustedCaFile: caFile } = memberFiles();
+  const material = new ReloadingTlsMaterial(
+    { certFile: undefined, keyFile: undefined, caFile, protocol: {} },
+    silentLogger,
+  );
+  const verifier = new CertificateVerifier(material, CLIENT_AUTH);
+  const present = (chain: readonly Buffer[]): void => void verifier.verify(readPresentedChain(chain));
+  const chain = [der(LEAF), der(INTERMEDIATE)];
+  present(chain);
+  present([der(LEAF)]);
+  for (const other of [[der(LEAF)], [der(LEAF), der(ROOT)], [...chain, der(ROOT)]])
+    expect(verifier.recall(other)).toBeUndefined();
+  for (let count = 1; count <= MAX_RECALLED_CHAINS; count++) {
+    expect(verifier.recall(chain)).toBeDefined();
+    present([der(forge(member, root, [LOOPBACK_SAN_EXTENSION]))]);
+  }
+  expect(verifier.recall(chain)).toBeUndefined();
+});
+
+test.each([
+  ["completes a lone certificate's chain once", [LEAF], [ROOT, INTERMEDIATE], [LEAF, INTERMEDIATE, ROOT]],
+  ["completes a chain as far as the CAs go", [LEAF], [INTERMEDIATE], [LEAF, INTERMEDIATE]],
+  ["keeps a chain that the file gives", [LEAF, INTERMEDIATE], [ROOT], [LEAF, INTERMEDIATE]],
+  ["leaves a choice between issuers to OpenSSL", [LEAF], [INTERMEDIATE, ROOT, NAMESAKE], [LEAF]],
+])("%s", (_name, certificates, ca, expected) => {
+  const create = vi.spyOn(tls, "createSecureContext");
+  syncBuiltinESMExports();
+  buildSecureContext({ cert: Buffer.from(certificates.join("")), key: KEY, ca });
+  expect(create.mock.calls.map(([options]) => String(options?.cert as Buffer))).toEqual([expected.join("")]);
+});
