@@ -197,7 +197,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     session.streams.send(this.stream, messagePrefix(length));
     session.streams.send(this.stream, bytes);
     if (sharedEncoding) session.streams.sendAll(this.stream, sharedEncoding.shared, length - bytes.length);
-    session.flushSoon();
+    session.flushSoon(this.stream.isUrgent);
   }
 
   /** Ends the call with a status. Does nothing if the call has already ended. */

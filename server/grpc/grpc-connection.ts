@@ -15,6 +15,9 @@ import type { SocketAccounts } from "./socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
 
+/** Under overload, the messages of this method go before other work, because a late renewal loses a lease. */
+const URGENT_METHOD = "/etcdserverpb.Lease/LeaseKeepAlive";
+
 /** One client connection. It routes each request to a gRPC or plain HTTP handler. */
 export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly session: HandledSession;
@@ -83,6 +86,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
       return;
     }
     const { method, timeoutMs } = request;
+    if (method.path === URGENT_METHOD) this.session.streams.markUrgent(stream);
     const incomingCall = { caller: this, stream, headers, timeoutMs };
     stream.owner =
       method.kind === "unary" ? new UnaryCall(incomingCall, method) : new StreamingCall(incomingCall, method);

@@ -7,10 +7,11 @@ import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
-import { InputScheduler, type ScheduledConnection } from "../scheduling/input-scheduler.ts";
-import { CONNECTION_INPUT_MS, EXTRA_OUTPUT_BATCHES } from "../scheduling/limits.ts";
+import { inputScheduler, outputScheduler } from "../scheduling/connection-schedulers.ts";
+import type { ScheduledConnection } from "../scheduling/input-scheduler.ts";
+import { CONNECTION_INPUT_MS, NEW_CONNECTION_TURNS } from "../scheduling/limits.ts";
+import type { WritingConnection } from "../scheduling/output-scheduler.ts";
 import { after } from "../timers/after.ts";
-import { eventLoop } from "../timers/event-loop.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /**
@@ -25,8 +26,7 @@ const LINGER_MS = 1000;
 /** How long a client has to read that last response. */
 const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
-const scheduler = new InputScheduler(eventLoop);
-let usedExtraBatches = 0;
+const delayedAcks: { endPingAckDelay(): void }[] = [];
 
 export interface Http2SessionOptions<Owner> {
   readonly socket: Socket;
@@ -44,7 +44,7 @@ export interface Http2SessionOptions<Owner> {
  * Connects an HTTP/2 connection's protocol state to its socket. The output of all its requests in one event-loop
  * iteration is sent in one write. A full socket applies backpressure to the handlers, and eventually to the client.
  */
-export class Http2Session<Owner> implements ScheduledConnection {
+export class Http2Session<Owner> implements ScheduledConnection, WritingConnection {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
   /**
@@ -55,13 +55,17 @@ export class Http2Session<Owner> implements ScheduledConnection {
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
-  #isFlushScheduled = false;
+  #scheduledFlush: "ordinary" | "urgent" | undefined;
   #isPingAckScheduled = false;
   /** Whether input remains that `advance` has not processed. */
   #hasPendingInput = false;
   /** Whether the connection is queued behind other connections to process its input. */
   #isQueuedForInput = false;
+  #turns = 0;
+  #isPaused = false;
+  /** Whether the session has stopped reading and writing, because either side has ended the connection. */
   #isEnding = false;
+  #isDisconnected = false;
 
   readonly #guarded: (task: () => void) => void;
 
@@ -77,10 +81,15 @@ export class Http2Session<Owner> implements ScheduledConnection {
     // The flush is deferred, because a client that reads quickly would otherwise keep this event-loop iteration from
     // ending.
     socket.on("drain", () => this.flushSoon());
-    // As in Go, a client that half-closes its socket gets no more responses.
-    socket.on("end", () => this.#close());
-    socket.on("close", () => this.#close());
+    // As in Go, a client that half-closes its socket gets no more responses. `#close` ends the socket, instead of Node.
+    socket.allowHalfOpen = true;
+    socket.on("end", () => this.#onDisconnect());
+    socket.on("close", () => this.#onDisconnect());
     this.flushSoon();
+  }
+
+  get isNew(): boolean {
+    return this.#turns < NEW_CONNECTION_TURNS && !this.#isDisconnected;
   }
 
   /** The response bytes that are waiting to be sent to the client. */
@@ -97,12 +106,15 @@ export class Http2Session<Owner> implements ScheduledConnection {
     return account;
   }
 
-  /** Schedules a flush at the end of this event-loop iteration. Call this after writing to `streams`. */
-  flushSoon(): void {
+  /**
+   * Schedules a flush for the end of this event-loop iteration, or of a later one if many connections have output. Call
+   * this after writing to `streams`.
+   */
+  flushSoon(isUrgent = false): void {
     if (this.streams.sender.queueMemoryBytes > this.#account.unsentBytes) this.#updateAccount();
-    if (this.#isFlushScheduled) return;
-    this.#isFlushScheduled = true;
-    setImmediate(flush, this);
+    if (isUrgent ? this.#scheduledFlush === "urgent" : this.#scheduledFlush !== undefined) return;
+    this.#scheduledFlush = isUrgent ? "urgent" : "ordinary";
+    outputScheduler.add(this, isUrgent);
   }
 
   /** Advances the connection's timeouts. Call this once a second. */
@@ -117,9 +129,10 @@ export class Http2Session<Owner> implements ScheduledConnection {
     this.flushSoon();
   }
 
-  /** Sends the pending output. Called at the end of the event-loop iteration. */
+  /** Sends the pending output. The output scheduler calls this. */
   flushNow(): void {
-    this.#isFlushScheduled = false;
+    if (this.#scheduledFlush === undefined) return;
+    this.#scheduledFlush = undefined;
     this.#guarded(this.#flush);
   }
 
@@ -127,31 +140,50 @@ export class Http2Session<Owner> implements ScheduledConnection {
     // A destroyed socket cannot be paused, and still emits everything that it had read.
     if (this.#isEnding || this.socket.destroyed) return;
     this.#connection.receive(plainBytes(chunk));
-    this.#advance();
+    if (this.#hasPendingInput) this.#updatePause();
+    else this.#advance();
+    if (this.#hasPendingInput && this.streams.hasHadUrgent) inputScheduler.waitUrgently(this);
+  }
+
+  /** Processes only the input of urgent streams. The rest keeps waiting. */
+  readUrgentNow(): void {
+    if (this.socket.destroyed || this.#isEnding) return;
+    this.#guarded(() => {
+      const startMs = performance.now();
+      let events = this.#connection.moveUrgentFirst();
+      while (events-- > 0 && performance.now() - startMs < CONNECTION_INPUT_MS) this.#connection.advance(startMs, 1);
+      this.#updatePause();
+    });
   }
 
   /** Processes the pending input. The input scheduler calls this when the connection reaches the front of its queue. */
   readNow(): void {
     this.#isQueuedForInput = false;
-    if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));
+    if (this.#isDisconnected) this.#guarded(() => this.#close());
+    else if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));
   }
 
   #advance(isScheduled = false): void {
     const nowMs = performance.now();
-    if (!this.#isQueuedForInput && !isScheduled && !scheduler.hasTime(nowMs)) {
+    if (!this.#isQueuedForInput && !isScheduled && !inputScheduler.hasTime(nowMs)) {
       this.#isQueuedForInput = true;
-      scheduler.wait(this);
+      inputScheduler.wait(this);
     }
     const isQueued = this.#isQueuedForInput;
     const hasPendingInput = isQueued || this.#processInput(nowMs);
     this.#updateAccount();
-    if (hasPendingInput !== this.#hasPendingInput) {
-      this.#hasPendingInput = hasPendingInput;
-      if (hasPendingInput) this.socket.pause();
-      else this.socket.resume();
-    }
+    this.#hasPendingInput = hasPendingInput;
+    this.#updatePause();
     if (this.#connection.hasDelayedPingAck) this.#schedulePingAck();
     if ((hasPendingInput && !isQueued) || this.#connection.isFinished || this.#connection.hasOutput) this.flushSoon();
+  }
+
+  #updatePause(): void {
+    const isPaused = this.#hasPendingInput && !this.#connection.readsAhead;
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.socket.pause();
+    else this.socket.resume();
   }
 
   /**
@@ -160,6 +192,7 @@ export class Http2Session<Owner> implements ScheduledConnection {
    */
   #processInput(startMs: number): boolean {
     this.isExpensive = false;
+    this.#turns++;
     for (let events = 0; events < MAX_EVENTS_PER_ITERATION && !this.isExpensive; events++) {
       if (!this.#connection.advance(startMs, 1)) return false;
       this.isExpensive = performance.now() - startMs >= CONNECTION_INPUT_MS;
@@ -167,18 +200,18 @@ export class Http2Session<Owner> implements ScheduledConnection {
     return true;
   }
 
-  /** The timer is not canceled if the ACK is sent earlier, because canceling it costs as much as letting it fire. */
+  /** All connections share one timer, because waking up for each ACK would cost more than writing it. */
   #schedulePingAck(): void {
     if (this.#isPingAckScheduled) return;
     this.#isPingAckScheduled = true;
-    after(PING_ACK_DELAY_MS, this.#onPingAckDue, { keepsAlive: false });
+    if (delayedAcks.push(this) === 1) after(PING_ACK_DELAY_MS, endAckDelays, { keepsAlive: false });
   }
 
-  readonly #onPingAckDue = (): void => {
+  endPingAckDelay(): void {
     this.#isPingAckScheduled = false;
-    this.#connection.releasePingAck();
+    this.#connection.endPingAckDelay();
     if (this.#connection.hasOutput) this.flushSoon();
-  };
+  }
 
   readonly #flush = (): void => {
     if (this.socket.destroyed || this.#isEnding) return;
@@ -212,7 +245,8 @@ export class Http2Session<Owner> implements ScheduledConnection {
 
   #write(): void {
     let parts = this.#connection.takeOutput();
-    while (this.streams.sender.isReady && takeExtraBatch()) parts = parts.concat(this.#connection.takeOutput());
+    while (this.streams.sender.isReady && outputScheduler.takeExtraBatch())
+      parts = parts.concat(this.#connection.takeOutput());
     const pooledBuffers = this.streams.sender.takeSentPooledBuffers();
     if (parts.length > 1) this.socket.cork();
     let remainingParts = parts.length;
@@ -233,7 +267,17 @@ export class Http2Session<Owner> implements ScheduledConnection {
     socket.resume();
   }
 
+  /** Closing takes its turn like input, because thousands of clients may disconnect at once. */
+  #onDisconnect(): void {
+    if (this.#isDisconnected) return;
+    this.#isDisconnected = true;
+    this.#isEnding = true;
+    if (inputScheduler.hasTime(performance.now())) this.#close();
+    else inputScheduler.wait(this);
+  }
+
   #close(): void {
+    if (this.socket.writable) this.socket.end();
     if (!this.#connection.isFinished) this.#connection.close();
     this.#cancelRemainingRequests();
   }
@@ -244,6 +288,10 @@ export class Http2Session<Owner> implements ScheduledConnection {
   }
 }
 
+function endAckDelays(): void {
+  for (const session of delayedAcks.splice(0)) session.endPingAckDelay();
+}
+
 /**
  * Creates the callback for the last write that references pooled buffers. The callback returns the buffers to the pool.
  * After a failed write it does not, because they may still be in use.
@@ -252,15 +300,4 @@ function releaseAfterWrite(pooledBuffers: readonly Uint8Array[]): (error?: Error
   return (error) => {
     if (!error) for (const bytes of pooledBuffers) releaseBuffer(bytes);
   };
-}
-
-/** Uses up one of this event-loop iteration's extra batches. Returns false if none is left. */
-function takeExtraBatch(): boolean {
-  if (usedExtraBatches === 0) setImmediate(() => (usedExtraBatches = 0));
-  return usedExtraBatches++ < EXTRA_OUTPUT_BATCHES;
-}
-
-/** Flushes a session. All sessions share this function, so that scheduling a flush allocates no closure. */
-function flush(session: { flushNow(): void }): void {
-  session.flushNow();
 }

@@ -2,18 +2,21 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { guardSocket, formatRemoteAddress } from "../ports/guard-socket.ts";
-import { HANDSHAKES, SHORT_WORK } from "../scheduling/limits.ts";
+import { setupShare } from "../scheduling/connection-schedulers.ts";
+import { SHORT_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { eventLoop } from "../timers/event-loop.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { peekFirstBytes, TLS_CLOSED_MESSAGE } from "./first-bytes.ts";
+import { HandshakeQueue } from "./handshake-queue.ts";
 import { listenIpv6Companion } from "./ipv6-companion.ts";
 import { ALL_ADDRESSES, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES } from "../memory/limits.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 import { underlyingSocket } from "./underlying-socket.ts";
 
-const BACKLOG = 4096;
+/** The kernel lowers this to `net.core.somaxconn`, which is the backlog that etcd uses. */
+const BACKLOG = 65_535;
 const HTTP2_PREFACE_START = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE_RECORD = 0x16;
@@ -68,7 +71,7 @@ export class SharedListener {
   readonly #server: NetServer;
   #ipv6Server: NetServer | undefined;
   readonly #sockets = new Set<Socket>();
-  readonly #handshakeQueue = new WorkQueue(eventLoop, HANDSHAKES);
+  readonly #handshakeQueue = new HandshakeQueue();
   /**
    * Spreads the setup of new connections over event-loop iterations. This queue is separate from `requestWork`, the
    * queue for requests, so that a flood of requests cannot keep peers or clients from connecting.
@@ -78,6 +81,8 @@ export class SharedListener {
 
   constructor(protocols: Protocols, tls: ListenerTls | undefined, { acceptsPlaintext = false }: ListenerOptions = {}) {
     this.#server = createServer({ noDelay: true }, (socket) => {
+      // More connections may be waiting in the backlog.
+      setupShare.record(0);
       if (protocols.limiter?.admit(socket) === false) return void socket.destroy();
       this.#track(socket);
       protocols.accounts?.chargeSocketOverhead(socket);
@@ -130,16 +135,12 @@ export class SharedListener {
     if (acceptsPlaintext && first[0] !== TLS_HANDSHAKE_RECORD) return this.#serve(rawSocket, protocols, tls);
     const remote = formatRemoteAddress(rawSocket);
     const account = protocols.accounts?.forSocket(rawSocket);
-    const connection = {
-      get isCancelled(): boolean {
-        return rawSocket.destroyed;
-      },
-    };
     const waitForTimeSlice = (bytes: number): Promise<void> => {
       account?.add(HANDSHAKE_COPIES * bytes, 0);
-      return this.#handshakeQueue.next(connection, rawSocket.remoteAddress);
+      return this.#handshakeQueue.laterStep(rawSocket);
     };
-    await waitForTimeSlice(first.length);
+    account?.add(HANDSHAKE_COPIES * first.length, 0);
+    await this.#handshakeQueue.firstStep(rawSocket, first[0] === TLS_HANDSHAKE_RECORD);
     // Node has continued to read during the wait.
     account?.add(TLS_BYTES + HANDSHAKE_COPIES * (rawSocket.readableLength - first.length), 0);
     if (rawSocket.destroyed) return;

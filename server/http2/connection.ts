@@ -17,6 +17,7 @@ import { HeaderBlock } from "./header-block.ts";
 import { HeaderDecoder } from "./header-decoder.ts";
 import { Keepalive } from "./keepalive.ts";
 import { Output } from "./output.ts";
+import { PingAcks } from "./ping-acks.ts";
 import { PingEnforcer } from "./ping-enforcer.ts";
 import type { RequestEvents } from "./request-events.ts";
 import type { RequestHeaders } from "./request-headers.ts";
@@ -89,6 +90,7 @@ export class Connection<Owner> {
   readonly #decoder: HeaderDecoder;
   readonly #output = new Output();
   readonly #frameLimiter = new FrameRateLimiter();
+  readonly #pingAcks = new PingAcks(this.#output);
   readonly #pingEnforcer: PingEnforcer;
   readonly #keepalive: Keepalive;
   #prefaceBytesRead = 0;
@@ -97,8 +99,6 @@ export class Connection<Owner> {
   #headerBlock: HeaderBlock | undefined;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
   #remainingDrainTicks: number | undefined;
-  /** The payload of the ping whose ACK is being delayed. */
-  #delayedPing: Uint8Array | undefined;
   #isRefusingNewStreams = false;
   #isClosed = false;
   /** The number of events that the current `advance` call has handled. A large header list counts as several events. */
@@ -128,7 +128,20 @@ export class Connection<Owner> {
     return this.#headerBlock?.length ?? 0;
   }
 
-  /** Accepts a chunk of input. Call this only after `advance` has reported that the previous chunk is consumed. */
+  /** Whether the owner should pass on more input although some is unprocessed, because it may hold urgent frames. */
+  get readsAhead(): boolean {
+    return this.streams.hasHadUrgent && this.#reader.hasSpace;
+  }
+
+  /**
+   * Moves the data of urgent streams ahead of all other unprocessed input, and returns the number of events that it takes
+   * `advance` to process that data. Unlike headers, data does not depend on the frames of other streams.
+   */
+  moveUrgentFirst(): number {
+    return this.#headerBlock ? 0 : this.#reader.moveDataFirst((id) => this.streams.get(id)?.isUrgent === true);
+  }
+
+  /** Accepts a chunk of input. Unless `readsAhead` is true, `advance` must have consumed the previous chunk. */
   receive(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#keepalive.onInput();
@@ -167,20 +180,17 @@ export class Connection<Owner> {
   }
 
   /**
-   * Whether the ACK of a ping is being delayed. The owner must then call `releasePingAck` after a short time.
+   * Whether the ACK of a ping is being delayed. The owner must then call `endPingAckDelay` after a short time.
    *
-   * grpc-go measures the bandwidth with a ping whenever it receives data and has no ping outstanding. A prompt ACK
-   * therefore causes a ping for nearly every response. The ACK is delayed only while a request is open, and not while
-   * response data is queued, because the client may then need the measurement to enlarge its windows.
+   * The ACK is delayed only while a request is open, and not while response data is queued, because the client may then
+   * need its measurement of the bandwidth to enlarge its windows.
    */
   get hasDelayedPingAck(): boolean {
-    return this.#delayedPing !== undefined;
+    return this.#pingAcks.isDelayed;
   }
 
-  /** Adds the delayed ACK to the output, if there is one. */
-  releasePingAck(): void {
-    if (this.#delayedPing && !this.#isClosed) this.#output.frame(FrameType.PING, Flag.ACK, 0, this.#delayedPing);
-    this.#delayedPing = undefined;
+  endPingAckDelay(): void {
+    this.#pingAcks.endDelay();
   }
 
   /**
@@ -188,7 +198,8 @@ export class Connection<Owner> {
    * output.
    */
   takeOutput(): readonly Uint8Array[] {
-    if (this.streams.sender.queuedBytes > 0) this.releasePingAck();
+    if (this.streams.sender.queuedBytes > 0) this.#pingAcks.release();
+    else this.#pingAcks.beforeWrite();
     this.streams.sender.pump();
     return this.#output.take();
   }
@@ -209,6 +220,7 @@ export class Connection<Owner> {
     if (this.isFinished) return;
     if (!this.#hasReceivedSettings && ++this.#handshakeTicks > MAX_HANDSHAKE_TICKS) this.close();
     if (this.#remainingDrainTicks !== undefined && --this.#remainingDrainTicks === 0) this.#refuseNewStreams();
+    this.#pingAcks.tick();
     const action = this.#keepalive.tick();
     if (action === "ping") this.#output.frame(FrameType.PING, 0, 0, KEEPALIVE_PING_DATA);
     else if (action === "timed-out") this.close();
@@ -218,6 +230,7 @@ export class Connection<Owner> {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#pingAcks.drop();
     this.streams.close();
     this.cancelNextBatch();
   }
@@ -445,10 +458,7 @@ export class Connection<Owner> {
     }
     const { size, activityCount, sender } = this.streams;
     const isExcessive = this.#pingEnforcer.recordPing(this.#nowMs, size > 0, activityCount);
-    const canDelay = size > 0 && sender.queuedBytes === 0 && !this.#delayedPing && !isExcessive;
-    this.releasePingAck();
-    if (canDelay) this.#delayedPing = pingData.slice();
-    else this.#output.frame(FrameType.PING, Flag.ACK, 0, pingData);
+    this.#pingAcks.add(pingData, size > 0 && sender.queuedBytes === 0 && !isExcessive);
     if (isExcessive) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }
 

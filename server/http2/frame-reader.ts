@@ -1,8 +1,12 @@
 import { assert } from "../base/assert.ts";
+import { concatBytes } from "../base/bytes.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
-import { FRAME_HEADER_BYTES, readUint31 } from "./frame.ts";
+import { FRAME_HEADER_BYTES, FrameType, readUint31 } from "./frame.ts";
 
 const EMPTY = new Uint8Array(0);
+/** The limits on unread input to which a chunk may be appended. Each further chunk copies all of it. */
+export const MAX_READ_AHEAD_BYTES = 16 * 1024;
+export const MAX_READ_AHEAD_CHUNKS = 32;
 
 /**
  * Splits a connection's input into frames, regardless of chunk boundaries. `next` advances to the next frame and stores
@@ -21,6 +25,8 @@ export class FrameReader {
   readonly #maxPayloadBytes: number;
   #chunk: Uint8Array = EMPTY;
   #offset = 0;
+  /** The number of chunks that have been appended since the input was last consumed. */
+  #appendedChunks = 0;
   /** The bytes received so far of a frame header that spans chunks. */
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
   #headerLength = 0;
@@ -32,11 +38,44 @@ export class FrameReader {
     this.#maxPayloadBytes = maxPayloadBytes;
   }
 
-  /** Accepts the next chunk. The previous one must be consumed, which means that `next` has returned false. */
+  /** Whether `push` may be called. That is always so once `next` has returned false. */
+  get hasSpace(): boolean {
+    const unreadBytes = this.#chunk.length - this.#offset;
+    return unreadBytes === 0 || (unreadBytes < MAX_READ_AHEAD_BYTES && this.#appendedChunks < MAX_READ_AHEAD_CHUNKS);
+  }
+
+  /** Accepts the next chunk. */
   push(chunk: Uint8Array): void {
-    assert(this.#offset === this.#chunk.length, "a chunk is consumed before the next one is pushed");
-    this.#chunk = chunk;
+    assert(this.hasSpace, "a chunk is pushed only while there is space");
+    const isConsumed = this.#offset === this.#chunk.length;
+    this.#appendedChunks = isConsumed ? 0 : this.#appendedChunks + 1;
+    this.#chunk = isConsumed ? chunk : concatBytes([this.#chunk.subarray(this.#offset), chunk]);
     this.#offset = 0;
+  }
+
+  /**
+   * Moves the complete DATA frames of the selected streams to the front of the unread input, in their order, and returns
+   * their number. Does nothing in the middle of a frame.
+   */
+  moveDataFirst(isSelected: (streamId: number) => boolean): number {
+    if (this.#payload || this.#headerLength > 0) return 0;
+    const chunk = this.#chunk;
+    const selected: Uint8Array[] = [];
+    const others: Uint8Array[] = [];
+    let othersStart = this.#offset;
+    for (let start = this.#offset, end = 0; start + FRAME_HEADER_BYTES <= chunk.length; start = end) {
+      end = start + FRAME_HEADER_BYTES + payloadLength(chunk, start);
+      if (end > chunk.length || chunk[start + 3] !== FrameType.DATA || !isSelected(readUint31(chunk, start + 5)))
+        continue;
+      if (start > othersStart) others.push(chunk.subarray(othersStart, start));
+      selected.push(chunk.subarray(start, end));
+      othersStart = end;
+    }
+    if (others.length > 0) {
+      this.#chunk = concatBytes([...selected, ...others, chunk.subarray(othersStart)]);
+      this.#offset = 0;
+    }
+    return selected.length;
   }
 
   /** Advances to the next frame. Returns false if no complete frame is available. */
@@ -63,7 +102,7 @@ export class FrameReader {
 
   /** Parses a frame header and returns the payload's length. */
   #readHeader(bytes: Uint8Array, offset: number): number {
-    const length = ((bytes[offset] ?? 0) << 16) | ((bytes[offset + 1] ?? 0) << 8) | (bytes[offset + 2] ?? 0);
+    const length = payloadLength(bytes, offset);
     this.type = bytes[offset + 3] ?? 0;
     this.flags = bytes[offset + 4] ?? 0;
     this.streamId = readUint31(bytes, offset + 5);
@@ -103,4 +142,8 @@ export class FrameReader {
     this.from = from;
     this.to = from + length;
   }
+}
+
+function payloadLength(bytes: Uint8Array, offset: number): number {
+  return ((bytes[offset] ?? 0) << 16) | ((bytes[offset + 1] ?? 0) << 8) | (bytes[offset + 2] ?? 0);
 }

@@ -6,6 +6,8 @@ export class Stream<Owner> {
   readonly id: number;
   /** The request's handler. The HTTP/2 layer does not use this field. */
   owner: Owner | undefined;
+  /** Whether the stream's data may overtake other input that waits. `Streams.markUrgent` sets this. */
+  isUrgent = false;
   /** Whether the client has finished sending the request. */
   isRequestEnded = false;
   /** Whether the handler has finished the response. Some of it may still be queued. */

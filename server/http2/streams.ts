@@ -18,6 +18,8 @@ const MAX_RECENTLY_RESET = 1000;
 export class Streams<Owner> {
   /** The ID of the last stream that the client has opened. */
   lastId = 0;
+  /** Whether any stream of this connection has been urgent. */
+  hasHadUrgent = false;
   readonly sender: DataSender<Owner>;
   readonly encoder = new HeaderEncoder();
   readonly #output: Output;
@@ -67,6 +69,11 @@ export class Streams<Owner> {
     this.#open.add(stream);
     this.#requestCount++;
     return stream;
+  }
+
+  markUrgent(stream: Stream<Owner>): void {
+    stream.isUrgent = true;
+    this.hasHadUrgent = true;
   }
 
   /** Sends the response headers. */

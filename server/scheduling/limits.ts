@@ -34,8 +34,8 @@ export const SLICED_WORK: QueueLimits = { maxWaiters: 1 };
 export const SHORT_WORK: QueueLimits = { maxWaiters: 16, timeMs: 1 };
 
 /**
- * The limits for the TLS handshake steps of one listener, keyed by client host. Each step may require a signature,
- * which takes OpenSSL 2 to 20 ms and costs the client nothing.
+ * The limits for each of a listener's two queues of TLS handshake steps, keyed by client host. A first step requires a
+ * signature, which takes OpenSSL up to 20 ms and costs the client nothing.
  */
 export const HANDSHAKES: QueueLimits = { maxWaiters: 1, isFair: true, dropsCancelled: true };
 
@@ -49,6 +49,14 @@ export const MAX_CANCELLED_WAITERS = 1000;
 export const TOTAL_INPUT_MS = 15;
 /** The time limit for processing the input of one HTTP/2 connection. */
 export const CONNECTION_INPUT_MS = 3;
+/** The turns for which a connection counts as new. They are enough for its settings, a login and its first streams. */
+export const NEW_CONNECTION_TURNS = 16;
+/** The time limit for writing the output of all HTTP/2 connections together. */
+export const TOTAL_OUTPUT_MS = 15;
+/** The additional time for the input of urgent streams, which are lease renewals, and again for their output. */
+export const URGENT_MS = 10;
+/** The least time that input and output each keep while connections are being set up (see `SetupShare`). */
+export const MIN_SHARE_MS = 1;
 
 /**
  * The batches of output that all HTTP/2 connections together may write beyond their first. One iteration of a busy member

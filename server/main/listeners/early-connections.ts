@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { hasInputEnded } from "../../grpc/input-ended.ts";
 import { after } from "../../timers/after.ts";
 
 /** How often waiting connections are checked for clients that have disconnected. */
@@ -41,13 +42,4 @@ export class EarlyConnections {
     }
     this.#scheduleSweep();
   }
-}
-
-/**
- * Checks whether the client has closed its side of the connection. The "end" event is of no use here, because a stream
- * emits it only after its buffered input has been read, and a waiting connection is not read.
- */
-function hasInputEnded(socket: Socket): boolean {
-  // oxlint-disable-next-line no-underscore-dangle -- no public property exposes this state
-  return (socket as Socket & { _readableState: { ended: boolean } })._readableState.ended;
 }

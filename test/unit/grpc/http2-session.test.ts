@@ -3,7 +3,13 @@ import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
-import { TOTAL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
+import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "../../../server/http2/frame-reader.ts";
+import {
+  TOTAL_INPUT_MS,
+  TOTAL_OUTPUT_MS,
+  NEW_CONNECTION_TURNS,
+  CONNECTION_INPUT_MS,
+} from "../../../server/scheduling/limits.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/network/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/network/http2-frames.ts";
 
@@ -72,6 +78,16 @@ test("a pending request delays a ping acknowledgment only briefly", () => {
   }
 });
 
+test("the delayed acknowledgments of all connections share one timer", () => {
+  const sessions = [busySession(), busySession(), busySession()];
+  for (const { receive } of sessions) receive(PING);
+  expect(vi.getTimerCount()).toBe(1);
+  vi.advanceTimersByTime(PING_ACK_DELAY_MS - sessions.length - 1);
+  expect(sessions.flatMap(({ writes }) => writes)).toEqual([]);
+  vi.advanceTimersByTime(2);
+  expect(sessions.flatMap(({ writes }) => writes)).toHaveLength(3);
+});
+
 test("acknowledges a ping immediately if no request is in flight", () => {
   const { writes, receive, respond } = busySession();
   respond();
@@ -86,8 +102,8 @@ test("connections with a backlog share another MiB of output in each iteration",
   for (const { socket, session, events } of sessions) {
     socket.emit("data", Buffer.concat([GREETING, request(0), ...windows]));
     session.streams.sender.send(events.streams.get(1), new Uint8Array(4 * 1024 ** 2));
-    session.flushNow();
   }
+  vi.advanceTimersToNextTimer();
   const writtenKib = () => sessions.map(({ writes }) => Math.floor(writes.reduce((a, b) => a + b) / 1024));
   expect(writtenKib()).toEqual([128 + 1024, 128]);
   const flush = vi.spyOn(Http2Session.prototype, "flushNow");
@@ -154,4 +170,110 @@ test("a connection with a cheap request goes ahead of those that have used up th
   vi.runAllTimers();
   expect(handled.indexOf("cheap") - handledBefore).toBeLessThan(4);
   expect(new Set(handled.slice(50, 100))).toEqual(new Set(names));
+});
+
+const renewal = (text: string) => frame(FRAME.data, 0, 1, Buffer.from(text));
+
+/** Creates a session whose first stream is urgent. */
+function renewingSession() {
+  const created = newSession();
+  created.socket.emit("data", Buffer.concat([GREETING, frame(FRAME.headers, END_HEADERS, 1, callHeaders("/a"))]));
+  created.session.streams.markUrgent(created.events.streams.get(1)!);
+  vi.runAllTimers();
+  created.events.events.length = 0;
+  return created;
+}
+
+/** Queues so much input on other connections that a connection waits for many iterations. */
+function overload(): void {
+  const { connect } = costlySessions();
+  for (let index = 0; index < 200; index++) connect("other", 1, 1);
+}
+
+test("under overload, renewals overtake other connections and their own connection's calls, which keep their order", () => {
+  const { socket, events } = renewingSession();
+  overload();
+  socket.emit("data", Buffer.concat([request(1), renewal("a"), request(2)]));
+  expect(socket.isPaused()).toBe(false);
+  socket.emit("data", Buffer.concat([renewal("b"), request(3), renewal("c").subarray(0, -1)]));
+  vi.advanceTimersToNextTimer();
+  expect(events.events.splice(0)).toEqual(["data 1 a", "data 1 b"]);
+  socket.emit("data", Buffer.from("c"));
+  vi.advanceTimersToNextTimer();
+  expect(events.events.splice(0)).toEqual(["data 1 c"]);
+  vi.runAllTimers();
+  expect(events.events).toEqual(["request 3 /a end", "request 5 /a end", "request 7 /a end"]);
+});
+
+test("a renewal does not overtake the rest of a header block that has begun", () => {
+  const { socket, events } = renewingSession();
+  const headers = callHeaders("/a");
+  socket.emit("data", frame(FRAME.headers, END_STREAM, 3, headers.subarray(0, 2)));
+  overload();
+  socket.emit("data", Buffer.concat([frame(FRAME.continuation, END_HEADERS, 3, headers.subarray(2)), renewal("a")]));
+  vi.runAllTimers();
+  expect(events.events).toEqual(["request 3 /a end", "data 1 a"]);
+});
+
+test("the rest of a frame that has begun is not mistaken for a renewal", () => {
+  const { socket, events } = renewingSession();
+  const unknown = frame(99, 0, 0, Buffer.concat([request(1), renewal("payload")]));
+  socket.emit("data", unknown.subarray(0, 9));
+  overload();
+  socket.emit("data", Buffer.concat([unknown.subarray(9), renewal("a")]));
+  vi.runAllTimers();
+  expect(events.events).toEqual(["data 1 a"]);
+});
+
+test.each([
+  [1, MAX_READ_AHEAD_BYTES - 1, false],
+  [1, MAX_READ_AHEAD_BYTES, true],
+  [MAX_READ_AHEAD_CHUNKS, 9, false],
+  [MAX_READ_AHEAD_CHUNKS + 1, 9, true],
+])("with %i waiting chunks of %i bytes, a connection with renewals is paused: %s", (chunks, bytes, isPaused) => {
+  const { socket } = renewingSession();
+  overload();
+  for (let index = 0; index < chunks; index++) socket.emit("data", frame(99, 0, 0, new Uint8Array(bytes - 9)));
+  expect(socket.isPaused()).toBe(isPaused);
+  vi.runAllTimers();
+  expect(socket.isPaused()).toBe(false);
+});
+
+test("an urgent flush overtakes the output of other connections, even if an ordinary one is already queued", () => {
+  const { session, events, writes } = renewingSession();
+  let nowMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  const others = Array.from({ length: 100 }, newSession);
+  for (const { socket } of others) socket.write = () => ++nowMs > 0;
+  writes.length = 0;
+  session.flushSoon();
+  session.streams.send(events.streams.get(1)!, Buffer.from("a"));
+  session.flushSoon(true);
+  vi.advanceTimersToNextTimer();
+  expect([writes.length, nowMs]).toEqual([1, TOTAL_OUTPUT_MS]);
+});
+
+test.each(["end", "close"])("many connections that %s at once are closed over several iterations", (event) => {
+  const sessions = Array.from({ length: 100 }, renewingSession);
+  let nowMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  for (const { socket, events } of sessions) {
+    events.onEvent = () => void nowMs++;
+    socket.emit(event);
+  }
+  expect(nowMs).toBe(TOTAL_INPUT_MS);
+  vi.runAllTimers();
+  expect(sessions.filter(({ socket, events }) => socket.writableEnded && events.events[0] === "reset 1")).toHaveLength(
+    100,
+  );
+});
+
+test("a connection counts as new for its first turns", () => {
+  const { socket, session } = newSession();
+  socket.emit("data", GREETING);
+  for (let turn = 1; turn < NEW_CONNECTION_TURNS; turn++) {
+    expect(session.isNew).toBe(true);
+    socket.emit("data", request(turn));
+  }
+  expect(session.isNew).toBe(false);
 });

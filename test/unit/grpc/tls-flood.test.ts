@@ -1,9 +1,12 @@
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { connect, createServer, type AddressInfo, type Socket } from "node:net";
+import { connect, createServer, Socket, type AddressInfo } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { HandshakeQueue } from "../../../server/grpc/handshake-queue.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { ServerTls } from "../../../server/host/tls/tls-files.ts";
+import { setupShare } from "../../../server/scheduling/connection-schedulers.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { strictGuard } from "../../support/harness/strict-guard.ts";
@@ -22,7 +25,8 @@ async function recordedHello(): Promise<Buffer> {
   return hello;
 }
 
-test("starts simultaneous handshakes in separate event-loop iterations, even if some clients disconnect while queued", async () => {
+/** Opens a TLS port. `startIterations` records the event-loop iteration in which each handshake starts. */
+async function countingListener() {
   const files = await (await TestCA.make(tempFolder(), "good")).issue("server", ["127.0.0.1"]);
   const tls = new ServerTls(files, silentLogger);
   let iteration = 0;
@@ -52,6 +56,11 @@ test("starts simultaneous handshakes in separate event-loop iterations, even if 
     listener.stopAccepting();
     listener.destroyConnections();
   });
+  return { listener, startIterations };
+}
+
+test("starts simultaneous handshakes in separate event-loop iterations, and none for a client that has given up", async () => {
+  const { listener, startIterations } = await countingListener();
   const hello = await recordedHello();
   const clients = Array.from({ length: 40 }, (_, index) => {
     const client = connect(listener.port(), "127.0.0.1");
@@ -62,6 +71,39 @@ test("starts simultaneous handshakes in separate event-loop iterations, even if 
     return client;
   });
   await Promise.all(clients.map((client) => once(client, "close")));
-  expect(startIterations.length).toBeGreaterThanOrEqual(20);
-  expect(new Set(startIterations).size).toBe(startIterations.length);
+  expect([startIterations.length, new Set(startIterations).size]).toEqual([20, 20]);
+});
+
+test("spends no handshake on a client that gave up in the listen backlog", async () => {
+  const { listener, startIterations } = await countingListener();
+  const hello = await recordedHello();
+  const script = `net.connect(${String(listener.port())}, "127.0.0.1").end("${hello.toString("hex")}", "hex", process.exit)`;
+  // This process accepts nothing until the client has exited.
+  execFileSync(process.execPath, ["-e", script]);
+  const client = connect(listener.port(), "127.0.0.1");
+  client.write(hello);
+  await once(client, "data");
+  client.destroy();
+  expect(startIterations).toHaveLength(1);
+});
+
+test("a handshake that has started does not wait behind those that have not", async () => {
+  const queue = new HandshakeQueue();
+  let started = 0;
+  const crowd = Array.from({ length: 50 }, () => queue.firstStep(new Socket(), true).then(() => started++));
+  await crowd[0];
+  await queue.laterStep(new Socket());
+  expect(started).toBeLessThan(4);
+  await Promise.all(crowd);
+  await new Promise(setImmediate);
+});
+
+test("reports each accepted connection, and the time of each handshake step, to the schedulers", async () => {
+  const record = vi.spyOn(setupShare, "record");
+  onTestFinished(() => record.mockRestore());
+  const { listener } = await countingListener();
+  const client = connectTls({ port: listener.port(), host: "127.0.0.1", rejectUnauthorized: false });
+  await once(client, "session");
+  client.destroy();
+  expect(record.mock.calls.slice(0, 3).map(([durationMs]) => durationMs > 0)).toEqual([false, true, true]);
 });

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { headerField } from "../../../server/http2/header-field.ts";
+import { BANDWIDTH_PING_DATA, MAX_HELD_ACK_TICKS } from "../../../server/http2/ping-acks.ts";
 import { ConnectionWithoutSocket, GREETING } from "../../support/network/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME, PREFACE } from "../../support/network/http2-frames.ts";
 
@@ -383,7 +384,7 @@ test("closes the connection if the client pings too often, unless the server sen
     client.receive(ping);
   }
   client.nowMs += 5000;
-  client.receive(ping, ping).connection.releasePingAck();
+  client.receive(ping, ping).connection.endPingAckDelay();
   client.sent();
   expect(client.receive(ping, ping).sent()).toEqual([
     "PING 0 ack",
@@ -446,7 +447,7 @@ test("delays one ping acknowledgment while a request is open, also past response
   expect(client.receive(completeRequest(1), ping).sent()).toEqual([]);
   client.connection.streams.send(client.streams.get(1)!, text("event"));
   expect(client.sent()).toHaveLength(1);
-  client.connection.releasePingAck();
+  client.connection.endPingAckDelay();
   expect(client.sent()).toEqual(["PING 0 ack"]);
   expect(client.receive(ping, ping).sent()).toEqual(["PING 0 ack", "PING 0 ack"]);
 });
@@ -457,4 +458,26 @@ test("acknowledges pings immediately while response data waits for the client's 
   client.connection.streams.send(client.streams.get(1)!, new Uint8Array(100_000));
   expect(client.sent()).toContain("PING 0 ack");
   expect(client.receive(ping).sent()).toEqual(["PING 0 ack"]);
+});
+
+test("holds the ACK of grpc-go's bandwidth ping for the next write, another ping or a few seconds", () => {
+  const client = establishedConnection().receive(completeRequest(1));
+  const { connection } = client;
+  const hold = (): void => {
+    client.receive(frame(FRAME.ping, 0, 0, BANDWIDTH_PING_DATA));
+    connection.endPingAckDelay();
+    expect([connection.hasDelayedPingAck, connection.takeOutput()]).toEqual([false, []]);
+  };
+  hold();
+  connection.streams.send(client.streams.get(1)!, text("event"));
+  expect(client.sent()).toEqual(["DATA 1 5", "PING 0 ack"]);
+  hold();
+  client.receive(frame(FRAME.ping, 0, 0, new Uint8Array(8)));
+  connection.endPingAckDelay();
+  expect(client.sent()).toEqual(["PING 0 ack", "PING 0 ack"]);
+  hold();
+  for (let tick = 1; tick < MAX_HELD_ACK_TICKS; tick++) connection.tick();
+  expect(client.sent()).toEqual([]);
+  connection.tick();
+  expect(client.sent()).toEqual(["PING 0 ack"]);
 });
