@@ -24,8 +24,6 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly options: GrpcServerOptions;
   readonly host: string;
   readonly remote: string;
-  /** Runs a task inside an error boundary (`options.guard`), so that a bug in the task closes only this connection. */
-  readonly guarded: (task: () => void) => void;
   readonly #calls: CallTable;
   #commonName: string | undefined;
   #isCommonNameKnown = false;
@@ -43,8 +41,8 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     this.remote = formatRemoteAddress(socket);
     this.#calls = calls;
     const work = { name: `connection from ${this.remote}`, fail: () => void socket.destroy() };
-    this.guarded = (task) => options.guard.run(work, task);
-    this.session = new Http2Session<RequestHandler>({ socket, limits, accounts, events: this, guarded: this.guarded });
+    const guarded = (task: () => void): void => options.guard.run(work, task);
+    this.session = new Http2Session<RequestHandler>({ socket, limits, accounts, events: this, guarded });
   }
 
   peerCommonName(): string | undefined {

@@ -85,7 +85,7 @@ export class GrpcServer {
   }
 
   #tick(): void {
-    for (const { guarded, session } of this.#connections) guarded(() => session.tick());
+    for (const { session } of this.#connections) session.tick();
   }
 }
 

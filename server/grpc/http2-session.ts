@@ -119,8 +119,12 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
 
   /** Advances the connection's timeouts. Call this once a second. */
   tick(): void {
-    this.#connection.tick();
-    if (this.#connection.hasOutput || this.#connection.isFinished) this.flushSoon();
+    // For thousands of idle connections, entering the error boundary would cost more than the tick.
+    if (this.#connection.tickIfQuiet()) return;
+    this.#guarded(() => {
+      this.#connection.tick();
+      if (this.#connection.hasOutput || this.#connection.isFinished) this.flushSoon();
+    });
   }
 
   /** Lets running requests finish and accepts no new ones. */

@@ -226,6 +226,13 @@ export class Connection<Owner> {
     else if (action === "timed-out") this.close();
   }
 
+  /** Performs the tick and returns true if it only has to count the second. Otherwise, the owner must call `tick`. */
+  tickIfQuiet(): boolean {
+    const hasOtherTimeout =
+      !this.#hasReceivedSettings || this.#remainingDrainTicks !== undefined || this.#pingAcks.isHeld;
+    return !hasOtherTimeout && this.#keepalive.isQuiet && this.#keepalive.tick() === "ok";
+  }
+
   /** Closes the connection. The first batch of requests is canceled immediately, and the rest by `cancelNextBatch`. */
   close(): void {
     if (this.#isClosed) return;

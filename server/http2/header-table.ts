@@ -11,7 +11,8 @@ const MAX_FIELDS = MAX_TABLE_BYTES / 32;
 export class HeaderTable {
   /** Incremented on every change. Indexes keep their meaning while the version stays the same. */
   version = 0;
-  readonly #fields: (HeaderField | undefined)[] = Array.from({ length: MAX_FIELDS });
+  /** A ring that grows to `MAX_FIELDS` slots. Most connections need only a few. */
+  readonly #fields: (HeaderField | undefined)[] = [];
   #totalAdded = 0;
   #count = 0;
   #size = 0;

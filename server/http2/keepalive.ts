@@ -20,6 +20,11 @@ export class Keepalive {
     this.#hasPinged = false;
   }
 
+  /** Whether the next tick will return "ok" without waiting for an ACK. */
+  get isQuiet(): boolean {
+    return !this.#hasPinged && this.#silentTicks + 1 < this.#maxSilentTicks;
+  }
+
   /** Advances by one second. The result indicates whether the caller must send a ping or the client has timed out. */
   tick(): "ok" | "ping" | "timed-out" {
     this.#silentTicks++;

@@ -27,6 +27,10 @@ export class PingAcks {
     return this.#pending !== undefined && this.#heldTicks === undefined;
   }
 
+  get isHeld(): boolean {
+    return this.#heldTicks !== undefined;
+  }
+
   /** Acknowledges a ping, after any earlier one. */
   add(data: Uint8Array, mayDelay: boolean): void {
     const isDelayed = mayDelay && !this.isDelayed;
@@ -42,7 +46,7 @@ export class PingAcks {
 
   /** Adds a held ACK to the output, if there is other output. */
   beforeWrite(): void {
-    if (this.#heldTicks !== undefined && this.#output.length > 0) this.release();
+    if (this.isHeld && this.#output.length > 0) this.release();
   }
 
   tick(): void {

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
 import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "../../../server/http2/frame-reader.ts";
+import { BANDWIDTH_PING_DATA } from "../../../server/http2/ping-acks.ts";
 import {
   TOTAL_INPUT_MS,
   TOTAL_OUTPUT_MS,
@@ -33,14 +34,15 @@ function newSession() {
     memory: { maxBytesCountedPerResponse: Infinity },
     forSocket: () => ({ unsentBytes: 0, setBuffered: () => {} }),
   };
+  const guarded = vi.fn<(task: () => void) => void>((task) => task());
   const session = new Http2Session({
     socket: socket as unknown as Socket,
     limits: LIMITS,
     events,
-    guarded: (task) => task(),
+    guarded,
     accounts: accounts as unknown as Http2SessionOptions<string>["accounts"],
   });
-  return { writes, socket, events, session };
+  return { writes, socket, events, session, guarded };
 }
 
 /** Creates a session with one request in flight. `writes` records the length of each later write. */
@@ -276,4 +278,20 @@ test("a connection counts as new for its first turns", () => {
     socket.emit("data", request(turn));
   }
   expect(session.isNew).toBe(false);
+});
+
+test.each([
+  ["its keepalive ping", LIMITS.keepaliveTimeMs / 1000, GREETING, false],
+  ["the end of a drain", 1, GREETING, true],
+  ["the timeout for its settings", 1, new Uint8Array(0), false],
+  ["a held ACK", 1, Buffer.concat([GREETING, request(0), frame(FRAME.ping, 0, 0, BANDWIDTH_PING_DATA)]), false],
+])("a connection's ticks do no work until they count toward %s", (_name, expectedTicks, input, isDraining) => {
+  const { socket, session, guarded } = newSession();
+  socket.emit("data", input);
+  if (isDraining) session.drain();
+  vi.runAllTimers();
+  guarded.mockClear();
+  let ticks = 0;
+  for (; guarded.mock.calls.length === 0 && ticks < 1000; ticks++) session.tick();
+  expect(ticks).toBe(expectedTicks);
 });
