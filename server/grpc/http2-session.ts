@@ -155,7 +155,9 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     this.#guarded(() => {
       const startMs = performance.now();
       let events = this.#connection.moveUrgentFirst();
-      while (events-- > 0 && performance.now() - startMs < CONNECTION_INPUT_MS) this.#connection.advance(startMs, 1);
+      for (; events > 0 && performance.now() - startMs < CONNECTION_INPUT_MS; events--)
+        this.#connection.advance(startMs, 1);
+      if (events > 0) inputScheduler.waitUrgently(this);
       this.#updatePause();
     });
   }

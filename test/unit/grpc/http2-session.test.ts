@@ -5,6 +5,7 @@ import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
 import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "../../../server/http2/frame-reader.ts";
 import { BANDWIDTH_PING_DATA } from "../../../server/http2/ping-acks.ts";
+import { inputScheduler } from "../../../server/scheduling/connection-schedulers.ts";
 import {
   TOTAL_INPUT_MS,
   TOTAL_OUTPUT_MS,
@@ -294,4 +295,16 @@ test.each([
   let ticks = 0;
   for (; guarded.mock.calls.length === 0 && ticks < 1000; ticks++) session.tick();
   expect(ticks).toBe(expectedTicks);
+});
+
+test("renewals that exceed their connection's time limit stay urgent", () => {
+  const { socket, events } = renewingSession();
+  overload();
+  const startMs = performance.now();
+  events.onEvent = () =>
+    void vi.spyOn(performance, "now").mockReturnValue(startMs + events.events.length * CONNECTION_INPUT_MS);
+  socket.emit("data", Buffer.concat([request(1), renewal("a"), renewal("b")]));
+  const scheduled = vi.spyOn(inputScheduler, "waitUrgently");
+  vi.advanceTimersToNextTimer();
+  expect([events.events.slice(0, 2), scheduled.mock.calls.length]).toEqual([["data 1 a", "data 1 b"], 1]);
 });
