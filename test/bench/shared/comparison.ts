@@ -1,6 +1,7 @@
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { comparisonTable } from "./comparison-table.ts";
 import type { Contender } from "./contender.ts";
+import { withWholeTimeOfEtcd } from "./cpu-usage.ts";
 import { describeDevice } from "./device.ts";
 import { buildDriver } from "./driver.ts";
 import type { ComparisonOptions } from "./options.ts";
@@ -46,8 +47,9 @@ export async function compare(verdicts: Verdicts, comparison: Comparison): Promi
       for (const server of round % 2 === 1 ? contenders : contenders.toReversed()) {
         console.log(`[${String(index + 1)}/${String(plan.length)}] round ${String(round)}, ${name}, ${server.label}`);
         for await (const result of run(server, driverProgram)) {
-          checkMeasured(verdicts, result.figures, progressLine(result, layout));
-          yield { round, server: server.label, ...result };
+          const sample = { round, server: server.label, ...result };
+          checkMeasured(verdicts, result.figures, progressLine(withWholeTimeOfEtcd(sample), layout));
+          yield sample;
         }
       }
     });
