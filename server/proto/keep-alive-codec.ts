@@ -9,10 +9,12 @@ import { numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 const REQUEST_ID_TAG = 0x08;
 const RESPONSE_TAG = { id: 0x10, ttl: 0x18 } as const;
 
+/** Decodes an etcdserverpb.LeaseKeepAliveRequest. */
 export function decodeKeepAlive(bytes: Uint8Array): LeaseKeepAliveRequest {
   return tryFastDecode(bytes, readKeepAlive) ?? decodeRequest(LeaseKeepAliveRequestSchema, bytes);
 }
 
+/** Encodes an etcdserverpb.LeaseKeepAliveResponse. */
 export function encodeKeepAliveResponse({ header, ID, TTL }: LeaseKeepAliveResponse): Uint8Array {
   const size = (header ? headerFieldSize(header) : 0) + numberFieldSize(ID) + numberFieldSize(TTL);
   const writer = new WireWriter(new Uint8Array(size));

@@ -407,8 +407,8 @@ test("a batch of renewals carries each lease's result", async () => {
   await expect(calls.renewLeases([member2.url], [1n, 2n], CALL_TIMEOUT_MS)).rejects.toThrow("different batch");
   member2.handlers.renewLeases = () => Promise.reject(new DomainError("not-primary-lessor"));
   await expect(calls.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).rejects.toThrow("HTTP status 503");
-  const stranger = createPeerCalls({ clusterId: 5n });
-  await expect(stranger.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).rejects.toThrow("HTTP status 412");
+  const otherCluster = createPeerCalls({ clusterId: 5n });
+  await expect(otherCluster.renewLeases([member2.url], [1n], CALL_TIMEOUT_MS)).rejects.toThrow("HTTP status 412");
 });
 
 test.each([
