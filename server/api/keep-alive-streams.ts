@@ -1,5 +1,6 @@
 import { Fifo } from "../base/fifo.ts";
 import type { LeaseId } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../proto/gen/rpc_pb.js";
 import type { StreamCall } from "../rpc/service.ts";
 
@@ -19,9 +20,11 @@ export interface Renewer {
 /** Serves a member's keep-alive streams. A stream has many renewals under way, and gets the responses in order. */
 export class KeepAliveStreams {
   readonly #renewer: Renewer;
+  readonly #clock: Pick<Clock, "monotonicMs">;
   #underWay = 0;
 
-  constructor(renewer: Renewer) {
+  constructor(renewer: Renewer, clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
     this.#renewer = renewer;
   }
 
@@ -48,12 +51,27 @@ export class KeepAliveStreams {
       const authorizing = this.#renewer.authorize(ID, call);
       if (authorizing) await authorizing.catch((error: unknown) => rejectAfter(last, error));
       this.#underWay++;
-      last = respondAfter(last, this.#renewer.renew(ID, call), call);
+      last = this.#respondAfter(last, ID, call);
       last.then(onAnswered, onFailed);
       unanswered.push(last);
       while (unanswered.length >= this.#streamLimit) await unanswered.peek();
     }
     await last;
+  }
+
+  /**
+   * Clients count the TTL from the response, so the time that it waits behind earlier ones is taken off. A second
+   * renewal would make the later responses wait even longer.
+   */
+  async #respondAfter(previous: Promise<void> | undefined, id: LeaseId, call: KeepAliveCall): Promise<void> {
+    const renewal = this.#renewer.renew(id, call).then((response) => ({ response, atMs: this.#clock.monotonicMs() }));
+    // A failure is reported in its turn.
+    renewal.catch(() => undefined);
+    await previous;
+    const { response, atMs } = await renewal;
+    const heldSeconds = Math.round((this.#clock.monotonicMs() - atMs) / 1000);
+    if (heldSeconds > 0 && response.TTL > 0n) response.TTL = BigInt(Math.max(1, Number(response.TTL) - heldSeconds));
+    if (!call.send(response)) await call.drained();
   }
 
   get #streamLimit(): number {
@@ -64,15 +82,4 @@ export class KeepAliveStreams {
 async function rejectAfter(previous: Promise<void> | undefined, error: unknown): Promise<never> {
   await previous;
   throw error;
-}
-
-async function respondAfter(
-  previous: Promise<void> | undefined,
-  response: Promise<LeaseKeepAliveResponse>,
-  call: KeepAliveCall,
-): Promise<void> {
-  // A failure is reported in its turn.
-  response.catch(() => undefined);
-  await previous;
-  if (!call.send(await response)) await call.drained();
 }

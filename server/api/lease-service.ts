@@ -26,10 +26,13 @@ const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
 
 /** etcd's Lease service: grants, revokes, renews and lists leases. */
 export function leaseService(node: Node, access: Access, nextId: () => bigint): Implementation<typeof Lease> {
-  const streams = new KeepAliveStreams({
-    authorize: (id, call) => (access.isEnabled ? authorizeRenewal(node, access, call, id) : undefined),
-    renew: (id, call) => renew(node, call, id),
-  });
+  const streams = new KeepAliveStreams(
+    {
+      authorize: (id, call) => (access.isEnabled ? authorizeRenewal(node, access, call, id) : undefined),
+      renew: (id, call) => renew(node, call, id),
+    },
+    node.clock,
+  );
   return {
     leaseGrant(request, call) {
       refuseOnLearner(node);

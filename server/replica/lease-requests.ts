@@ -23,12 +23,11 @@ import { RenewalForwarder } from "./renewal-forwarder.ts";
 const APPLY_TIMEOUT_MS = 1000;
 /** The timeout of one request to the leader, which may itself wait for committed entries to be applied. */
 const ATTEMPT_TIMEOUT_MS = 2 * APPLY_TIMEOUT_MS;
-/** The poll interval while a keep-alive waits for an expired lease to be revoked, or for a leader. */
+/** The poll interval while a request waits for a leader. */
 const POLL_MS = 50;
 /**
- * The retry interval after the leader has responded that the request must wait, for example for an expired lease to be
- * revoked. It is longer than `POLL_MS`, because thousands of leases may expire at once, and their requests share a few
- * connections.
+ * The retry interval while a request waits for an expired lease to be revoked, or for entries to be applied. It is
+ * longer than `POLL_MS`, because thousands of leases may expire at once.
  */
 const EXPIRED_RETRY_MS = 500;
 
@@ -85,7 +84,7 @@ export class LeaseRequests {
   renew(id: LeaseId, context: RequestContext): Promise<number> {
     return this.#runOnLeader(
       context,
-      () => this.#renewLocally(id, context, () => this.#poll.wait()),
+      () => this.#renewLocally(id, context, () => pause(this.#options.clock, EXPIRED_RETRY_MS)),
       () => (this.#forwarder ??= this.#makeForwarder()).renew(id),
     );
   }

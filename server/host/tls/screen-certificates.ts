@@ -56,8 +56,10 @@ export function screenCertificates(
 export function provenCertificates(socket: TLSSocket, remoteSide: RemoteSide): readonly Certificate[] {
   const presented = verifiedChains.get(socket) ?? [];
   verifiedChains.delete(socket);
-  // `getPeerCertificate` formats every field. The cheaper call would remove a server's leaf from the socket.
-  const leaf = remoteSide === "client" ? socket.getPeerX509Certificate() : socket.getPeerCertificate();
+  // `getPeerCertificate` formats every field. The cheaper call removes the chain from the socket, and leaks it. A client's
+  // lone leaf is not part of that chain.
+  const leaf =
+    remoteSide === "client" && presented.length === 1 ? socket.getPeerX509Certificate() : socket.getPeerCertificate();
   // Despite the types, the leaf is an empty object if there is no certificate, and null once the socket is closed.
   const handshakeLeaf = (leaf as { readonly raw?: Buffer } | null | undefined)?.raw;
   return handshakeLeaf && presented[0]?.x509.raw.equals(handshakeLeaf) === true ? presented : [];

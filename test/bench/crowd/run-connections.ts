@@ -7,6 +7,8 @@ import type { Sizes } from "./sizes.ts";
 import type { Testbed } from "./testbed.ts";
 
 const CONCURRENT_HANDSHAKES = 16;
+/** V8 collects the garbage of the handshakes twice in about the first 20 s. */
+const REST_SECONDS = 25;
 const IDLE_SECONDS = 10;
 
 /** Opens many connections to a follower, and then leaves them idle. */
@@ -20,7 +22,7 @@ export async function* runConnections(testbed: Testbed, { connections }: Sizes):
       await driver.run("open");
       return { operations: connections };
     });
-    await testbed.settle();
+    await sleep(REST_SECONDS * 1000);
     const meter = new CpuMeter([follower]);
     await sleep(IDLE_SECONDS * 1000);
     return { ...opening, idleCpuPercent: meter.percent() };

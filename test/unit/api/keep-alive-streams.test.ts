@@ -1,14 +1,21 @@
 import { expect, test } from "vitest";
 import { KeepAliveStreams, MAX_MEMBER_RENEWALS, MAX_STREAM_RENEWALS } from "../../../server/api/keep-alive-streams.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
 function setUp(authorize = () => undefined) {
   const renewals: { succeed: () => void; fail: (error: Error) => void }[] = [];
-  const streams = new KeepAliveStreams({
-    authorize,
-    renew: (ID) => new Promise((resolve, fail) => renewals.push({ succeed: () => resolve({ ID } as never), fail })),
-  });
+  const clock = new ManualClock();
+  const ttls: bigint[] = [];
+  const streams = new KeepAliveStreams(
+    {
+      authorize,
+      renew: (ID) =>
+        new Promise((resolve, fail) => renewals.push({ succeed: (TTL = 5n) => resolve({ ID, TTL } as never), fail })),
+    },
+    clock,
+  );
   /** Opens a stream that sends `count` renewals and then half-closes. */
   const open = async (count: number, { isReading = true } = {}) => {
     const answered: number[] = [];
@@ -16,14 +23,18 @@ function setUp(authorize = () => undefined) {
       requests: (async function* () {
         for (let id = 0; id < count; id++) yield { ID: BigInt(id) };
       })(),
-      send: ({ ID }) => answered.push(Number(ID)) > 0 && isReading,
+      send({ ID, TTL }) {
+        answered.push(Number(ID));
+        ttls.push(TTL);
+        return isReading;
+      },
       drained: () => new Promise(() => undefined),
     };
     const ended = streams.serve(call as never).catch((error: Error) => error.message);
     await settle();
     return { answered, ended };
   };
-  return { renewals, open };
+  return { renewals, open, clock, ttls };
 }
 
 test("responses keep the order of the requests, and the stream ends after the last", async () => {
@@ -81,4 +92,21 @@ test("a stream checks one permission at a time, and a denial ends it after the e
   await settle();
   renewals[0].succeed();
   expect([await ended, answered, renewals.length]).toEqual(["denied", [0], 1]);
+});
+
+test.each([
+  [499, 5n],
+  [500, 4n],
+  [3000, 2n],
+  [9000, 1n],
+])("a TTL of 5 s that waits %i ms behind another response is sent as %i", async (heldMs, ttl) => {
+  const { renewals, open, clock, ttls } = setUp();
+  const { ended } = await open(3);
+  renewals[1].succeed();
+  renewals[2].succeed(0n);
+  await settle();
+  clock.advance(heldMs);
+  renewals[0].succeed();
+  await ended;
+  expect(ttls).toEqual([5n, ttl, 0n]);
 });

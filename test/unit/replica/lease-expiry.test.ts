@@ -435,3 +435,19 @@ test("thousands of renewals that wait for a leader share one timer, and continue
   setLeader(setup, OTHER);
   expect(new Set(await Promise.all(renewals))).toEqual(new Set([10]));
 });
+
+test("a renewal of an expired lease on the leader checks twice a second until the revocation", async () => {
+  const setup = setUp();
+  setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+  setLeader(setup);
+  setup.clock.advance(60_000);
+  const renew = vi.spyOn(setup.machine.machine.lessor, "renew");
+  const outcome = expect(setup.requests.renew(7n, INTERNAL_CONTEXT)).rejects.toThrow("lease-not-found");
+  for (let passedMs = 0; passedMs < 1000; passedMs += 50) {
+    await settle();
+    if (passedMs === 950) setup.machine.apply({ leaseRevoke: { ID: 7n } });
+    setup.clock.advance(50);
+  }
+  await outcome;
+  expect(renew).toHaveBeenCalledTimes(3);
+});

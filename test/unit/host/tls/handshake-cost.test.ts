@@ -42,14 +42,21 @@ function memberFiles() {
   return files;
 }
 
-test("verifies the signatures of a chain once, and formats or copies no certificate", async () => {
+test.each([
+  ["a lone certificate without formatting it", forge(member, root, [LOOPBACK_SAN_EXTENSION]), [1, 3, 0, 3]],
+  ["a chain without the call that leaks its issuers", LEAF + INTERMEDIATE, [2, 6, 0, 0]],
+])("verifies signatures once, and accepts %s", async (_name, cert, expected) => {
   const { port } = await listenTls(memberFiles());
-  const verify = vi.spyOn(X509Certificate.prototype, "verify");
-  const format = vi.spyOn(TLSSocket.prototype, "getPeerCertificate");
-  const copy = vi.spyOn(TLSSocket.prototype, "getX509Certificate");
-  for (let count = 0; count < 3; count++) await requestOverTls(port, client);
+  const spies = [
+    vi.spyOn(X509Certificate.prototype, "verify"),
+    ...["getPeerCertificate", "getX509Certificate", "getPeerX509Certificate"].map((name) =>
+      vi.spyOn(TLSSocket.prototype, name),
+    ),
+  ];
+  for (let count = 0; count < 3; count++)
+    await requestOverTls(port, (target) => tls.connect({ ...target, cert, key: KEY, rejectUnauthorized: false }));
   // `requestOverTls` formats the server's certificate.
-  expect([verify, format, copy].map(({ mock }) => mock.calls.length)).toEqual([2, 3, 0]);
+  expect(spies.map(({ mock }) => mock.calls.length)).toEqual(expected);
 });
 
 test.each([
