@@ -1,3 +1,4 @@
+import { DomainError } from "../base/domain-error.ts";
 import { Fifo } from "../base/fifo.ts";
 import type { LeaseId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -6,10 +7,19 @@ import type { StreamCall } from "../rpc/service.ts";
 
 /** The renewals of one stream that may be under way. A client has one stream for all its leases. */
 export const MAX_STREAM_RENEWALS = 1024;
-/** While this many renewals are under way on a member, each stream has only one at a time. */
+/** While this many renewals are under way on a member, each stream has only `MIN_STREAM_RENEWALS`. */
 export const MAX_MEMBER_RENEWALS = 16_384;
+/** Streams that do not read can hold the member's limit. This many keep the others as fast as in etcd. */
+export const MIN_STREAM_RENEWALS = 16;
+/** A renewal that has waited this long for its turn gets a second timeout. */
+const LATE_TURN_MS = 500;
 
 type KeepAliveCall = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
+
+interface Renewal {
+  readonly response: LeaseKeepAliveResponse;
+  readonly atMs: number;
+}
 
 export interface Renewer {
   /** Rejects unless the caller may renew the lease. Returns undefined if there is nothing to check. */
@@ -64,18 +74,32 @@ export class KeepAliveStreams {
    * renewal would make the later responses wait even longer.
    */
   async #respondAfter(previous: Promise<void> | undefined, id: LeaseId, call: KeepAliveCall): Promise<void> {
-    const renewal = this.#renewer.renew(id, call).then((response) => ({ response, atMs: this.#clock.monotonicMs() }));
+    const startMs = this.#clock.monotonicMs();
+    const renewal = this.#renew(id, call);
     // A failure is reported in its turn.
     renewal.catch(() => undefined);
     await previous;
-    const { response, atMs } = await renewal;
+    const isLate = this.#clock.monotonicMs() - startMs >= LATE_TURN_MS;
+    const { response, atMs } = await (isLate ? this.#retryTimeout(renewal, id, call) : renewal);
     const heldSeconds = Math.round((this.#clock.monotonicMs() - atMs) / 1000);
     if (heldSeconds > 0 && response.TTL > 0n) response.TTL = BigInt(Math.max(1, Number(response.TTL) - heldSeconds));
     if (!call.send(response)) await call.drained();
   }
 
+  #renew(id: LeaseId, call: KeepAliveCall): Promise<Renewal> {
+    return this.#renewer.renew(id, call).then((response) => ({ response, atMs: this.#clock.monotonicMs() }));
+  }
+
+  /** As in etcd, a renewal's timeout counts from its turn. Thousands of expired leases take longer than one timeout. */
+  #retryTimeout(renewal: Promise<Renewal>, id: LeaseId, call: KeepAliveCall): Promise<Renewal> {
+    return renewal.catch((error: unknown) => {
+      if (error instanceof DomainError && error.fault === "timeout") return this.#renew(id, call);
+      throw error;
+    });
+  }
+
   get #streamLimit(): number {
-    return this.#underWay < MAX_MEMBER_RENEWALS ? MAX_STREAM_RENEWALS : 1;
+    return this.#underWay < MAX_MEMBER_RENEWALS ? MAX_STREAM_RENEWALS : MIN_STREAM_RENEWALS;
   }
 }
 

@@ -85,7 +85,7 @@ export class LeaseRequests {
     return this.#runOnLeader(
       context,
       () => this.#renewLocally(id, context, () => pause(this.#options.clock, EXPIRED_RETRY_MS)),
-      () => (this.#forwarder ??= this.#makeForwarder()).renew(id),
+      () => (this.#forwarder ??= this.#makeForwarder()).renew(id, context),
     );
   }
 

@@ -3,10 +3,10 @@ import type { LeaseId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { MAX_BATCH_RENEWALS, type BatchedRenewal, type PeerCalls } from "../ports/network.ts";
 import { RenewalQueue } from "./renewal-queue.ts";
+import { SingleRenewals } from "./single-renewals.ts";
 
-/** The maximum numbers of concurrent calls to the leader. Each takes a connection. */
-export const MAX_BATCH_CALLS = 8;
-export const MAX_SINGLE_CALLS = 32;
+/** The maximum number of concurrent batches. Each takes a connection. */
+const MAX_BATCH_CALLS = 8;
 
 export interface RenewalForwarderOptions {
   readonly clock: Clock;
@@ -24,33 +24,26 @@ export interface RenewalForwarderOptions {
 export class RenewalForwarder {
   readonly #options: RenewalForwarderOptions;
   readonly #batches: RenewalQueue<BatchedRenewal>;
-  readonly #singles: RenewalQueue<number | DomainError>;
+  readonly #singles: SingleRenewals;
   #acceptsBatches = true;
 
   constructor(options: RenewalForwarderOptions) {
     this.#options = options;
-    const { clock } = options;
+    const { clock, calls, peerUrls, timeoutMs } = options;
     this.#batches = new RenewalQueue({
       clock,
       maxLeasesPerCall: MAX_BATCH_RENEWALS,
       maxCalls: MAX_BATCH_CALLS,
       send: (ids) => this.#sendBatch(ids),
     });
-    this.#singles = new RenewalQueue({
-      clock,
-      maxLeasesPerCall: 1,
-      maxCalls: MAX_SINGLE_CALLS,
-      send: (ids) => Promise.all(ids.map((id) => this.#sendSingle(id))),
-    });
+    this.#singles = new SingleRenewals(clock, (id) => calls.renewLease(peerUrls(), id, timeoutMs));
   }
 
-  /** Resolves with the new TTL in seconds. Rejects like `PeerCalls.renewLease`. */
-  async renew(id: LeaseId): Promise<number> {
+  /** Resolves with the new TTL in seconds. Rejects like `PeerCalls.renewLease`. `stream` identifies the client's call. */
+  async renew(id: LeaseId, stream: object): Promise<number> {
     const batched = this.#acceptsBatches ? await this.#batches.add(id) : "left-out";
     if (batched === "expired") throw new DomainError("timeout-wait-applied");
-    const result = batched === "left-out" ? await this.#singles.add(id) : batched;
-    if (result instanceof DomainError) throw result;
-    return result;
+    return batched === "left-out" ? await this.#singles.add(id, stream) : batched;
   }
 
   /** Rejects all renewals with leader-changed. A paused leader would not respond before their leases expire. */
@@ -69,14 +62,5 @@ export class RenewalForwarder {
       this.#acceptsBatches = false;
       return ids.map(() => "left-out");
     }
-  }
-
-  /** A fault is the result of this lease, and must not fail the others in the queue. */
-  #sendSingle(id: LeaseId): Promise<number | DomainError> {
-    const { calls, peerUrls, timeoutMs } = this.#options;
-    return calls.renewLease(peerUrls(), id, timeoutMs).catch((error: unknown) => {
-      if (error instanceof DomainError) return error;
-      throw error;
-    });
   }
 }

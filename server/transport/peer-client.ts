@@ -16,7 +16,7 @@ import { readMessage } from "./read-message.ts";
  */
 const IDLE_CONNECTION_MS = 4000;
 /** The maximum number of idle connections that are kept for one peer URL. It covers renewals and other calls together. */
-const MAX_IDLE_CONNECTIONS = 72;
+const MAX_IDLE_CONNECTIONS = 104;
 /** The TCP keepalive time. The kernel closes a connection after about ten probes without a response. */
 const TCP_KEEPALIVE_MS = 5000;
 /** The size limit of a response. The /members endpoint returns the largest responses. */

@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { KeepAliveStreams, MAX_MEMBER_RENEWALS, MAX_STREAM_RENEWALS } from "../../../server/api/keep-alive-streams.ts";
+import {
+  KeepAliveStreams,
+  MAX_MEMBER_RENEWALS,
+  MAX_STREAM_RENEWALS,
+  MIN_STREAM_RENEWALS,
+} from "../../../server/api/keep-alive-streams.ts";
+import { DomainError } from "../../../server/base/domain-error.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
@@ -70,15 +76,15 @@ test.each([MAX_STREAM_RENEWALS - 1, MAX_STREAM_RENEWALS, MAX_STREAM_RENEWALS + 1
   },
 );
 
-test("at the member's limit a stream has one renewal at a time, until failed streams return their share", async () => {
+test("at the member's limit a stream has few renewals at a time, until failed streams return their share", async () => {
   const { renewals, open } = setUp();
   while (renewals.length < MAX_MEMBER_RENEWALS) await open(MAX_STREAM_RENEWALS);
-  await open(5);
-  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + 1);
+  await open(100);
+  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + MIN_STREAM_RENEWALS);
   renewals[0].fail(new Error("timeout"));
   await settle();
-  await open(5);
-  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + 6);
+  await open(100);
+  expect(renewals).toHaveLength(MAX_MEMBER_RENEWALS + MIN_STREAM_RENEWALS + 100);
 });
 
 test("a stream checks one permission at a time, and a denial ends it after the earlier responses", async () => {
@@ -110,3 +116,20 @@ test.each([
   await ended;
   expect(ttls).toEqual([5n, ttl, 0n]);
 });
+
+test.each([
+  [499, "timeout"],
+  [500, undefined],
+])(
+  "a renewal that times out after it has waited %i ms for its turn ends its stream with %s",
+  async (waitMs, outcome) => {
+    const { renewals, open, clock } = setUp();
+    const { ended } = await open(2);
+    clock.advance(waitMs);
+    renewals[0].succeed();
+    renewals[1].fail(new DomainError("timeout"));
+    await settle();
+    renewals[2]?.succeed();
+    expect(await ended).toBe(outcome);
+  },
+);
