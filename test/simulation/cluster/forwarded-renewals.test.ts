@@ -103,7 +103,11 @@ test("a renewal that arrives while a batch is in flight lasts for its whole TTL"
   await grant(cluster, [7n], 3n);
   const { leases, machine } = cluster.leader.node!;
   const renewBatch = leases.renewBatchAsLeader.bind(leases);
-  leases.renewBatchAsLeader = (ids, context) => renewBatch(ids, context).finally(() => cluster.time.sleep(1500));
+  leases.renewBatchAsLeader = async (ids, context) => {
+    const results = await renewBatch(ids, context);
+    await cluster.time.sleep(1500);
+    return results;
+  };
   const { renew, responses } = keepAlive(cluster, cluster.followers[0]!);
   renew([7n]);
   await cluster.advance(1200);
