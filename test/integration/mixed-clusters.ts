@@ -25,6 +25,7 @@ write may be lost or applied twice, and the hashes must be equal. Every member m
   .parse()
   .opts();
 
+const LEASE = { ID: 7n, TTL: 3600n };
 const MAX_PRINTED_VIOLATIONS = 5;
 const verdicts = new Verdicts();
 
@@ -47,6 +48,8 @@ async function testCluster({ current, other }: Pairing, others: number): Promise
   let hasPassed = false;
   try {
     await cluster.start();
+    // Before the faults, because etcd and older releases lose a proposal while their stream to the leader is down.
+    await cluster.member(0).client.call(Lease.method.leaseGrant, LEASE);
     using writes = new SingleAttemptWrites(cluster.members);
     try {
       for (let round = 0; round < values.rounds; round++) await deposeEachSide(cluster, machines.network, writes);
@@ -80,11 +83,10 @@ async function deposeEachSide(cluster: Cluster, network: RoutedNetwork, writes: 
 /** A follower forwards the renewal to a leader that may lack Kvorum's call for batches. */
 async function renewThroughEach(members: readonly ClusterMember[]): Promise<void> {
   for (const { name, client } of members) {
-    const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 600n });
     const renew = async (id: bigint) =>
       (await Array.fromAsync(client.stream(Lease.method.leaseKeepAlive, { ID: id })))[0]?.TTL;
-    const ttls = await Promise.all([renew(ID), renew(-ID)]);
-    if (ttls.join() !== "600,0")
+    const ttls = await Promise.all([renew(LEASE.ID), renew(-LEASE.ID)]);
+    if (ttls.join() !== `${LEASE.TTL},0`)
       throw new Error(`${name} renews a lease and an unknown one with the TTLs ${ttls.join()}`);
   }
 }
