@@ -24,6 +24,8 @@ func (c *crowd) vanish(string) (figures, error) {
 	deletions := c.watchDeletions(ctx, before.Header.Revision+1)
 	start := time.Now()
 	c.closeAgents()
+	// Closing the sockets has failed the calls that were under way.
+	c.failedCalls.Store(0)
 	if err := c.awaitNoKeys(ctx); err != nil {
 		return nil, err
 	}
