@@ -210,7 +210,7 @@ test("live events and events read from history both match the model", () => {
       const { from: first, to } = bucketRange("key");
       const keyRows = machine.rows().filter(([storeKey]) => storeKey[0] === first[0] && storeKey[0]! < to![0]!);
       runToCompletion(history.addRows(keyRows));
-      history.finish();
+      runToCompletion(history.finish());
       expect(read).toEqual(model.events(from));
     }),
     { numRuns: 100 },
