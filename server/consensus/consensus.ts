@@ -39,6 +39,7 @@ import { ReadyLoop } from "./ready-loop.ts";
 import { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import { RemovalReports } from "./safeguards/removal-reports.ts";
 import { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
+import { EtcdPeers } from "./safeguards/etcd-peers.ts";
 import { ReleaseCheck } from "./safeguards/release-check.ts";
 import { StandbyGuard } from "./safeguards/standby-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
@@ -74,6 +75,7 @@ export class Consensus implements Log {
   readonly #olderCopyGuard: OlderCopyGuard;
   readonly #standbyGuard: StandbyGuard;
   readonly #releaseCheck: ReleaseCheck;
+  readonly #etcdPeers: EtcdPeers;
   readonly #network: Network;
   readonly #leavingLeader: LeavingLeader;
   readonly #impairment: ImpairmentDetector;
@@ -99,6 +101,7 @@ export class Consensus implements Log {
     });
     this.#retention = retention;
     options.stats.retainedBytes = () => options.wal.retainedBytes;
+    this.#etcdPeers = new EtcdPeers(this.#isEtcd, logger);
     this.#raft = this.#makeRaft(backlog);
     this.#members = new KnownMembers({
       current: members.map(({ id }) => id),
@@ -130,7 +133,7 @@ export class Consensus implements Log {
     });
     const fetchHistory: Network["fetchHistory"] = (id) => this.#network.fetchHistory(id);
     this.#standbyGuard = new StandbyGuard({ ...options, raft: this.#raft, fetchHistory });
-    this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft });
+    this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft, isEtcd: this.#isEtcd });
     this.#firstElection = this.#makeFirstElection();
     this.#fastElection = this.#makeFastElection();
     this.#network = this.#connect();
@@ -282,6 +285,8 @@ export class Consensus implements Log {
 
   readonly #isConnected = (id: NodeId): boolean => this.#network.activeSinceMs(id) !== undefined;
 
+  readonly #isEtcd = (id: NodeId): boolean => this.#network.isEtcd(id);
+
   readonly #hasHadLeader = (): boolean => this.#leadership.lastKnown !== undefined;
 
   get #mayCampaign(): boolean {
@@ -289,11 +294,11 @@ export class Consensus implements Log {
   }
 
   #makeRaft(backlog: LogBacklog): RawNode {
-    const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
+    const { cannotApply } = this.#etcdPeers;
     const isCatchingUp = (id: NodeId, next: Index): boolean => this.#retention.isCatchingUp(id, next);
     const isAcceptedBy = (id: NodeId): boolean => this.#network.acceptsAnnouncements(id);
     const earlyCommit = { isAcceptedBy, isAllowedFor: this.#options.client.mayCommitEarly };
-    return makeRaft({ ...this.#options, lacksJointConsensus, isCatchingUp, earlyCommit }, this.#log, backlog);
+    return makeRaft({ ...this.#options, cannotApply, isCatchingUp, earlyCommit }, this.#log, backlog);
   }
 
   #makeFirstElection(): FirstElection {
@@ -321,7 +326,7 @@ export class Consensus implements Log {
       probeLeader: () => void this.#leadership.confirmation.confirm().catch(() => undefined),
       // etcd would only log the reports. A standby's count in no quorum, and their term could depose an older copy.
       sendLossReports: (reports) =>
-        this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to) && !client.isStandby())),
+        this.#network.send(reports.filter(({ to }) => !this.#isEtcd(to) && !client.isStandby())),
       resign: (cause) => {
         if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
       },
@@ -378,6 +383,7 @@ export class Consensus implements Log {
       olderCopyGuard: this.#olderCopyGuard,
       standbyGuard: this.#standbyGuard,
       releaseCheck: this.#releaseCheck,
+      etcdPeers: this.#etcdPeers,
       catchUp: new CatchUpWindow(this.#raft),
       incompatiblePeers: new IncompatiblePeers({
         logger,

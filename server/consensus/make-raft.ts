@@ -18,11 +18,11 @@ const MAX_UNSYNCED_APPLIED_BYTES = 8 * 1024 * 1024;
 
 /** Creates the Raft node with the settings that a member uses. */
 export function makeRaft(
-  options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus" | "isCatchingUp" | "earlyCommit">,
+  options: LogStart & Pick<RaftConfig, "random" | "cannotApply" | "isCatchingUp" | "earlyCommit">,
   log: MemoryStorage,
   backlog: LogBacklog,
 ): RawNode {
-  const { selfId, electionTicks, preVote, recovered, random, lacksJointConsensus, isCatchingUp } = options;
+  const { selfId, electionTicks, preVote, recovered, random, cannotApply, isCatchingUp } = options;
   return new RawNode({
     id: selfId,
     electionTicks,
@@ -43,7 +43,7 @@ export function makeRaft(
     disableConfChangeValidation: false,
     stepDownOnRemoval: true,
     random,
-    lacksJointConsensus,
+    cannotApply,
     isCatchingUp,
     earlyCommit: options.hasEarlyCommit ? options.earlyCommit : undefined,
   });

@@ -9,6 +9,7 @@ import { MessageType, type Entry, type Message } from "../proto/raft-message.ts"
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
 import type { CatchUpWindow } from "./catch-up-window.ts";
 import type { ElectionHold } from "./safeguards/election-hold.ts";
+import type { EtcdPeers } from "./safeguards/etcd-peers.ts";
 import type { Leadership } from "./leadership.ts";
 import type { FastElection } from "./fast-election.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
@@ -48,6 +49,7 @@ export interface PeerMessagesOptions {
   readonly olderCopyGuard: OlderCopyGuard;
   readonly standbyGuard: StandbyGuard;
   readonly releaseCheck: ReleaseCheck;
+  readonly etcdPeers: EtcdPeers;
   readonly catchUp: CatchUpWindow;
   readonly fastElection: FastElection;
   readonly impairment: ImpairmentDetector;
@@ -87,6 +89,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onPeerProcess(id, mayBeEmpty) {
       standbyGuard.onPeerProcess(id);
       releaseCheck.onPeerProcess(id, mayBeEmpty);
+      options.etcdPeers.onPeerProcess(id);
     },
     checkForPause: () => {
       leadership.pauses.check();

@@ -1,13 +1,10 @@
 import type { Index } from "../base/ids.ts";
-import { EntryType } from "../proto/raft-message.ts";
 import type { Entry, Snapshot } from "../proto/raft-message.ts";
+import { leaveJointEntry } from "./conf-change.ts";
 import { entriesSize, payloadSize } from "./limit-entries.ts";
 import { reduceUncommittedSize } from "./leader-log.ts";
 import { propose } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";
-
-/** The entry that leaves a joint configuration. It has no data, so the uncommitted size limit never rejects it. */
-const leaveJointEntry: Entry = { type: EntryType.ConfChangeV2, term: 0, index: 0, data: undefined };
 
 /** Records that the application has applied these entries. */
 export function entriesApplied(raft: RaftState, entries: readonly Entry[]): void {

@@ -17,6 +17,9 @@ export const leaveJointChange: ConfChangeV2 = {
   context: undefined,
 };
 
+/** The entry that leaves a joint configuration. It has no data, so the uncommitted size limit never rejects it. */
+export const leaveJointEntry: Entry = { type: EntryType.ConfChangeV2, term: 0, index: 0, data: undefined };
+
 /** Converts a change to ConfChangeV2, which can express every ConfChange. */
 export function asConfChangeV2(change: AnyConfChange): ConfChangeV2 {
   if ("changes" in change) return change;

@@ -2,6 +2,7 @@ import { assert } from "../base/assert.ts";
 import { NO_NODE } from "../base/ids.ts";
 import type { Index, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
+import type { Entry } from "../proto/raft-message.ts";
 import { isLocalTarget } from "./local-target.ts";
 import type { Storage } from "./storage.ts";
 
@@ -60,10 +61,10 @@ export interface RaftConfig {
   /** A leader that is removed or demoted steps down. */
   readonly stepDownOnRemoval: boolean;
   /**
-   * Checks whether a member is unable to apply a ConfChangeV2, as etcd's server is. Such a member is sent a snapshot
-   * instead of the change, and the application must put its current state into that snapshot message.
+   * Checks whether a member is unable to apply a membership change, as etcd's server is with a ConfChangeV2. Such a member
+   * is sent a snapshot instead of the change, and the application must put its current state into that snapshot message.
    */
-  readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
+  readonly cannotApply?: ((id: NodeId, change: Entry) => boolean) | undefined;
   /**
    * Checks whether a follower is catching up on old entries, given the next index that it needs. The leader probes such
    * a follower with empty appends, and keeps fewer bytes in flight to it.

@@ -2,6 +2,7 @@ import { assert, must } from "../base/assert.ts";
 import type { Index, NodeId } from "../base/ids.ts";
 import { EntryType, MessageType } from "../proto/raft-message.ts";
 import type { Entry } from "../proto/raft-message.ts";
+import { leaveJointEntry } from "./conf-change.ts";
 import { isJoint } from "./configuration.ts";
 import { acceptsAnnouncements } from "./early-commit.ts";
 import { payloadSize } from "./limit-entries.ts";
@@ -41,9 +42,8 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const entries = isThrottled ? [] : nextEntries(raft, progress);
   if (entries?.length === 0 && !evenIfEmpty) return false;
   if (entries === undefined) return evenIfEmpty && sendSnapshot(raft, to, progress);
-  const jointChange = entries.findLast(({ type }) => type === EntryType.ConfChangeV2);
-  if (jointChange && raft.config.lacksJointConsensus?.(to))
-    return sendSnapshotAfter(raft, to, progress, jointChange.index);
+  const withheld = entries.findLast((entry) => entry.type !== EntryType.Normal && raft.config.cannotApply?.(to, entry));
+  if (withheld) return sendSnapshotAfter(raft, to, progress, withheld.index);
 
   const commit = raft.log.committed;
   send(raft, { type: MessageType.App, to, index, logTerm, entries, commit });
@@ -64,7 +64,7 @@ function nextEntries(raft: RaftState, progress: Progress): readonly Entry[] | un
 }
 
 function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean {
-  if (!progress.isRecentlyActive) return false;
+  if (!mayGetSnapshot(raft, to, progress)) return false;
   const snapshot = raft.log.snapshot();
   if (snapshot === undefined) return false;
   assert(snapshot.metadata.index > 0, "a compacted log has a snapshot");
@@ -74,17 +74,22 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
 }
 
 /**
- * Sends a snapshot to move a follower past a joint change that it cannot apply. Does nothing until the leader has
+ * Sends a snapshot to move a follower past a change that it cannot apply. Does nothing until the leader has
  * applied that change and left the joint configuration.
  */
 function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, changeIndex: Index): boolean {
   const { applied } = raft.log;
   const snapshot = raft.log.snapshot();
-  if (!progress.isRecentlyActive || !snapshot || applied < changeIndex || isJoint(raft.tracker.configuration))
-    return false;
+  if (!snapshot || applied < changeIndex || !mayGetSnapshot(raft, to, progress)) return false;
   progress.becomeSnapshot(applied);
   send(raft, { type: MessageType.Snap, to, snapshot });
   return true;
+}
+
+/** A member must not be put into a joint configuration that it could not leave. */
+function mayGetSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean {
+  if (!progress.isRecentlyActive) return false;
+  return !(isJoint(raft.tracker.configuration) && raft.config.cannotApply?.(to, leaveJointEntry));
 }
 
 /** Sends a heartbeat to every follower. The responses confirm pending reads. */

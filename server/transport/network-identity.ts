@@ -1,8 +1,15 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
+import { isKvorumOnlyMessage } from "../proto/kvorum-only.ts";
+import type { Message } from "../proto/raft-message.ts";
 
 /** The oldest cluster version that etcd 3.6 supports. */
 const MIN_CLUSTER_VERSION = "3.0.0";
+/**
+ * The minimum cluster version of a request that etcd must reject. etcd finds it too new, before it reads the body. Every
+ * release of Kvorum reads a major version of more than five digits as the oldest version, and accepts the request.
+ */
+const KVORUM_ONLY_VERSION = "100000.0.0";
 /** The version that is assumed for a peer without version headers. */
 const FALLBACK_VERSION = "2.0.0";
 
@@ -33,6 +40,17 @@ export function raftHeaders({
     "X-Min-Cluster-Version": MIN_CLUSTER_VERSION,
     "X-Etcd-Cluster-Id": hexId(clusterId),
     "X-Peerurls": localPeerUrls.join(","),
+  };
+}
+
+/**
+ * Returns the headers of a request that posts a message. The sender cannot know which process will receive the request,
+ * so the headers make etcd reject a message that it must not get.
+ */
+export function messageHeaders(identity: NetworkIdentity, message: Message): Readonly<Record<string, string>> {
+  return {
+    ...raftHeaders(identity),
+    ...(isKvorumOnlyMessage(message) && { "X-Min-Cluster-Version": KVORUM_ONLY_VERSION }),
   };
 }
 

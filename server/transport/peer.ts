@@ -11,7 +11,7 @@ import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";
 import { EARLY_COMMIT_HEADER, getHeader, type NetworkIdentity } from "./network-identity.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
-import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
+import { isSentByEtcd, type PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PeerLink } from "./peer-link.ts";
 import { PeerStatus } from "./peer-status.ts";
 import { Pipeline } from "./pipeline.ts";
@@ -224,7 +224,7 @@ export class Peer {
     this.link.onAttached(kind, address);
     if (kind === "msgapp")
       this.#hasRequestedAnnouncements = getHeader(response.req.headers, EARLY_COMMIT_HEADER) === "1";
-    this.#writers[kind].attach(response);
+    this.#writers[kind].attach(response, isSentByEtcd(response.req.headers));
     if (address !== undefined) this.learnAddress(address);
     this.#dialBackoff.retryNow();
     this.#options.logger.info("established TCP streaming connection with remote peer", {

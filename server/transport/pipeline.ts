@@ -2,7 +2,7 @@ import { Fifo } from "../base/fifo.ts";
 import { hexId, type NodeId } from "../base/ids.ts";
 import { encodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
-import { getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
+import { getHeader, messageHeaders, type NetworkIdentity } from "./network-identity.ts";
 import type { PeerResponse, PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import type { PeerStatus } from "./peer-status.ts";
@@ -99,7 +99,11 @@ export class Pipeline {
         path: "/raft",
         body,
         timeoutMs: POST_TIMEOUT_MS,
-        headers: { "Content-Type": "application/protobuf", ...raftHeaders(identity), ...dataCheck.headersFor(peerId) },
+        headers: {
+          "Content-Type": "application/protobuf",
+          ...messageHeaders(identity, message),
+          ...dataCheck.headersFor(peerId),
+        },
       });
       if (isRemovalReport(response, message, identity)) onRemoved();
       if (response.status !== 204) throw new Error(describeRejection(response));

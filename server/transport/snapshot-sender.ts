@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { SnapshotBody } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { encodeMessageFrame } from "./message-codec.ts";
-import { raftHeaders, type NetworkIdentity } from "./network-identity.ts";
+import { messageHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { awaitResponse, type PeerResponse, type PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { PROGRESS_HEADER } from "./snapshot-progress.ts";
@@ -47,7 +47,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerResp
     headers: {
       "Content-Type": "application/octet-stream",
       [PROGRESS_HEADER]: "1",
-      ...raftHeaders(identity),
+      ...messageHeaders(identity, message),
       ...dataCheck.headersFor(message.to),
     },
   });

@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { must } from "../base/assert.ts";
 import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
+import { isKvorumOnlyMessage } from "../proto/kvorum-only.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { writeChunk, type Chunk } from "./body-chunk.ts";
 import { abortConnection } from "./abort-connection.ts";
@@ -31,6 +32,8 @@ const WRITE_DEADLINE_MS = 5000;
 interface Connection {
   readonly response: ServerResponse;
   readonly appendEncoder: MsgAppEncoder;
+  /** Whether an etcd has opened the stream. Raft may have addressed a message to the process before it. */
+  readonly isToEtcd: boolean;
   /** Called when the kernel has accepted data. */
   readonly onWritten: () => void;
 }
@@ -85,14 +88,14 @@ export class StreamWriter {
    * Starts writing to the response of a newly opened stream, and closes the previous stream. The framing state is
    * reset.
    */
-  attach(response: ServerResponse): void {
+  attach(response: ServerResponse, isToEtcd = false): void {
     this.#closeConnection();
     const onWritten = (): void => {
       if (this.#connection?.response !== response) return;
       this.#busySinceMs = response.writableLength > 0 ? this.#clock.monotonicMs() : undefined;
       if (this.#isBackedUp) this.flush();
     };
-    this.#connection = { response, appendEncoder: new MsgAppEncoder(), onWritten };
+    this.#connection = { response, appendEncoder: new MsgAppEncoder(), isToEtcd, onWritten };
     response.on("error", () => undefined);
     response.on("close", () => {
       if (this.#connection?.response === response) this.#closeConnection();
@@ -101,9 +104,13 @@ export class StreamWriter {
     response.flushHeaders();
   }
 
-  /** Queues a message for the next flush. Returns false if the queue is full or no stream is attached. */
+  /**
+   * Queues a message for the next flush. Returns false if the queue is full, if no stream is attached, or if the reader
+   * must not get this message.
+   */
   push(message: Message, entryCache: EncodedEntries): boolean {
     if (!this.#connection) return false;
+    if (this.#connection.isToEtcd && isKvorumOnlyMessage(message)) return false;
     if (this.#queue.length >= MAX_QUEUED_MESSAGES || this.#queuedBytes >= MAX_QUEUED_BYTES) return false;
     const parts =
       this.#kind === "msgapp"

@@ -1,6 +1,7 @@
 import { COMMIT_MUTANTS } from "./lists/commits.ts";
 import { DISASTER_MUTANTS } from "./lists/disasters.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
+import { ETCD_PEER_MUTANTS } from "./lists/etcd-peers.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROPOSAL_MUTANTS,
   ...LEASE_MUTANTS,
   ...STANDBY_MUTANTS,
+  ...ETCD_PEER_MUTANTS,
   ...STORE_MUTANTS,
   ...DISASTER_MUTANTS,
 ];

@@ -8,18 +8,19 @@ const MAX_UNCHECKED_PEERS = 256;
 
 const REFUSAL_MESSAGE =
   "ignoring a member that runs etcd or a release without standbys, because it would apply the changes of a standby " +
-  "differently. Start it with this release of Kvorum and an empty data directory, or remove it";
+  "differently. Start it with this release of Kvorum, or remove it. If it has never served, empty its data directory first";
 
 export interface ReleaseCheckOptions {
   readonly raft: Pick<RawNode, "status">;
   readonly client: Pick<LogClient, "needsStandbySupport" | "hasStandbySupport">;
+  readonly isEtcd: (id: NodeId) => boolean;
   readonly logger: Logger;
 }
 
 /**
  * Keeps etcd and releases without standbys from joining a cluster that has one. They would reject membership changes
- * that the others apply. Only a process with an empty log can be such a member, because they refuse format 3. The
- * leader ignores it until it has shown its release, so it gets no entries and no snapshot.
+ * that the others apply. They refuse format 3, so such a process has an empty log, or is an etcd whose member went back
+ * to etcd before it learned of the standby. The leader ignores a process until it has shown its release.
  */
 export class ReleaseCheck {
   readonly #options: ReleaseCheckOptions;
@@ -36,8 +37,11 @@ export class ReleaseCheck {
 
   /** Checks whether a message from this peer must be dropped before it reaches Raft. */
   shouldDrop(peer: NodeId): boolean {
-    const { raft, client } = this.#options;
-    return this.#peers.has(peer) && client.needsStandbySupport(peer) && raft.status().progress.get(peer)?.match === 0;
+    const { raft, client, isEtcd } = this.#options;
+    if (!this.#peers.has(peer) || !client.needsStandbySupport(peer)) return false;
+    const match = raft.status().progress.get(peer)?.match;
+    // An etcd may have inherited the progress of a Kvorum process.
+    return match === 0 || (match !== undefined && isEtcd(peer));
   }
 
   /** Followers check too, so that a new leader need not wait. */

@@ -42,7 +42,10 @@ export class VersionMonitor {
    * after that poll.
    */
   #isDecisionPending = false;
-  /** Whether each member is a Kvorum member, according to its last response. */
+  /**
+   * Whether each member is a Kvorum member, according to its last response. A member may have gone back to etcd since,
+   * so this only chooses the kind of a change. Raft and the transport keep joint changes from an etcd.
+   */
   readonly #kvorumMembers = new Map<NodeId, boolean>();
 
   constructor(options: VersionMonitorOptions) {

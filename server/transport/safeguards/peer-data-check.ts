@@ -130,7 +130,7 @@ export class PeerDataCheck {
     this.#options.logs?.recordAppliedIndex(member, applied);
   }
 
-  /** Checks whether a member is an etcd server, which is the case if its latest headers had no log ID. */
+  /** Checks whether a member is an etcd server, according to its latest headers. */
   isEtcd(member: NodeId): boolean {
     return this.#etcdMembers.has(member);
   }
@@ -139,8 +139,8 @@ export class PeerDataCheck {
   recordPeer(member: NodeId, headers: IncomingHttpHeaders): void {
     const { logs, onRejoined, onEntriesLost } = this.#options;
     const peerLog = parseLogHeader(headers, LOG_ID_HEADER);
-    if (peerLog) this.#etcdMembers.delete(member);
-    else this.#etcdMembers.add(member);
+    if (isSentByEtcd(headers)) this.#etcdMembers.add(member);
+    else this.#etcdMembers.delete(member);
     if (!logs || peerLog?.member !== member) return;
     const knownLog = logs.logId(member);
     if (knownLog === peerLog.log) return;
@@ -149,6 +149,11 @@ export class PeerDataCheck {
     onEntriesLost(member);
     onRejoined(member);
   }
+}
+
+/** Checks whether the headers of a peer's request or response come from an etcd server, which has no log ID. */
+export function isSentByEtcd(headers: IncomingHttpHeaders): boolean {
+  return parseLogHeader(headers, LOG_ID_HEADER) === undefined;
 }
 
 function formatLogHeader(member: NodeId, log: string): string {

@@ -7,14 +7,22 @@ import { clientTls } from "../../../server/host/tls/tls-files.ts";
 import { serverOptions } from "../../support/tls/tls-port.ts";
 import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
 import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
-import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
+import {
+  ConfChangeType,
+  EntryType,
+  MessageType,
+  type Entry,
+  type Message,
+} from "../../../server/proto/raft-message.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
+import { entryOfConfChange, leaveJointChange } from "../../../server/raft/conf-change.ts";
 import { PeerClient, type PeerTls } from "../../../server/transport/peer-client.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import {
   message,
+  N1,
   RecordingHandlers,
   silentLogger,
   TestMember,
@@ -73,6 +81,18 @@ test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", a
   await expect(createPeerCalls().leaseTimeToLive(urls, 77n, false, CALL_TIMEOUT_MS)).rejects.toMatchObject({
     fault: "lease-not-found",
   });
+});
+
+test("real etcd rejects a joint change that is posted to it, which it would panic on", async () => {
+  const etcd = await startEtcd(tempFolder());
+  const { clusterId, members } = await createPeerCalls().members([etcd.peerUrl], CALL_TIMEOUT_MS);
+  const leader = must(members[0]);
+  const sender = await TestMember.start(N1, { makeHandlers: (id) => new RecordingHandlers(id, clusterId) });
+  sender.network.addRemote(leader.id, leader.peerUrls);
+  const change = { ...leaveJointChange, changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: N1 }] };
+  sender.network.send([message({ type: MessageType.Prop, to: leader.id, entries: [entryOfConfChange(change)] })]);
+  await vi.waitFor(() => expect(sender.handlers.unreachable).toEqual([leader.id]), { timeout: 10_000 });
+  expect(etcd.etcdctl("put", "a", "1")).toContain("OK");
 });
 
 /** Responds to appends like a follower that starts with an empty log, and records the entries. */

@@ -1,9 +1,10 @@
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Index, NodeId } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
-import type { Network, PeerAddress, PeerCalls, SnapshotBody } from "../../../server/ports/network.ts";
+import type { Network, PeerAddress, PeerCalls, PeerVersion, SnapshotBody } from "../../../server/ports/network.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerHandlers } from "../../../server/ports/peer-handlers.ts";
+import { isKvorumOnlyMessage } from "../../../server/proto/kvorum-only.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
 import { makeMessage, type MessageFields } from "../../../server/raft/make-message.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
@@ -18,11 +19,12 @@ export interface Listener {
 }
 
 interface ConnectedListener extends Listener {
+  readonly isEtcd: boolean;
   readonly peers: Set<NodeId>;
   /** How often the process has withdrawn its proposals from each peer. */
   readonly withdrawals: Map<NodeId, number>;
   /** The process of each peer from which the last message has come. */
-  readonly senders: Map<NodeId, Listener>;
+  readonly senders: Map<NodeId, ConnectedListener>;
 }
 
 /**
@@ -65,6 +67,8 @@ export class SimulatedNetwork {
   isDropped: (message: Message) => boolean = () => false;
   /** The peer URLs of the members that run a release without standbys and batches of renewals. */
   readonly olderReleases = new Set<string>();
+  /** The peer URLs at which a process that starts presents itself as etcd. */
+  readonly etcdUrls = new Set<string>();
   readonly renewalCalls = { batch: 0, single: 0 };
   sent = 0;
   lost = 0;
@@ -118,7 +122,8 @@ export class SimulatedNetwork {
 
   connect(newListener: Listener, knownPeers: readonly PeerAddress[]): Network {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
-    const listener: ConnectedListener = { ...newListener, peers, withdrawals: new Map(), senders: new Map() };
+    const isEtcd = this.etcdUrls.has(newListener.peerUrls[0] ?? "");
+    const listener: ConnectedListener = { ...newListener, isEtcd, peers, withdrawals: new Map(), senders: new Map() };
     this.#listeners.set(listener.handlers.selfId, listener);
     this.#urls.set(listener.handlers.selfId, listener.peerUrls);
     for (const id of peers) void this.#openStreams(listener, id);
@@ -143,7 +148,7 @@ export class SimulatedNetwork {
       removePeer: (id) => void peers.delete(id),
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
       reportedIndex: (id) => this.#reportedIndex(listener, id),
-      isEtcd: () => false,
+      isEtcd: (id) => listener.senders.get(id)?.isEtcd === true,
       acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
       fetchHistory: (id) =>
         this.#call(listener.process, listener.peerUrls, this.#urls.get(id) ?? [], HISTORY_TIMEOUT_MS, (handlers) =>
@@ -170,12 +175,7 @@ export class SimulatedNetwork {
       request: (handlers: PeerHandlers) => Promise<T>,
     ): Promise<T> => this.#call(process, ownUrls, urls, timeoutMs, request);
     return {
-      version: (urls, timeoutMs) =>
-        call(urls, timeoutMs, (handlers) =>
-          this.olderReleases.has(urls[0] ?? "")
-            ? Promise.resolve({ etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0", kvorum: "0.1.0" })
-            : handlers.version(),
-        ),
+      version: (urls, timeoutMs) => call(urls, timeoutMs, (handlers) => this.#version(urls[0] ?? "", handlers)),
       members: (urls, timeoutMs) =>
         call(urls, timeoutMs, async (handlers) => ({
           clusterId: handlers.clusterId,
@@ -206,6 +206,12 @@ export class SimulatedNetwork {
           return record;
         }),
     };
+  }
+
+  #version(url: string, handlers: PeerHandlers): Promise<PeerVersion> {
+    const version = { etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" };
+    if (this.etcdUrls.has(url)) return Promise.resolve(version);
+    return this.olderReleases.has(url) ? Promise.resolve({ ...version, kvorum: "0.1.0" }) : handlers.version();
   }
 
   /** A report arrives with each heartbeat of a link, and its receiver keeps it across restarts. */
@@ -293,6 +299,7 @@ export class SimulatedNetwork {
       // been delayed in the network.
       const target = this.#listeners.get(message.to);
       if (message.type === MessageType.Announce && target?.hasEarlyCommit !== true) return;
+      if (target?.isEtcd && isKvorumOnlyMessage(message)) return;
       target?.process.run(() => {
         const isWithdrawn = message.type === MessageType.Prop && from.withdrawals.get(message.to) !== withdrawals;
         if (!isWithdrawn) this.#deliver(from, target, message);
@@ -311,7 +318,7 @@ export class SimulatedNetwork {
     // Allow replies to any sender, because the target may not have learned the membership from the log yet.
     target.peers.add(sender);
     if (target.senders.get(sender) !== from)
-      target.handlers.onPeerProcess(sender, from.handlers.comparison.end().index === 0);
+      target.handlers.onPeerProcess(sender, from.isEtcd || from.handlers.comparison.end().index === 0);
     target.senders.set(sender, from);
     target.handlers.onMessage(message);
   }
@@ -332,6 +339,7 @@ export class SimulatedNetwork {
     await this.#time.sleep(this.#delayMs());
     const to = this.#listeners.get(message.to);
     if (!to?.process.isAlive) throw new Error("connection refused");
+    if (to.isEtcd && isKvorumOnlyMessage(message)) throw new Error("incompatible version");
     const { process } = from;
     const checkConnection = (): void => {
       if (!process.isAlive || this.#isCut(from.peerUrls, to.peerUrls)) throw new Error("connection lost");

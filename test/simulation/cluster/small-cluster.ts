@@ -25,6 +25,7 @@ export class SmallCluster {
     random: Random,
     config: Partial<NodeConfig> = {},
     circumstances: Partial<Circumstances> = {},
+    observers: Partial<Pick<MemberWorld, "onCommitted" | "onLog">> = {},
   ) {
     const time = this.time;
     this.network = new SimulatedNetwork(time, random);
@@ -46,6 +47,7 @@ export class SmallCluster {
       onLog: () => undefined,
       onStarted: () => undefined,
       onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
+      ...observers,
     };
     this.#world = world;
     const initialMembers = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));

@@ -3,7 +3,7 @@ import { NO_NODE } from "../../../server/base/ids.ts";
 import type { Index, NodeId } from "../../../server/base/ids.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import type { Random } from "../../../server/base/prng.ts";
-import { MessageType } from "../../../server/proto/raft-message.ts";
+import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import type { ConfState, Message, Snapshot } from "../../../server/proto/raft-message.ts";
 import { CommitChecker } from "./commit-checker.ts";
 import { ProposalChecker } from "./proposal-checker.ts";
@@ -95,11 +95,11 @@ export class SimulatedCluster {
   }
 
   /** In some runs, one member lacks joint consensus until the cluster heals. In some, lagging followers are throttled. */
-  #randomPeerOptions(): Pick<MemberOptions, "lacksJointConsensus" | "isCatchingUp"> {
+  #randomPeerOptions(): Pick<MemberOptions, "cannotApply" | "isCatchingUp"> {
     const etcd = this.#random.below(5) === 0 ? this.#pick(IDS) : undefined;
     const maxLag = this.#pick([3, Infinity]);
     return {
-      lacksJointConsensus: (id) => id === etcd && !this.#isHealthy,
+      cannotApply: (id, { type }) => id === etcd && type === EntryType.ConfChangeV2 && !this.#isHealthy,
       isCatchingUp: (_id, next) => next + maxLag < this.#checker.maxCommitted,
     };
   }

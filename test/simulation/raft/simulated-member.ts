@@ -3,7 +3,7 @@ import type { Index, NodeId, Term } from "../../../server/base/ids.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import type { ConfState, Entry, HardState, Message, Snapshot } from "../../../server/proto/raft-message.ts";
-import { confChangeOfEntry } from "../../../server/raft/conf-change.ts";
+import { confChangeOfEntry, leaveJointEntry } from "../../../server/raft/conf-change.ts";
 import { isLocalTarget } from "../../../server/raft/local-target.ts";
 import type { RaftConfig } from "../../../server/raft/raft-config.ts";
 import { RawNode } from "../../../server/raft/raw-node.ts";
@@ -44,6 +44,8 @@ export class SimulatedMember {
   #stateHash = 0;
   #applied: Index = 0;
   #confState: ConfState;
+  /** Whether Raft is ahead of the application, which takes no snapshot in the middle of a membership change. */
+  #isChanging = false;
   #appliedTerm: Term = 0;
   #checkedCommitIndex: Index = 0;
   /** The terms of the log entries, as reported by each Ready. */
@@ -99,7 +101,7 @@ export class SimulatedMember {
     const base = this.#storage.firstIndex() - 1;
     const terms = Array.from({ length: this.#storage.lastIndex() - base + 1 }, (_, i) => this.#storage.term(base + i)!);
     this.#log = { base, terms };
-    this.#storage.latest = () => (this.#world.random.below(4) === 0 ? undefined : this.#snapshot());
+    this.#storage.latest = () => (this.#world.random.below(4) === 0 || this.#isChanging ? undefined : this.#snapshot());
     this.#node = new RawNode({
       ...this.#options,
       id: this.id,
@@ -243,9 +245,14 @@ export class SimulatedMember {
   #send(message: Message): void {
     this.#world.proposalChecker.checkMessage(this.id, message);
     const hasJointChange = message.entries.some(({ type }) => type === EntryType.ConfChangeV2);
+    const isEtcd = this.#options.cannotApply?.(message.to, leaveJointEntry);
     assert(
-      !(message.type === MessageType.App && hasJointChange && this.#options.lacksJointConsensus?.(message.to)),
+      !(message.type === MessageType.App && hasJointChange && isEtcd),
       `joint changes: ${message.to} is sent one that it cannot apply`,
+    );
+    assert(
+      !(message.snapshot?.metadata.confState.votersOutgoing.length && isEtcd),
+      `joint changes: ${message.to} is sent a configuration that it cannot leave`,
     );
     this.#world.send(message);
   }
@@ -288,7 +295,9 @@ export class SimulatedMember {
         this.#world.onUnsyncedApply();
       }
       if (change !== undefined) {
+        this.#isChanging = true;
         this.#confState = this.node.applyConfChange(change);
+        this.#isChanging = false;
         this.check();
       }
       this.#applied = entry.index;

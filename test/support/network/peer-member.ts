@@ -139,6 +139,8 @@ export interface TestMemberOptions {
   readonly peers?: readonly PeerAddress[];
   readonly clock?: Clock;
   readonly hasEarlyCommit?: boolean;
+  /** Without a log ID, the member presents itself as etcd. */
+  readonly logId?: string;
   /** The loopback address on which the member listens, and from which it connects. */
   readonly host?: string;
   readonly podAddresses?: PodAddresses | undefined;
@@ -178,6 +180,7 @@ export class TestMember {
       tls: options.tls?.client,
       localAddress: options.host,
       hasEarlyCommit: options.hasEarlyCommit,
+      logId: options.logId,
       podAddresses: options.podAddresses,
     });
     server.on("connection", (socket: Socket) => {

@@ -19,6 +19,7 @@ import {
 } from "../../support/network/peer-member.ts";
 
 const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };
+const indexes = ({ handlers }: TestMember) => handlers.received.map(({ index }) => index);
 const commits = (messages: readonly Message[]) => messages.map(({ commit }) => commit);
 
 function append(index: number, entries: readonly Entry[], to = N2): Message {
@@ -46,8 +47,8 @@ function snapshotBody(chunks: readonly Uint8Array[], sizeBytes?: number) {
   return body satisfies SnapshotBody;
 }
 
-function snapshotMessage(to = N2): Message {
-  const confState = { voters: [N1, N2], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+function snapshotMessage(to = N2, votersOutgoing: readonly bigint[] = []): Message {
+  const confState = { voters: [N1, N2], learners: [], votersOutgoing, learnersNext: [], autoLeave: false };
   return message({
     type: MessageType.Snap,
     to,
@@ -98,6 +99,42 @@ test("announcements go only to a process that has asked for them, in order with 
   leader.network.send(batch);
   const types = () => replacement.handlers.received.map(({ type }) => type);
   await expect.poll(types).toEqual([MessageType.App, MessageType.App]);
+});
+
+test("a joint change reaches Kvorum by stream and by POST, and is not written to a stream that etcd has opened", async () => {
+  const jointChange = append(0, [{ type: EntryType.ConfChangeV2, term: 2, index: 1, data: undefined }]);
+  const leader = await TestMember.start(N1);
+  const follower = await TestMember.start(N2, { logId: "2" });
+  leader.network.addPeer(follower.address);
+  leader.network.send([jointChange]);
+  await expect.poll(() => indexes(follower), WAIT_OPTIONS).toEqual([0]);
+  follower.network.addPeer(leader.address);
+  await waitUntilConnected(leader, follower);
+  leader.network.send([jointChange]);
+  await expect.poll(() => indexes(follower), WAIT_OPTIONS).toEqual([0, 0]);
+
+  await follower.stop();
+  await expect.poll(() => leader.network.streamsTo(N2), WAIT_OPTIONS).toEqual([]);
+  const etcd = await TestMember.start(N2, { peers: [leader.address] });
+  leader.network.updatePeer(etcd.address);
+  await waitUntilConnected(leader, etcd);
+  leader.network.send([jointChange, append(1, [entry(2)])]);
+  await expect.poll(() => indexes(etcd), WAIT_OPTIONS).toEqual([1]);
+});
+
+test.each([
+  ["a joint change", "/raft", append(0, [{ type: EntryType.ConfChangeV2, term: 2, index: 1, data: undefined }])],
+  ["the snapshot of a joint configuration", "/raft/snapshot", snapshotMessage(N2, [N1])],
+])("a POST with %s asks for a cluster version that no etcd has", async (_, path, posted) => {
+  const [leader, follower] = [await TestMember.start(N1), await TestMember.start(N2)];
+  const versions: unknown[] = [];
+  follower.server.on("request", ({ url, headers }: IncomingMessage) => {
+    if (url === path) versions.push(headers["x-min-cluster-version"]);
+  });
+  leader.network.addPeer(follower.address);
+  if (posted.snapshot) leader.network.sendSnapshot(posted, snapshotBody([new Uint8Array(10)]));
+  else leader.network.send([posted]);
+  await expect.poll(() => versions, WAIT_OPTIONS).toEqual(["100000.0.0"]);
 });
 
 test("followers that are sent the same entries each decode them intact", async () => {

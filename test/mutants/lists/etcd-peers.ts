@@ -1,0 +1,64 @@
+import type { Mutant } from "../mutant.ts";
+
+const SIMULATION = "test/simulation/cluster/etcd-returns.test.ts";
+const TRANSPORT = "test/unit/transport/peer-network.test.ts";
+
+/** Bugs that let a membership change reach an etcd that cannot apply it. */
+export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
+  {
+    name: "etcd-gets-entries",
+    rule: "A leader sends an etcd a snapshot in place of a joint change.",
+    file: "server/raft/replication.ts",
+    find: "  if (withheld) return sendSnapshotAfter(raft, to, progress, withheld.index);\n",
+    replace: "",
+    tests: SIMULATION,
+  },
+  {
+    name: "etcd-gets-joint-snapshot",
+    rule: "A leader sends an etcd no snapshot of a joint configuration.",
+    file: "server/raft/replication.ts",
+    find: "!(isJoint(raft.tracker.configuration) && raft.config.cannotApply?.(to, leaveJointEntry))",
+    replace: "true",
+    tests: "test/simulation/raft/raft-simulation.test.ts",
+  },
+  {
+    name: "etcd-before-it-is-known",
+    rule: "A joint change does not reach an etcd that the sender still takes for Kvorum.",
+    file: "server/proto/kvorum-only.ts",
+    find: "entries.some(isKvorumOnlyEntry) || ",
+    replace: "",
+    tests: SIMULATION,
+  },
+  {
+    name: "etcd-adds-standby",
+    rule: "An etcd does not apply the addition of a standby.",
+    file: "server/proto/kvorum-only.ts",
+    find: ".includes(STANDBY_FIELD)",
+    replace: ".includes(STANDBY_FIELD) && false",
+    tests: SIMULATION,
+  },
+  {
+    name: "etcd-beside-standby",
+    rule: "A leader ignores an etcd that returns to a cluster with a standby.",
+    file: "server/consensus/safeguards/release-check.ts",
+    find: " || (match !== undefined && isEtcd(peer))",
+    replace: "",
+    tests: SIMULATION,
+  },
+  {
+    name: "etcd-stream",
+    rule: "A stream that an etcd has opened carries no joint change.",
+    file: "server/transport/peer.ts",
+    find: "attach(response, isSentByEtcd(response.req.headers))",
+    replace: "attach(response)",
+    tests: TRANSPORT,
+  },
+  {
+    name: "etcd-post",
+    rule: "etcd rejects a POST with a joint change.",
+    file: "server/transport/network-identity.ts",
+    find: "isKvorumOnlyMessage(message) && ",
+    replace: "false && ",
+    tests: TRANSPORT,
+  },
+];
