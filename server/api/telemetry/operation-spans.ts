@@ -13,6 +13,7 @@ import type {
   WatchRequest,
   WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
+import { MAX_STREAM_RENEWALS } from "../keep-alive-streams.ts";
 import { watchStartKey } from "../watch/watch-stream.ts";
 
 /**
@@ -31,6 +32,8 @@ export interface OperationSpan {
    * defined, the spans end when the call finishes.
    */
   endsSpan?(response: unknown): boolean;
+  /** The requests of one stream that may be under way, if the handler has such a limit. */
+  readonly maxOpenSpans?: number;
 }
 
 /**
@@ -55,7 +58,12 @@ export const OPERATION_SPANS: Readonly<Record<string, OperationSpan>> = {
     attributes: ({ ID, TTL }: LeaseGrantRequest) => ({ id: toAttributeValue(ID), ttl: toAttributeValue(TTL) }),
   },
   "/etcdserverpb.Lease/LeaseRevoke": { name: "lease_revoke", attributes: leaseAttributes },
-  "/etcdserverpb.Lease/LeaseKeepAlive": { name: "lease_renew", attributes: leaseAttributes, endsSpan: () => true },
+  "/etcdserverpb.Lease/LeaseKeepAlive": {
+    name: "lease_renew",
+    attributes: leaseAttributes,
+    endsSpan: () => true,
+    maxOpenSpans: MAX_STREAM_RENEWALS,
+  },
   "/etcdserverpb.Watch/Watch": {
     name: "watch",
     attributes: watchAttributes,

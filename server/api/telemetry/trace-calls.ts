@@ -8,7 +8,7 @@ import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 
 /**
- * The maximum number of open request spans in one stream. Spans do not count against any memory budget, so the oldest
+ * The default limit on the open request spans of one stream. Spans do not count against any memory budget, so the oldest
  * span is ended early when the limit is reached.
  */
 const MAX_OPEN_SPANS = 16;
@@ -86,7 +86,7 @@ class CallTrace {
   onRequest(request: unknown): void {
     const attributes = this.#operation?.attributes(request);
     if (!this.#operation || !attributes) return;
-    if (this.#openSpans.length === MAX_OPEN_SPANS) this.#openSpans.take()?.end();
+    if (this.#openSpans.length === (this.#operation.maxOpenSpans ?? MAX_OPEN_SPANS)) this.#openSpans.take()?.end();
     this.#openSpans.push(this.#span.begin(this.#operation.name, attributes));
   }
 
