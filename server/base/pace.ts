@@ -3,6 +3,8 @@
  * written, or one operation, and takes a few microseconds.
  */
 const UNITS_PER_SLICE = 500;
+/** The units of work for sending one response to a watcher. */
+export const RESPONSE_UNITS = 4;
 
 /**
  * Counts the work that a long task has done, and decides when the task should yield to the event loop. A task shares

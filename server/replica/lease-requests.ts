@@ -64,6 +64,8 @@ export class LeaseRequests {
   readonly #poll: SharedPause;
   /** The forwarder to the current leader. A new leader gets a new one, because it may run another release. */
   #forwarder: RenewalForwarder | undefined;
+  /** Each function rejects one TTL request that waits for the leader. */
+  readonly #forwardedTtlRequests = new Set<(error: Error) => void>();
 
   constructor(options: LeaseRequestsOptions) {
     this.#options = options;
@@ -74,6 +76,8 @@ export class LeaseRequests {
       if (leadership.leader === NO_NODE) return;
       this.#forwarder?.abandon();
       this.#forwarder = undefined;
+      for (const reject of this.#forwardedTtlRequests) reject(new DomainError("leader-changed"));
+      this.#forwardedTtlRequests.clear();
       this.#poll.end();
     });
   }
@@ -268,15 +272,9 @@ export class LeaseRequests {
 
   /** Resolves with the leader's response, or rejects with leader-changed as soon as another member becomes leader. */
   #rejectOnLeaderChange<T>(response: Promise<T>): Promise<T> {
-    const { leadership } = this.#options;
-    const originalLeader = leadership.leader;
     return new Promise<T>((resolve, reject) => {
-      const stopListening = leadership.onChange(() => {
-        if (leadership.leader === originalLeader || leadership.leader === NO_NODE) return;
-        stopListening();
-        reject(new DomainError("leader-changed"));
-      });
-      response.finally(stopListening).then(resolve, reject);
+      this.#forwardedTtlRequests.add(reject);
+      response.finally(() => this.#forwardedTtlRequests.delete(reject)).then(resolve, reject);
     });
   }
 }

@@ -23,7 +23,7 @@ export interface RenewalForwarderOptions {
  */
 export class RenewalForwarder {
   readonly #options: RenewalForwarderOptions;
-  readonly #batches: RenewalQueue<BatchedRenewal>;
+  readonly #batches: RenewalQueue;
   readonly #singles: SingleRenewals;
   #acceptsBatches = true;
 

@@ -1,23 +1,16 @@
 import { DomainError } from "../base/domain-error.ts";
-import { Fifo } from "../base/fifo.ts";
-import { IdMap } from "../base/id-map.ts";
 import type { LeaseId } from "../base/ids.ts";
 import type { LoopClock } from "../ports/clock.ts";
+import { WaitingRenewals, type Renewal } from "./waiting-renewals.ts";
 
 /** The maximum number of concurrent calls. Each takes a connection. */
 export const MAX_SINGLE_CALLS = 64;
 /** While this many calls are in flight, only a stream that has none may start one. */
 export const MAX_PIPELINED_CALLS = 32;
 
-interface Renewal {
-  readonly id: LeaseId;
-  readonly result: PromiseWithResolvers<number>;
-}
-
 /** The renewals of one client stream. */
 interface Lane {
-  readonly waiting: Fifo<Renewal>;
-  readonly waitingById: IdMap<Renewal>;
+  readonly waiting: WaitingRenewals<number>;
   calls: number;
 }
 
@@ -32,7 +25,7 @@ export class SingleRenewals {
   /** The lanes with waiting renewals, in the order of their turns. The busy ones have a call in flight. */
   readonly #idleLanes = new Set<Lane>();
   readonly #busyLanes = new Set<Lane>();
-  readonly #inFlight = new Set<Renewal>();
+  readonly #inFlight = new Set<Renewal<number>>();
 
   constructor(clock: LoopClock, send: (id: LeaseId) => Promise<number>) {
     this.#clock = clock;
@@ -41,17 +34,12 @@ export class SingleRenewals {
 
   /** Resolves with the new TTL. A stream's renewals of one lease share a call that has not left yet. */
   add(id: LeaseId, stream: object): Promise<number> {
-    const lane = this.#lanes.get(stream) ?? { waiting: new Fifo(), waitingById: new IdMap(), calls: 0 };
+    const lane = this.#lanes.get(stream) ?? { waiting: new WaitingRenewals<number>(), calls: 0 };
     this.#lanes.set(stream, lane);
-    let renewal = lane.waitingById.get(id);
-    if (!renewal) {
-      renewal = { id, result: Promise.withResolvers() };
-      lane.waiting.push(renewal);
-      lane.waitingById.set(id, renewal);
-      (lane.calls === 0 ? this.#idleLanes : this.#busyLanes).add(lane);
-      this.#startCalls();
-    }
-    return renewal.result.promise;
+    const result = lane.waiting.add(id);
+    (lane.calls === 0 ? this.#idleLanes : this.#busyLanes).add(lane);
+    this.#startCalls();
+    return result;
   }
 
   /** Rejects every renewal that is waiting or in flight. */
@@ -65,15 +53,15 @@ export class SingleRenewals {
       const mayPipeline = this.#idleLanes.size === 0 && this.#inFlight.size < MAX_PIPELINED_CALLS;
       const lanes = mayPipeline ? this.#busyLanes : this.#idleLanes;
       const [lane] = lanes;
-      const renewal = lane && take(lane);
-      if (!renewal) return;
+      const renewal = lane?.waiting.take(1)[0];
+      if (!lane || !renewal) return;
       lanes.delete(lane);
       if (lane.waiting.length > 0) this.#busyLanes.add(lane);
       void this.#call(lane, renewal);
     }
   }
 
-  async #call(lane: Lane, renewal: Renewal): Promise<void> {
+  async #call(lane: Lane, renewal: Renewal<number>): Promise<void> {
     lane.calls++;
     this.#inFlight.add(renewal);
     try {
@@ -93,15 +81,8 @@ export class SingleRenewals {
 
   #failWaiting(error: unknown): void {
     for (const lanes of [this.#idleLanes, this.#busyLanes]) {
-      for (const lane of lanes)
-        for (let renewal = take(lane); renewal; renewal = take(lane)) renewal.result.reject(error);
+      for (const lane of lanes) lane.waiting.rejectAll(error);
       lanes.clear();
     }
   }
-}
-
-function take({ waiting, waitingById }: Lane): Renewal | undefined {
-  const renewal = waiting.take();
-  if (renewal) waitingById.delete(renewal.id);
-  return renewal;
 }

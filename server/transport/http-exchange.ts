@@ -1,5 +1,4 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { readMessage } from "./read-message.ts";
 
 /** A request and its response, as passed to the handlers of the peer port. */
 export interface Exchange {
@@ -29,9 +28,4 @@ export function requireMethod(exchange: Exchange, method: "GET" | "POST"): boole
   exchange.response.setHeader("Allow", method);
   sendError(exchange, 405, "Method Not Allowed");
   return false;
-}
-
-/** Reads the whole body. Returns undefined if it exceeds the limit, and rejects if it is truncated. */
-export function readBody({ request }: Exchange, limitBytes: number): Promise<Buffer | undefined> {
-  return readMessage(request, limitBytes);
 }

@@ -3,7 +3,8 @@ import { crc32c } from "../base/crc32c.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
 import { HISTORY_PATH, serveHistory } from "./history-call.ts";
-import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import { requireMethod, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import { readMessage } from "./read-message.ts";
 import {
   decodeRenewBatch,
   decodeRenewRequest,
@@ -123,7 +124,7 @@ async function serveHashKv(exchange: Exchange, { handlers }: PeerPortOptions): P
   const peerClusterId = getHeader(exchange.request.headers, "x-etcd-cluster-id") ?? "";
   if (peerClusterId !== "" && peerClusterId !== hexId(handlers.clusterId))
     return sendError(exchange, 412, "cluster ID mismatch");
-  const body = await readBody(exchange, MAX_CALL_BYTES).catch(() => undefined);
+  const body = await readMessage(exchange.request, MAX_CALL_BYTES).catch(() => undefined);
   if (!body) return sendError(exchange, 400, "error reading body");
   const revision = tryParse(() => parseHashKvRequest(body.toString("utf8")));
   if (revision === undefined) return sendError(exchange, 400, "error unmarshalling request");
@@ -138,7 +139,7 @@ async function serveLease(exchange: Exchange, { handlers }: PeerPortOptions): Pr
   const isRenewal = exchange.path === "/leases";
   let body: Buffer | undefined;
   try {
-    body = await readBody(exchange, MAX_CALL_BYTES);
+    body = await readMessage(exchange.request, MAX_CALL_BYTES);
   } catch {
     return sendError(exchange, 400, "error reading body");
   }
@@ -162,7 +163,7 @@ async function serveRenewals(exchange: Exchange, { handlers }: PeerPortOptions):
   if (!requireMethod(exchange, "POST")) return;
   if (getHeader(exchange.request.headers, "x-etcd-cluster-id") !== hexId(handlers.clusterId))
     return sendError(exchange, 412, "cluster ID mismatch");
-  const body = await readBody(exchange, MAX_CALL_BYTES).catch(() => undefined);
+  const body = await readMessage(exchange.request, MAX_CALL_BYTES).catch(() => undefined);
   const ids = body && tryParse(() => decodeRenewBatch(body));
   if (!ids) return sendError(exchange, 400, "error unmarshalling request");
   const results = await catchDomainError(handlers.renewLeases(ids, toPeerCaller(exchange)));

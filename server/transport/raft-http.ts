@@ -4,7 +4,8 @@ import type { DataMismatch } from "../ports/peer-handlers.ts";
 import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
-import { requireMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import { requireMethod, sendBody, sendError, type Exchange } from "./http-exchange.ts";
+import { readMessage } from "./read-message.ts";
 import { getHeader, validatePeerHeaders, parseHexId, senderUrls } from "./network-identity.ts";
 import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
@@ -40,7 +41,7 @@ export class RaftHttp {
   async #serveMessage(exchange: Exchange): Promise<void> {
     if (!requireMethod(exchange, "POST") || !this.#checkCompatibility(exchange)) return;
     this.#rememberSender(exchange);
-    const body = await readBody(exchange, MAX_POST_BYTES).catch(() => undefined);
+    const body = await readMessage(exchange.request, MAX_POST_BYTES).catch(() => undefined);
     if (!body) return sendError(exchange, 400, "error reading raft message");
     const message = tryDecodeMessage(body);
     if (!message) return sendError(exchange, 400, "error unmarshalling raft message");

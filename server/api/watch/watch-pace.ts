@@ -3,8 +3,6 @@ import type { LoopClock } from "../../ports/clock.ts";
 
 /** The work of all streams in one event-loop iteration. Checking or removing a watcher is one unit. */
 const UNITS_PER_ITERATION = 800;
-/** The units of a request or a progress notification, which needs a response. */
-export const RESPONSE_UNITS = 4;
 
 /**
  * Shares each event-loop iteration among a member's watch streams, for their requests and for their work on each

@@ -1,6 +1,6 @@
 import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
-import { keyUnits } from "../../base/pace.ts";
+import { keyUnits, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -17,7 +17,7 @@ import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
-import { RESPONSE_UNITS, type WatchPace } from "./watch-pace.ts";
+import type { WatchPace } from "./watch-pace.ts";
 import { NO_WATCH, WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
 /**

@@ -4,7 +4,7 @@ import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-aborted-e
 import type { StoreRow } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
-import { Pace } from "../../base/pace.ts";
+import { Pace, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Pins, Unpin } from "../../base/pins.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import type { Replica } from "../../data-dir/replica.ts";
@@ -15,7 +15,7 @@ import { damageOf, isUnreadable } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
-import { HeldEvents, RESPONSE_UNITS } from "./held-events.ts";
+import { HeldEvents } from "./held-events.ts";
 import { findVersions, indexedRows } from "./indexed-history.ts";
 import type { RecordSource } from "./record-source.ts";
 import type { StoreFlusher } from "./store-flusher.ts";

@@ -1,4 +1,4 @@
-import { Pace } from "../../base/pace.ts";
+import { Pace, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Slices } from "../../base/slices.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
@@ -9,8 +9,7 @@ const MAX_HELD_BYTES = 32 * 1024 * 1024;
 const EVENT_BYTES = 300;
 /** The memory of an event's place in one watcher's list, including the list's spare capacity. */
 const REFERENCE_BYTES = 16;
-/** Sending a response takes this many units of `Pace`, and one more for each `BYTES_PER_UNIT` of its events. */
-export const RESPONSE_UNITS = 4;
+/** A response takes one more unit of `Pace` for each `BYTES_PER_UNIT` of its events. */
 const BYTES_PER_UNIT = 4096;
 
 /**

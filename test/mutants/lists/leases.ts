@@ -149,10 +149,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "ride-on-earlier-batch",
     rule: "A renewal never rides on a batch that left before it arrived.",
-    file: "server/replica/renewal-queue.ts",
-    find: "      this.#waitingById.delete(renewal.id);\n",
+    file: "server/replica/waiting-renewals.ts",
+    find: "      this.#byId.delete(renewal.id);\n",
     replace:
-      "      const forget = () => this.#waitingById.delete(renewal.id);\n      renewal.result.promise.then(forget, forget);\n",
+      "      const forget = () => this.#byId.delete(renewal.id);\n      renewal.result.promise.then(forget, forget);\n",
     tests: "test/simulation/cluster/forwarded-renewals.test.ts",
   },
   {
