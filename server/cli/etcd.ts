@@ -3,17 +3,19 @@ import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
 import { decodeYaml } from "../config/sources/go-yaml.ts";
 import { helpText, USAGE } from "../config/flags/help.ts";
-import { loadConfig } from "../config/load-config.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { standardStream } from "../observability/standard-stream.ts";
 import type { Logger } from "../ports/logger.ts";
+import { runDataDirCheck } from "./check-data-dir.ts";
 import { CommandError } from "./command-error.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
+import { loadMemberConfig } from "./load-member-config.ts";
+import { handleFailures } from "../main/fatal.ts";
 import { serve } from "../main/serve.ts";
 
 /** Runs the `etcd` command, with etcd's flags and exit codes. */
 export async function etcdMain(args: readonly string[]): Promise<void> {
-  const loaded = loadConfig({ args, env: process.env, readFile: (path) => decodeYaml(readFileSync(path)) });
+  const loaded = await loadMemberConfig({ args, env: process.env, readFile: (path) => decodeYaml(readFileSync(path)) });
   switch (loaded.kind) {
     case "help":
       process.stdout.write(helpText());
@@ -29,11 +31,13 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
       reportStartupError(loaded.message, loaded.exitCode);
       return;
     case "run": {
-      const { config, warnings } = loaded;
+      const { config, warnings, dataDirError } = loaded;
+      if (config.checksDataDir) return runDataDirCheck(loaded);
       const logger = tryCreateLogger(config);
       if (!logger) return;
       for (const { message, fields } of warnings) logger.warn(message, fields);
-      await serve(config, logger);
+      if (dataDirError) handleFailures(logger).onFatal(dataDirError);
+      else await serve(config, logger);
     }
   }
 }

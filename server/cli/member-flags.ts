@@ -66,6 +66,8 @@ const RESERVED_FLAGS: ReadonlySet<string> = new Set([
   "listen-metrics-urls",
   "config-file",
   "force-new-cluster",
+  "check-data-dir",
+  "convert-etcd-data",
   "version",
 ]);
 

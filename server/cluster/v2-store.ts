@@ -48,3 +48,19 @@ function nodeOf(path: readonly string[], tree: Tree): object {
   const children = Object.entries(tree).map(([name, child]) => [name, nodeOf([...path, name], child)] as const);
   return { Path, Children: Object.fromEntries(children) };
 }
+
+interface StoredNode {
+  readonly Children?: Readonly<Record<string, StoredNode>> | null;
+}
+
+/**
+ * Checks whether an encoded v2 store holds keys, users or roles. `/0` is the membership, and `/2` keeps its empty
+ * directories after the last user is deleted (etcd membership/storev2.go: IsMetaStoreOnly).
+ */
+export function hasV2Content(data: Uint8Array): boolean {
+  const { Root } = JSON.parse(decoder.decode(data)) as { readonly Root?: StoredNode };
+  const children = (node: StoredNode): readonly StoredNode[] => Object.values(node.Children ?? {});
+  return Object.entries(Root?.Children ?? {}).some(
+    ([name, node]) => name !== "0" && (name === "2" ? children(node).flatMap(children) : children(node)).length > 0,
+  );
+}

@@ -44,6 +44,11 @@ export interface Config {
   /** Whether to skip fsync. A power failure can then lose acknowledged writes. */
   readonly unsafeNoFsync: boolean;
   readonly compatibility: Compatibility;
+  readonly convertsEtcdData: boolean;
+  /** Whether a conversion drops the v2 data of etcd 3.5, instead of refusing it. */
+  readonly dropsV2Data: boolean;
+  /** Whether to check the data directory and exit, instead of starting a member. */
+  readonly checksDataDir: boolean;
   /**
    * The member defragments at startup if that frees at least this many megabytes. 0 disables defragmentation at
    * startup.

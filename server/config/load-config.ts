@@ -16,6 +16,12 @@ import { resolveSettings } from "./settings.ts";
 import { settingWarnings } from "./validation/setting-warnings.ts";
 import { validateSettings } from "./validation/validate-settings.ts";
 
+/**
+ * A configuration file overrides all flags except these. --compatibility is the equivalent of choosing an etcd binary, so
+ * ignoring it could upgrade the data to a newer release. Ignoring one of the others could convert etcd's data.
+ */
+const FLAGS_BESIDE_FILE = ["compatibility", "convert-etcd-data", "check-data-dir"] as const;
+
 /** The external inputs from which the configuration is loaded. */
 export interface ConfigSources {
   /** The command-line arguments, without the program name. */
@@ -25,6 +31,8 @@ export interface ConfigSources {
   readonly readFile: (path: string) => string;
   /** The address of the machine's default route, if it has one. */
   readonly defaultHost?: string;
+  /** The value of --compatibility if no source sets it. */
+  readonly defaultCompatibility?: string;
 }
 
 /** The result of loading: run with a configuration, print the help or the version, or exit with an error. */
@@ -50,9 +58,13 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   if (file?.kind === "refused") return file;
   const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.rawSettings, sources.env);
   if (source.kind !== "parsed") return source;
-  // A configuration file overrides all flags except --compatibility. That flag is the equivalent of choosing an etcd
-  // binary, so ignoring it could upgrade the data to a newer release.
-  const rawSettings = release ? new Map([...source.rawSettings, ["compatibility", release]]) : source.rawSettings;
+  const rawSettings = new Map(source.rawSettings);
+  if (sources.defaultCompatibility !== undefined && !rawSettings.has("compatibility"))
+    rawSettings.set("compatibility", sources.defaultCompatibility);
+  for (const name of FLAGS_BESIDE_FILE) {
+    const text = parsed.rawSettings.get(name) ?? sources.env[flagVariableName(name)];
+    if (text) rawSettings.set(name, text);
+  }
   const supported = filterFlagsForRelease(rawSettings, parsed.rawSettings);
   if (supported.kind !== "parsed") return supported;
   const loaded = validateAndBuild(

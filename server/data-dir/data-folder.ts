@@ -6,7 +6,7 @@ import { DamageError, type Damage } from "../ports/damage-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
-import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
+import { ensureEtcdGuard, etcdDatabasePath, hasConversionMarker, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
 
 /** The versions in `member/format`. A higher one means that a newer release wrote the data directory. */
 export const DataFormat = {
@@ -103,6 +103,12 @@ export class NewerFormatError extends DataFolderError {}
 
 /** Throws a DataFolderError if this release cannot use an existing data directory. It changes nothing. */
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
+  if (await hasConversionMarker(disk, folder)) {
+    throw new DataFolderError(
+      `data directory ${folder.root}: a conversion between etcd and Kvorum did not finish. Start Kvorum's "etcd" ` +
+        'on it, or run "etcdutl convert-to-etcd"',
+    );
+  }
   if (await isPrepared(disk, folder)) {
     await readFormat(disk, folder);
     if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcdMessage(folder));
@@ -119,7 +125,8 @@ export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<v
 
 function writtenByEtcdMessage(folder: DataFolder): string {
   return (
-    `data directory ${folder.root} was written by etcd, not by Kvorum. To replace one member of a running ` +
+    `data directory ${folder.root} was written by etcd, not by Kvorum. Kvorum's "etcd" command converts it, ` +
+    "unless --convert-etcd-data=false is set. To replace one member of a running " +
     'cluster, remove that member and add it again with an empty data directory ("etcdctl member remove", ' +
     '"etcdctl member add"). To move a whole cluster, run "etcdctl snapshot save FILE" against it and then ' +
     '"etcdutl snapshot restore FILE --data-dir NEW". If etcd is not running, use "etcdutl snapshot restore ' +

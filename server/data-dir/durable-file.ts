@@ -16,12 +16,12 @@ export async function readSmallFile(disk: Disk, path: string): Promise<string | 
 }
 
 /** Replaces a small file atomically and durably. After a crash, the file has either its old or its new contents. */
-export async function writeDurableFile(disk: Disk, path: string, text: string): Promise<void> {
+export async function writeDurableFile(disk: Disk, path: string, content: string | Uint8Array): Promise<void> {
   const temporaryPath = `${path}.new`;
   await disk.remove(temporaryPath);
   const file = await disk.open(temporaryPath, "create");
   try {
-    await file.write([Buffer.from(text)], 0);
+    await file.write([Buffer.from(content)], 0);
     await file.datasync();
   } finally {
     await file.close();

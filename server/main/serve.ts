@@ -8,6 +8,8 @@ import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import { rejectForeignData } from "../data-dir/safeguards/inspect-data.ts";
+import { convertAtStart, needsConversion } from "./conversion/convert-at-start.ts";
+import { followClusterVersion } from "./conversion/follow-cluster-version.ts";
 import { createServiceAuth } from "./create-service-auth.ts";
 import { ClientHttp } from "./listeners/client-http.ts";
 import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
@@ -33,7 +35,8 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
   logger.info("starting an etcd-compatible server", startFields(config));
   try {
     // This check comes first, because --auto-tls writes its certificates into the data directory.
-    await rejectForeignData(nodeDisk, resolveDataFolder(config));
+    const mustConvert = await needsConversion(config);
+    if (!mustConvert) await rejectForeignData(nodeDisk, resolveDataFolder(config));
     const metrics = prometheusMetrics();
     registerBugMetrics(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);
@@ -45,6 +48,8 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     // Bind before touching the disk, so that a port in use does not leave a half-initialized data directory behind.
     await peerServer.listen();
     await clientPort.listen(clientServer);
+    // A conversion comes last, so that a wrong flag or a port in use leaves the directory to etcd.
+    if (mustConvert) await convertAtStart(config, logger);
     const onMemberExit = (error: unknown): void => {
       // The last audit line may record this member's own removal.
       if (policy && error instanceof RemovedError) void policy.audit.flush().then(() => onFatal(error), onFatal);
@@ -53,11 +58,13 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
     verifier.registerMetrics(metrics);
     const node = await startMember({ config, logger, peerServer, peerTls, verifier, onFatal: onMemberExit });
+    const stopFollowingVersion = await followClusterVersion(node, resolveDataFolder(config), logger);
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
       await clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
       verifier.stop();
+      await stopFollowingVersion();
       await node.stop();
       peerServer.stop();
       await policy?.audit.flush();

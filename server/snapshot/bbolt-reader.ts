@@ -38,6 +38,8 @@ export class BboltReader {
   /** The size of the database, excluding any trailer. */
   readonly databaseBytes: number;
   readonly pageBytes: number;
+  /** The ID of the last committed transaction. */
+  readonly transaction: number;
   readonly #file: DiskFile;
   readonly #meta: Meta;
   #readAhead: { start: number; bytes: Uint8Array } = { start: 0, bytes: new Uint8Array() };
@@ -47,6 +49,7 @@ export class BboltReader {
     this.#file = file;
     this.#meta = meta;
     this.pageBytes = meta.pageBytes;
+    this.transaction = meta.transaction;
     this.databaseBytes = meta.pages * meta.pageBytes;
   }
 

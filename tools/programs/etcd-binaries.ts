@@ -83,6 +83,18 @@ export function etcd37(name: "etcd" | "etcdctl"): string {
   return goBinary([ETCD_3_7], `${name}-3.7`);
 }
 
+const ETCDUTL_3_7: GoModule = {
+  name: "etcdutl-3.7",
+  require: [`go.etcd.io/etcd/etcdutl/v3@${NEWER_ETCD}`],
+  releaseLayout: (_, architecture) => etcdRelease(NEWER_ETCD)("etcdutl", architecture),
+  builds: [{ name: "etcdutl-3.7", path: "go.etcd.io/etcd/etcdutl/v3" }],
+};
+
+/** Returns the path of the etcdutl of etcd 3.7. */
+export function etcdutl37(): string {
+  return goBinary([ETCDUTL_3_7], "etcdutl-3.7");
+}
+
 /** Returns the source folder of etcd's root module, which contains the sample configuration file. */
 export function etcdSource(): string {
   return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);

@@ -1,4 +1,4 @@
-import { etcd37, etcdBinaries, etcdWithV2, releasedEtcdBinaries } from "./etcd-binaries.ts";
+import { etcd37, etcdBinaries, etcdutl37, etcdWithV2, releasedEtcdBinaries } from "./etcd-binaries.ts";
 import { kubernetesBinaries } from "../kubernetes/binaries.ts";
 
 /**
@@ -11,5 +11,6 @@ if (process.argv.includes("--core")) {
   etcdBinaries();
   etcdWithV2();
   etcd37("etcd");
+  etcdutl37();
   console.log(`the programs are in ${kubernetesBinaries()}`);
 }

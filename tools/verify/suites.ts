@@ -12,6 +12,7 @@ export const SUITES = {
   conformance: "tools/etcd-suites/conformance.ts",
   "control-plane": "test/integration/control-plane.ts",
   "control-plane-faults": "test/integration/control-plane-faults.ts",
+  conversion: "test/integration/conversion.ts",
   cost: "test/integration/cost.ts",
   crash: "test/integration/crash.ts",
   "crd-validation": "test/integration/crd-validation.ts",

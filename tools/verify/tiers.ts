@@ -201,11 +201,15 @@ const verify: readonly Step[] = [
   { name: "foreign-data-dir", command: testFiles("test/package/foreign-data-dir") },
   { name: "full-promotion", command: testFiles("test/package/full-promotion") },
   { name: "full-disk", command: suite("full-disk") },
+  { name: "conversion-killed-etcd", command: withRandomSeed(suite("conversion", "--only", "killed-etcd")) },
+  { name: "conversion-killed", command: suite("conversion", "--only", "killed") },
+  { name: "conversion-full-disk", command: suite("conversion", "--only", "full-disk") },
   { name: "models", command: suite("models") },
   { name: "mutants", command: suite("mutants") },
   { name: "mild-faults", command: bench("faults", "--mild") },
   ...judgingTime([
     { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
+    { name: "conversion-large", command: withEnv("KVORUM_JUDGE_TIME=1", suite("conversion", "--only", "large")) },
     {
       name: "timed-unit",
       command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),

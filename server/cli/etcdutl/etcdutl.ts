@@ -15,6 +15,7 @@ import {
 } from "../command-line.ts";
 import { rawArguments } from "../io/raw-arguments.ts";
 import { addCompletionCommand } from "./completion-command.ts";
+import { addConvertToEtcdCommand } from "./convert-to-etcd-command.ts";
 import { addDefragCommand } from "./defrag-command.ts";
 import { addHashKvCommand } from "./hashkv-command.ts";
 import { addMigrateCommand } from "./migrate-command.ts";
@@ -57,6 +58,7 @@ To restore a backup and start a member from it:
   addVersionCommand(program);
   addCompletionCommand(program);
   addMigrateCommand(program);
+  addConvertToEtcdCommand(program);
   return program;
 }
 

@@ -2,6 +2,8 @@ import type { Command } from "commander";
 
 /** Global flags that take a value. That value must not be mistaken for a command name. */
 const VALUE_FLAGS = new Set(["-w", "--write-out", "--timeout"]);
+/** The commands that etcd lacks need their full names, so that each of etcd's prefixes keeps its meaning. */
+const OWN_COMMANDS = new Set(["convert-to-etcd"]);
 
 /**
  * Expands the shorthands that etcd's tools accept. `help x` becomes `x --help`, and an unambiguous prefix becomes the
@@ -27,6 +29,8 @@ export function expandCommandNames(program: Command, args: readonly string[]): r
 
 function findSubcommand({ commands }: Command, word: string): Command | undefined {
   const exact = commands.find((command) => command.name() === word);
-  const prefixMatches = commands.filter((command) => command.name().startsWith(word));
+  const prefixMatches = commands.filter(
+    (command) => command.name().startsWith(word) && !OWN_COMMANDS.has(command.name()),
+  );
   return exact ?? (prefixMatches.length === 1 ? prefixMatches[0] : undefined);
 }

@@ -37,7 +37,7 @@ export async function withStoppedMember<T>(
 ): Promise<T> {
   const folder = dataFolder(dataDir, undefined);
   await requireKvorumDataDir(folder);
-  const lock = await acquireLock(folder, lockWait);
+  const lock = await acquireLock(folder.root, lockWait);
   try {
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
@@ -86,10 +86,8 @@ async function requireKvorumDataDir(folder: DataFolder): Promise<void> {
   );
 }
 
-async function acquireLock(
-  { root }: DataFolder,
-  { waitMs, advice }: LockWaitOptions,
-): ReturnType<typeof nodeDisk.lock> {
+/** Takes the lock that a running member holds on its data directory or its WAL. */
+export async function acquireLock(root: string, { waitMs, advice }: LockWaitOptions): ReturnType<typeof nodeDisk.lock> {
   const deadlineMs = nodeClock.monotonicMs() + waitMs;
   for (;;) {
     try {

@@ -205,10 +205,12 @@ export const CLUSTERING_OPTIONS = [
     name: "v2-deprecation",
     kind: "string",
     default: "write-only",
-    status: "ignored",
+    status: "works",
     choices: ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"],
     echoesInvalidChoice: true,
-    help: "Deprecation stage of the v2 store. Kvorum has no v2 store.",
+    help:
+      'Deprecation stage of the v2 store, which Kvorum does not have. With "write-only-skip-check", converting a data ' +
+      "directory of etcd 3.5 drops its v2 data. With any other value, such data is refused.",
     deprecation:
       "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
   },

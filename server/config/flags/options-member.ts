@@ -172,6 +172,24 @@ export const MEMBER_OPTIONS = [
       'open. "off" gives a new data directory format 1.',
   },
   {
+    name: "convert-etcd-data",
+    kind: "bool",
+    default: "true",
+    status: "works",
+    help:
+      "Convert a data directory that etcd wrote, and continue as the same member. If false, such a directory is " +
+      'refused. "etcdutl convert-to-etcd" is the way back.',
+  },
+  {
+    name: "check-data-dir",
+    kind: "bool",
+    default: "false",
+    status: "works",
+    help:
+      "Check the flags and the data directory, print the space that a conversion needs, and exit. It changes " +
+      "nothing, and is safe beside a running etcd.",
+  },
+  {
     name: "max-txn-ops",
     kind: "uint",
     default: "128",
@@ -270,7 +288,8 @@ export const MEMBER_OPTIONS = [
     status: "works",
     help:
       "The etcd release to be compatible with: 3.6 or 3.7. After all members run " +
-      '3.7, use "etcdctl downgrade" to return to 3.6.',
+      '3.7, use "etcdctl downgrade" to return to 3.6. By default, a member that was converted from etcd keeps ' +
+      "its cluster's version.",
   },
   {
     name: "connection-threads",

@@ -87,7 +87,9 @@ export const GENERAL_OPTIONS = [
     kind: "string",
     default: "",
     status: "works",
-    help: "YAML or JSON file whose keys are flag names. If set, all other flags and environment variables are ignored.",
+    help:
+      "YAML or JSON file whose keys are flag names. If set, all other flags and environment variables are ignored, " +
+      "except --compatibility, --convert-etcd-data and --check-data-dir.",
   },
   { name: "version", kind: "bool", default: "false", status: "works", help: "Print the version and exit." },
 ] as const satisfies readonly Option[];

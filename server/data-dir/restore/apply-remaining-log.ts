@@ -86,7 +86,7 @@ async function entriesAfter({ disk, folder }: StoppedLog, state: RecoveredState)
  * Applies one entry. A membership change is treated as an empty entry, because a restore of the database replaces the
  * members.
  */
-async function applyEntry(store: Store, machine: StateMachine, entry: Entry): Promise<undefined> {
+export async function applyEntry(store: Store, machine: StateMachine, entry: Entry): Promise<undefined> {
   const { type, data } = entry;
   const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
   const applySteps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });

@@ -91,7 +91,8 @@ async function* streamDatabase(store: Store): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function* scanRows(scan: StoreScan): RowBatches {
+/** Yields a scan's rows from the first one on, with their buckets. */
+export async function* scanRows(scan: StoreScan): RowBatches {
   scan.rewind();
   for (let rows = await scan.next(CHUNK_BYTES); rows.length > 0; rows = await scan.next(CHUNK_BYTES))
     yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));

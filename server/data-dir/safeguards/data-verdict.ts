@@ -91,8 +91,8 @@ function checkWithoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog)
   if (!log.identity && !isPrepared) {
     return refuse(
       `the WAL in ${walFolder} belongs to etcd or to a member with a different data directory. Set ` +
-        "--data-dir to that member's directory, or choose a different --wal-dir. To import data from etcd, " +
-        "restore a snapshot",
+        "--data-dir to that member's directory, or choose a different --wal-dir. If etcd's database is lost, " +
+        "remove the member and add it again with empty directories",
     );
   }
   if (!hasTerm) return { kind: "begin" };

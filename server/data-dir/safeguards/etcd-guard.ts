@@ -12,8 +12,8 @@ import { writeDurableFile } from "../durable-file.ts";
 const README_TEXT = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
 This directory stops etcd from starting here with an empty store. Do not remove it.
 
-It is not a backup. To back up the data, or to move it to etcd, run
-"etcdctl snapshot save FILE" against a running member.
+It is not a backup. To back up the data, run "etcdctl snapshot save FILE" against
+a running member. To return to etcd, run Kvorum's "etcdutl convert-to-etcd".
 `;
 
 interface SnapshotFolder {
@@ -27,8 +27,25 @@ export function etcdDatabasePath({ snapshots }: SnapshotFolder): string {
 }
 
 /** Checks whether etcd has created its database in the data directory. */
-export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
-  const path = etcdDatabasePath(folder);
+export function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
+  return isFile(disk, etcdDatabasePath(folder));
+}
+
+/**
+ * Returns the path of the file that keeps etcd out while a conversion swaps its database and the guard, which no rename
+ * can do. If a data directory has an entry of this name, etcd exits before it opens anything (etcd etcdmain/etcd.go:
+ * identifyDataDirOrDie).
+ */
+export function conversionMarkerPath({ root }: { readonly root: string }): string {
+  return join(root, "proxy");
+}
+
+/** Checks whether a conversion must be finished before the data directory is used. */
+export function hasConversionMarker(disk: Disk, folder: { readonly root: string }): Promise<boolean> {
+  return isFile(disk, conversionMarkerPath(folder));
+}
+
+async function isFile(disk: Disk, path: string): Promise<boolean> {
   if (!(await disk.exists(path))) return false;
   try {
     await disk.list(path);
@@ -41,18 +58,20 @@ export async function hasEtcdDatabase(disk: Disk, folder: SnapshotFolder): Promi
 
 /**
  * Creates the guard, a directory at etcd's database path, if it is missing. The README in it also ensures that tools
- * that skip empty directories copy the guard.
+ * that skip empty directories copy the guard. Returns false if the disk is too full for it.
  */
-export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<void> {
+export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
   const path = etcdDatabasePath(folder);
   const readmePath = join(path, "README");
-  if (await disk.exists(readmePath)) return;
+  if (await disk.exists(readmePath)) return true;
   try {
     await disk.makeFolder(path);
     await disk.syncFolder(folder.snapshots);
     await writeDurableFile(disk, readmePath, README_TEXT);
+    return true;
   } catch (error) {
     // A data directory that has no guard yet must still open on a full disk. The next start tries again.
     if (!(error instanceof DiskError && error.isFull)) throw error;
+    return false;
   }
 }

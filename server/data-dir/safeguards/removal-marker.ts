@@ -16,6 +16,11 @@ const REFUTED_FILE = "refuted.json";
 /** A member that has had the same leader for this long is considered part of the cluster. */
 const STABLE_LEADER_MS = 60_000;
 
+/** Returns the path of the marker file in `DATADIR/member`. */
+export function removalMarkerPath(memberFolder: string): string {
+  return join(memberFolder, REMOVED_FILE);
+}
+
 export interface RemovalMarkerOptions {
   readonly disk: Disk;
   /** The path of `DATADIR/member`. A restored or emptied data directory therefore starts without the marker. */
@@ -51,7 +56,7 @@ export class RemovalMarker {
     refuted: readonly NodeId[],
   ) {
     this.#options = options;
-    this.#path = join(options.memberFolder, REMOVED_FILE);
+    this.#path = removalMarkerPath(options.memberFolder);
     this.#pastRemoval = reporters && { reporters, advice: this.advice };
     this.#refutedReporters = refuted;
   }

@@ -1,8 +1,7 @@
 import type { Index, Term } from "../../base/ids.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { Entry } from "../../proto/raft-message.ts";
-import { replaySegments } from "../../wal/replay.ts";
-import { decodeItem, existingSegments, neededSegments } from "../../wal/wal-contents.ts";
+import { readLogTail } from "../../wal/log-tail.ts";
 import { WalError } from "../../wal/wal-error.ts";
 
 /** The last entry that a store has applied. */
@@ -20,21 +19,8 @@ export interface StorePosition {
 export async function entriesAfter(disk: Disk, folder: string, position: StorePosition): Promise<readonly Entry[]> {
   const { index, term, isFreshSnapshot } = position;
   if (!(await disk.exists(folder))) throw new WalError("no segment found", folder);
-  const segments = neededSegments(folder, await existingSegments(disk, folder), index);
-  const entries: Entry[] = [];
-  let [lastIndex, commit] = [0, 0];
-  await replaySegments(disk, folder, segments, (record, file, offset) => {
-    const item = decodeItem(record, file, offset);
-    if (item.kind === "hard-state") ({ commit } = item.hardState);
-    else if (item.kind === "snapshot") lastIndex = Math.max(lastIndex, item.snapshot.index);
-    else if (item.kind === "entry") {
-      lastIndex = item.entry.index;
-      const place = lastIndex - index - 1;
-      if (place > entries.length) throw new WalError(`entry ${String(lastIndex)} follows a gap`, file, offset);
-      entries.length = Math.max(0, place);
-      if (place >= 0) entries.push(item.entry);
-    }
-  });
+  const { entries, lastIndex, hardState } = await readLogTail(disk, folder, index);
+  const { commit } = hardState;
   if ((lastIndex < index && !isFreshSnapshot) || Math.max(commit, lastIndex) > index + entries.length)
     throw new WalError(`the entries after ${String(Math.min(lastIndex, index + entries.length))} are lost`, folder);
   // Entries of an older term were never committed. A snapshot has replaced them.

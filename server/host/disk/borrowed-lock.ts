@@ -12,13 +12,21 @@ export async function borrowProcessLock(folder: string, scratch: string): Promis
   const original = resolve(folder, "LOCK");
   try {
     await fs.access(original, fs.constants.W_OK);
-    await fs.mkdir(scratch, { recursive: true, mode: 0o700 });
-    await fs.symlink(original, join(scratch, "LOCK"));
   } catch (error) {
     const failure = new DiskError("lock", folder, error);
-    if (failure.code === "ENOENT" || (failure.code === "EROFS" && (error as { path?: string }).path === original))
-      return undefined;
+    if (failure.code === "ENOENT" || failure.code === "EROFS") return undefined;
     throw failure;
+  }
+  return lockThroughLink(original, scratch);
+}
+
+/** Takes a POSIX write lock on an existing file, through a lock database in `scratch` whose LOCK file links to it. */
+export async function lockThroughLink(file: string, scratch: string): Promise<DiskLock> {
+  try {
+    await fs.mkdir(scratch, { recursive: true, mode: 0o700 });
+    await fs.symlink(resolve(file), join(scratch, "LOCK"));
+  } catch (error) {
+    throw new DiskError("lock", file, error);
   }
   return holdProcessLock(scratch);
 }

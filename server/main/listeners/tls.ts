@@ -19,21 +19,34 @@ export interface MemberTls {
 export async function setUpTls(config: Config, logger: Logger): Promise<MemberTls> {
   const client = await resolveTlsFiles(config, "client", config.clientTls, config.listenClientUrls, logger);
   const peer = await resolveTlsFiles(config, "peer", config.peerTls, config.listenPeerUrls, logger);
-  const httpUrls = [...config.listenMetricsUrls, ...config.listenClientHttpUrls];
-  if (!client && [...config.listenClientUrls, ...httpUrls].some(isTlsUrl)) {
-    throw new Error(
-      "cannot listen on a secure client URL: client TLS key/cert (--cert-file, --key-file) must be provided",
-    );
-  }
-  if (!peer && config.listenPeerUrls.some(isTlsUrl)) {
-    throw new Error(
-      "cannot listen on a secure peer URL: peer TLS key/cert (--peer-cert-file, --peer-key-file) must be provided",
-    );
-  }
+  checkSecureUrls(config, client !== undefined, peer !== undefined);
   return {
     clientServer: client && new ServerTls(client, logger),
     peer: { files: peer, isVerified: !config.peerTls.autoTls, security: "by-url-scheme" },
   };
+}
+
+/** Throws if a start could not use the configured certificates. Unlike `setUpTls`, it generates none. */
+export function checkTlsFiles(config: Config, logger: Logger): void {
+  const [hasClientTls = false, hasPeerTls = false] = [config.clientTls, config.peerTls].map((tls) => {
+    if (tls.certFile !== undefined) void new ServerTls(tls, logger);
+    return tls.certFile !== undefined || tls.autoTls;
+  });
+  checkSecureUrls(config, hasClientTls, hasPeerTls);
+}
+
+function checkSecureUrls(config: Config, hasClientTls: boolean, hasPeerTls: boolean): void {
+  const httpUrls = [...config.listenMetricsUrls, ...config.listenClientHttpUrls];
+  if (!hasClientTls && [...config.listenClientUrls, ...httpUrls].some(isTlsUrl)) {
+    throw new Error(
+      "cannot listen on a secure client URL: client TLS key/cert (--cert-file, --key-file) must be provided",
+    );
+  }
+  if (!hasPeerTls && config.listenPeerUrls.some(isTlsUrl)) {
+    throw new Error(
+      "cannot listen on a secure peer URL: peer TLS key/cert (--peer-cert-file, --peer-key-file) must be provided",
+    );
+  }
 }
 
 async function resolveTlsFiles(

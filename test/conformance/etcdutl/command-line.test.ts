@@ -21,6 +21,7 @@ test.each([
   ["migrate", "--data-dir", "/nowhere", "--target-version", "3.4"],
   ["completion"],
   ["completion", "tcsh"],
+  ["co"],
   ["snapshot", "status"],
   ["snapshot", "restore"],
   ["snapshot", "restore", "a", "--bump-revision", "3"],

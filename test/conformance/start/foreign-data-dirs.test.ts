@@ -58,13 +58,19 @@ test("Kvorum rejects a data directory from an older Kvorum release after etcd ha
   expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET_KEY_ARGS)).toBe("ours\n");
 });
 
-test("Kvorum creates nothing in etcd's data directory, and the suggested command migrates the data of a stopped etcd", async () => {
+test("with the conversion off, Kvorum creates nothing in etcd's data directory, and the suggested command migrates the data of a stopped etcd", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");
   await etcd.stop();
   const [names, contents] = [listFiles(dataDir), folderContents(dataDir)];
-  const result = runUntilExit(dataDir, ...ANY_PORTS, "--listen-client-urls=https://127.0.0.1:0", "--auto-tls");
+  const result = runUntilExit(
+    dataDir,
+    ...ANY_PORTS,
+    "--convert-etcd-data=false",
+    "--listen-client-urls=https://127.0.0.1:0",
+    "--auto-tls",
+  );
   const database = join(dataDir, "member/snap/db");
   expect(result.status).toBe(1);
   expect(result.last).toContain(`etcdutl snapshot restore ${database} --skip-hash-check`);

@@ -75,7 +75,7 @@ test("reports a port that is in use, and leaves no data directory behind", async
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("rejects etcd's data directory with instructions, and leaves it unchanged", async () => {
+test("rejects a database of etcd that has no WAL with instructions, and leaves it unchanged", async () => {
   const folder = tempFolder();
   mkdirSync(join(folder, "member/snap"), { recursive: true });
   mkdirSync(join(folder, "member/wal"), { recursive: true });
@@ -83,7 +83,7 @@ test("rejects etcd's data directory with instructions, and leaves it unchanged",
   const before = stableContents(folder);
   const result = runUntilExit(folder, ...ANY_PORTS);
   expect(result.status).toBe(1);
-  expect(result.last).toMatch(/written by etcd.*snapshot restore/);
+  expect(result.last).toMatch(/written by etcd.*its WAL is not in.*snapshot restore/);
   expect(stableContents(folder)).toBe(before);
 });
 

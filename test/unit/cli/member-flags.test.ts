@@ -103,6 +103,8 @@ describe("a member's configuration", () => {
     ["config-file", "/etc/etcd.yaml"],
     ["discovery-srv", "example.com"],
     ["force-new-cluster", "true"],
+    ["convert-etcd-data", "true"],
+    ["check-data-dir", "true"],
     ["version", "true"],
   ])("does not let the user set --%s", (name, value) => {
     expect(() => memberConfig(POD_SETTINGS, [`--${name}=${value}`])).toThrow(

@@ -1,0 +1,220 @@
+import { join } from "node:path";
+import { StateMachine } from "../../apply/state-machine.ts";
+import { ALL_BUCKETS, BUCKETS } from "../../backend/buckets.ts";
+import type { Store } from "../../backend/store.ts";
+import type { MinorVersion } from "../../base/minor-version.ts";
+import { runToCompletion } from "../../base/slices.ts";
+import { V2Store } from "../../cluster/v2-store.ts";
+import type { Disk } from "../../ports/disk.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { confStateAfter } from "../../raft/change-members.ts";
+import { confChangeOfEntry } from "../../raft/conf-change.ts";
+import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
+import { encodeSnapFile, snapFileName } from "../../snapshot/snap-file.ts";
+import { readLogTail, type ShortLog } from "../../wal/log-tail.ts";
+import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
+import { checkDataFolder, DataFolderError, type DataFolder } from "../data-folder.ts";
+import { openInFormat } from "../data-format.ts";
+import { writeDurableFile } from "../durable-file.ts";
+import type { OpenStore } from "../recovered.ts";
+import { applyEntry, MACHINE_OPTIONS } from "../restore/apply-remaining-log.ts";
+import { scanRows } from "../restore/read-stopped-member.ts";
+import { checkLogPositions, type FoundLog, type FoundStore } from "../safeguards/data-verdict.ts";
+import { hasDivergenceMarker } from "../safeguards/divergence-marker.ts";
+import { inspectData } from "../safeguards/inspect-data.ts";
+import { removalMarkerPath } from "../safeguards/removal-marker.ts";
+import { loadStore } from "../store/load-store.ts";
+import { continuedLog, logBytes, stageLog } from "./continued-log.ts";
+import { writeConversionMarker, type Conversion } from "./conversion-marker.ts";
+import { discardUncommitted, stagedPaths } from "./staged-files.ts";
+import { checkSpace, SPACE_MARGIN_BYTES } from "./conversion-space.ts";
+import { compatibilityFor, dataRelease } from "./data-release.ts";
+import { findEtcdObstacle } from "./etcd-obstacles.ts";
+import { finishConversion } from "./finish-conversion.ts";
+
+/** The database is synced in steps, because unwritten pages count against a container's memory limit. */
+const SYNC_BYTES = 64 * 1024 * 1024;
+const FLUSH_BYTES = 256 * 1024;
+/** The member's flags are unknown. It checked its limit of learners before a proposal, and 2 s is the default TTL. */
+const REPLAY_OPTIONS = { ...MACHINE_OPTIONS, maxLearners: Infinity, minLeaseTtlSeconds: 2 };
+
+export interface ToEtcdOptions {
+  readonly disk: Disk;
+  readonly folder: DataFolder;
+  readonly walSegmentBytes?: number;
+  readonly openStore: OpenStore;
+  readonly freeBytes: (folder: string) => Promise<number>;
+  readonly logger: Logger;
+  /** Called with the bytes of the database that have been written so far, and its size. */
+  readonly onProgress: (bytes: number, totalBytes: number) => void;
+}
+
+/** What an administrator must know to start etcd on the converted directory. */
+export interface ReturnedMember {
+  /** The release of the data. Undefined if the cluster has not decided its version. */
+  readonly release: MinorVersion | undefined;
+  readonly learners: number;
+}
+
+/**
+ * Turns a stopped member's directory into etcd's, for the same member. The caller holds the locks. It stages etcd's
+ * database and a WAL segment beside the store, so Kvorum can still start after any failure before the commit point.
+ */
+export async function convertToEtcd(options: ToEtcdOptions): Promise<ReturnedMember> {
+  const { disk, folder } = options;
+  await checkDataFolder(disk, folder);
+  const verdict = await inspectData(disk, folder);
+  if (verdict.kind !== "resume" || !verdict.store)
+    throw cannotReturn(folder, "no member has run on it: check the path, or start etcd on an empty directory");
+  await checkMarkerFiles(options);
+  const found = { log: verdict.log, store: verdict.store };
+  const machine = new StateMachine(REPLAY_OPTIONS);
+  let conversion: Conversion;
+  let release: MinorVersion | undefined;
+  try {
+    const log = await stage(options, found, machine);
+    release = dataRelease(machine, log.entries);
+    conversion = { to: "etcd", release: compatibilityFor(release), ...(await stageLog(options, log)) };
+    await writeConversionMarker(disk, folder, conversion);
+  } catch (error) {
+    await discardUncommitted(disk, folder);
+    throw error;
+  }
+  await finishConversion(disk, folder, conversion);
+  const learners = machine.membership.members.filter(({ isLearner }) => isLearner).length;
+  return { release, learners };
+}
+
+interface FoundData {
+  readonly log: FoundLog;
+  readonly store: FoundStore;
+}
+
+/** Stages the database, and returns the log that follows it. */
+async function stage(options: ToEtcdOptions, found: FoundData, machine: StateMachine): Promise<ShortLog> {
+  const store = await openInFormat(options, found.store.folder);
+  try {
+    const log = await loadForEtcd(options, found, store, machine);
+    await stageDatabase(options, store, log);
+    return log;
+  } finally {
+    await store.close();
+  }
+}
+
+function cannotReturn(folder: DataFolder, reason: string): DataFolderError {
+  return new DataFolderError(`data directory ${folder.root} cannot go back to etcd: ${reason}`);
+}
+
+/** etcd would ignore these files, and take part in elections. */
+async function checkMarkerFiles({ disk, folder }: ToEtcdOptions): Promise<void> {
+  const advice = "add an etcd with an empty data directory in its place";
+  if (await hasDivergenceMarker(disk, folder))
+    throw cannotReturn(folder, `it holds writes that its primary has lost: remove the member, and ${advice}`);
+  if (!(await disk.exists(removalMarkerPath(folder.member)))) return;
+  throw cannotReturn(
+    folder,
+    `other members have reported that this member was removed: ${advice}. If it is still a member, run it with ` +
+      `Kvorum until it has deleted ${removalMarkerPath(folder.member)}, which takes a minute`,
+  );
+}
+
+/** Loads the store into `machine`, and returns the log that follows it. Throws if etcd cannot continue from there. */
+async function loadForEtcd(
+  { disk, folder }: ToEtcdOptions,
+  found: FoundData,
+  store: Store,
+  machine: StateMachine,
+): Promise<ShortLog> {
+  const state = await loadStore(store, machine);
+  const position = checkLogPositions(found.log, found.store, state);
+  if (position.kind === "refuse") throw cannotReturn(folder, position.reason);
+  const tail = await readLogTail(disk, folder.wal, state.index);
+  const storedLog = continuedLog(folder, found.log.contents, state, tail);
+  if (findEtcdObstacle(machine, storedLog) === undefined) return storedLog;
+  const log = await applyMembershipChanges(store, machine, storedLog);
+  const obstacle = findEtcdObstacle(machine, log);
+  if (obstacle !== undefined) throw cannotReturn(folder, obstacle);
+  return log;
+}
+
+/**
+ * Applies the log up to its last committed membership change, as the member's next start would. Returns the rest of the
+ * log, which is left to etcd.
+ */
+async function applyMembershipChanges(store: Store, machine: StateMachine, log: ShortLog): Promise<ShortLog> {
+  const isCommittedChange = ({ index, type }: Entry): boolean =>
+    index <= log.hardState.commit && type !== EntryType.Normal;
+  const count = 1 + log.entries.findLastIndex(isCommittedChange);
+  let { snapshot } = log;
+  for (const [place, entry] of log.entries.slice(0, count).entries()) {
+    let { confState = EMPTY_CONF_STATE } = snapshot;
+    machine.terms.record(entry);
+    const change = confChangeOfEntry(entry);
+    if (change) confState = confStateAfter(confState, machine.applyConfChange(entry, change).effective);
+    else await applyEntry(store, machine, entry);
+    snapshot = { index: entry.index, term: entry.term, confState };
+    if (place < count - 1 && machine.buffer.bytes < FLUSH_BYTES) continue;
+    await store.write(runToCompletion(machine.seal(snapshot)), { sync: true });
+    machine.buffer.onFlushed();
+  }
+  return { ...log, snapshot, entries: log.entries.slice(count) };
+}
+
+/** Writes the store as a bbolt database, and the `.snap` file from which etcd 3.6 takes the members. */
+async function stageDatabase(options: ToEtcdOptions, store: Store, log: ShortLog): Promise<void> {
+  const { disk, folder, freeBytes, logger } = options;
+  const path = stagedPaths(folder).database;
+  await disk.remove(path);
+  const v2Store = new V2Store();
+  const scan = store.scan(ALL_BUCKETS);
+  try {
+    const layout = await layOutDatabase(BUCKETS, loadInto(v2Store, scanRows(scan)));
+    const totalBytes = databaseBytes(layout);
+    checkSpace({ folder: folder.wal, neededBytes: logBytes(log), freeBytes: await freeBytes(folder.wal) });
+    const neededBytes = totalBytes + logBytes(log) + SPACE_MARGIN_BYTES;
+    checkSpace({ folder: folder.root, neededBytes, freeBytes: await freeBytes(folder.member) });
+    logger.info("writing etcd's database", { "database-size-bytes": totalBytes, "applied-index": log.snapshot.index });
+    const chunks = databaseChunks(layout, BUCKETS, scanRows(scan));
+    await writeChunks(disk, path, chunks, (bytes) => options.onProgress(bytes, totalBytes));
+  } finally {
+    await scan.close();
+  }
+  const { index, term, confState } = log.snapshot;
+  if (confState) {
+    const snapFile = encodeSnapFile({ data: v2Store.encode(), metadata: { index, term, confState } });
+    await writeDurableFile(disk, join(folder.snapshots, snapFileName(log.snapshot)), snapFile);
+  }
+  await disk.syncFolder(folder.snapshots);
+}
+
+async function* loadInto(v2Store: V2Store, batches: RowBatches): RowBatches {
+  for await (const rows of batches) {
+    for (const { bucket, key, value } of rows) v2Store.load(bucket, key, value);
+    yield rows;
+  }
+}
+
+async function writeChunks(
+  disk: Disk,
+  path: string,
+  chunks: AsyncIterable<Uint8Array>,
+  onWritten: (totalBytes: number) => void,
+): Promise<void> {
+  const file = await disk.open(path, "create");
+  try {
+    let [offset, syncedOffset] = [0, 0];
+    for await (const chunk of chunks) {
+      await file.write([chunk], offset);
+      offset += chunk.length;
+      onWritten(offset);
+      if (offset - syncedOffset < SYNC_BYTES) continue;
+      await file.datasync();
+      syncedOffset = offset;
+    }
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,106 @@
+import { access, constants, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { hexId } from "../../base/ids.ts";
+import { messageOf } from "../../base/message-of.ts";
+import { formatMinorVersion } from "../../base/minor-version.ts";
+import type { Config } from "../../config/config.ts";
+import { logBytes } from "../../data-dir/conversion/continued-log.ts";
+import { readConversionMarker } from "../../data-dir/conversion/conversion-marker.ts";
+import { checkSpace, formatSpace, SPACE_MARGIN_BYTES, storeBytes } from "../../data-dir/conversion/conversion-space.ts";
+import { explainEtcdDamage } from "../../data-dir/conversion/etcd-data-error.ts";
+import { checkStagedLog } from "../../data-dir/conversion/finish-conversion.ts";
+import { verifyEtcdDatabase } from "../../data-dir/conversion/import-etcd-database.ts";
+import { checkMode, inspectEtcdData, type EtcdData } from "../../data-dir/conversion/inspect-etcd-data.ts";
+import { checkDataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import { inspectData } from "../../data-dir/safeguards/inspect-data.ts";
+import { freeBytes } from "../../host/disk/free-space.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { createServiceAuth } from "../create-service-auth.ts";
+import { checkTlsFiles } from "../listeners/tls.ts";
+import { nodeConfig } from "../node-config.ts";
+import { readPolicyFile } from "../policy/read-policy-file.ts";
+import { resolveDataFolder } from "../start-member.ts";
+import { needsConversion } from "./convert-at-start.ts";
+import { readBesideEtcd, watchEtcdDatabase } from "./read-beside-etcd.ts";
+
+/**
+ * Implements --check-data-dir. It yields the lines of its report, and throws what would stop a start. It takes no lock,
+ * binds no port and writes nothing.
+ */
+export async function* checkDataDir(config: Config, logger: Logger): AsyncGenerator<string> {
+  const folder = resolveDataFolder(config);
+  await checkFlagFiles(config, logger);
+  yield "flags: accepted";
+  yield `data directory: ${folder.root}`;
+  const conversion = await readConversionMarker(nodeDisk, folder);
+  if (conversion) {
+    await checkStagedLog(nodeDisk, folder, conversion);
+    yield "data: an interrupted conversion, which the next start finishes";
+  } else if (await needsConversion(config)) yield* checkEtcdData(config, folder);
+  else {
+    await checkDataFolder(nodeDisk, folder);
+    const { kind } = await inspectData(nodeDisk, folder);
+    yield kind === "begin" ? "data: none, so a start creates a new member" : "data: Kvorum's, so nothing is converted";
+  }
+  yield `compatibility: ${formatMinorVersion(config.compatibility.release)}`;
+  await checkAccess(folder);
+  yield "accepted";
+}
+
+/** Reads the files that the flags name. */
+async function checkFlagFiles(config: Config, logger: Logger): Promise<void> {
+  try {
+    checkTlsFiles(config, logger);
+    await createServiceAuth(config, logger);
+  } catch (cause) {
+    throw new ExplainedError(messageOf(cause), { cause });
+  }
+  const policy = config.policyFile === undefined ? undefined : await readPolicyFile(config.policyFile);
+  if (policy?.ok === false) throw new ExplainedError(`cannot use --policy-file ${config.policyFile}: ${policy.reason}`);
+}
+
+async function* checkEtcdData(config: Config, folder: DataFolder): AsyncGenerator<string> {
+  const source = { disk: nodeDisk, folder, dropsV2Data: config.dropsV2Data };
+  const data = await readBesideEtcd(folder, () => inspectEtcdData(source));
+  const { identity, release, log } = data;
+  yield `data: etcd ${formatMinorVersion(release)}, member ${hexId(identity.selfId)} of cluster ${hexId(identity.clusterId)}`;
+  checkMode(folder, data, config.compatibility);
+  const measuredBytes = await measureRows(config, folder, data);
+  yield measuredBytes === undefined
+    ? "records: not verified, because etcd changed them meanwhile; the space is estimated from the file's size"
+    : "records: verified";
+  const neededBytes = (measuredBytes ?? data.database.sizeBytes) + logBytes(log) + SPACE_MARGIN_BYTES;
+  const need = { folder: folder.root, neededBytes, freeBytes: await freeBytes(folder.member) };
+  yield `space needed: ${formatSpace(neededBytes)}`;
+  yield `space free: ${formatSpace(need.freeBytes)}`;
+  checkSpace(need);
+  checkSpace({ folder: folder.wal, neededBytes: logBytes(log), freeBytes: await freeBytes(folder.wal) });
+}
+
+/** Returns the space that the rows take in a store, or undefined if a running etcd has changed them during the read. */
+async function measureRows(config: Config, folder: DataFolder, data: EtcdData): Promise<number | undefined> {
+  const hasChanged = await watchEtcdDatabase(folder);
+  const { dataMemoryBytes } = nodeConfig(config);
+  let bytes = 0;
+  try {
+    await verifyEtcdDatabase({ disk: nodeDisk, data, dataMemoryBytes, onRows: (rows) => (bytes += storeBytes(rows)) });
+    return bytes;
+  } catch (error) {
+    // An index that does not fit in memory is no effect of etcd's writes.
+    if (!(error instanceof ExplainedError) && (await hasChanged())) return undefined;
+    throw explainEtcdDamage(folder, error);
+  }
+}
+
+async function checkAccess({ root, member, snapshots, wal }: DataFolder): Promise<void> {
+  const segments = (await readdir(wal).catch(() => [])).map((name) => join(wal, name));
+  for (const path of [root, member, snapshots, wal, ...segments]) {
+    await access(path, constants.R_OK | constants.W_OK).catch((cause: NodeJS.ErrnoException) => {
+      if (cause.code === "ENOENT") return;
+      const remedy = "run the member as the owner of its data, on a writable volume";
+      throw new ExplainedError(`cannot write to ${path} (${String(cause.code)}): ${remedy}`, { cause });
+    });
+  }
+}

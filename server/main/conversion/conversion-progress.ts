@@ -1,0 +1,18 @@
+import { nodeClock } from "../../host/node-clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+
+const REPORT_INTERVAL_MS = 2000;
+
+/** Returns a function that logs the progress of a conversion every few seconds, and then calls `onReported`. */
+export function conversionProgress(
+  logger: Logger,
+  onReported?: () => void,
+): (bytes: number, databaseBytes: number) => void {
+  let reportedMs = -Infinity;
+  return (bytes, databaseBytes) => {
+    if (nodeClock.monotonicMs() - reportedMs < REPORT_INTERVAL_MS) return;
+    reportedMs = nodeClock.monotonicMs();
+    logger.info("conversion in progress", { "processed-bytes": bytes, "database-size-bytes": databaseBytes });
+    onReported?.();
+  };
+}

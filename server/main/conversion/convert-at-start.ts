@@ -1,0 +1,75 @@
+import { join } from "node:path";
+import { must } from "../../base/assert.ts";
+import type { Config } from "../../config/config.ts";
+import { convertFromEtcd } from "../../data-dir/conversion/convert-from-etcd.ts";
+import { cannotConvert } from "../../data-dir/conversion/etcd-data-error.ts";
+import { finishInterruptedConversion } from "../../data-dir/conversion/finish-conversion.ts";
+import { isEtcdDataDir } from "../../data-dir/conversion/inspect-etcd-data.ts";
+import type { DataFolder } from "../../data-dir/data-folder.ts";
+import { hasConversionMarker } from "../../data-dir/safeguards/etcd-guard.ts";
+import { cryptoRandom } from "../../host/crypto-random.ts";
+import { lockEtcdSegment, type SegmentLock } from "../../host/disk/etcd-segment-lock.ts";
+import { freeBytes } from "../../host/disk/free-space.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { extendStartTimeout } from "../../host/notify-ready.ts";
+import { openDiskStore } from "../../host/store/open-store.ts";
+import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { existingSegments } from "../../wal/wal-contents.ts";
+import { walExists } from "../../wal/wal.ts";
+import { nodeConfig } from "../node-config.ts";
+import { lockFolder, resolveDataFolder } from "../start-member.ts";
+import { conversionProgress } from "./conversion-progress.ts";
+
+/** Checks whether a start must convert the data directory, or finish a conversion. */
+export async function needsConversion(config: Config): Promise<boolean> {
+  const folder = resolveDataFolder(config);
+  if (await hasConversionMarker(nodeDisk, folder)) return true;
+  return config.convertsEtcdData && isEtcdDataDir(nodeDisk, folder);
+}
+
+/** Finishes an interrupted conversion, and converts the data directory if it is then etcd's. */
+export async function convertAtStart(config: Config, logger: Logger): Promise<void> {
+  const folder = resolveDataFolder(config);
+  const lock = await lockFolder(folder.root, logger);
+  try {
+    await finishInterruptedConversion(nodeDisk, folder);
+    if (await needsConversion(config)) await convert(config, folder, logger);
+  } finally {
+    // A directory that stays etcd's keeps nothing of Kvorum's.
+    if (await isEtcdDataDir(nodeDisk, folder)) await nodeDisk.remove(join(folder.root, "lock"));
+    await lock.release();
+  }
+}
+
+async function convert(config: Config, folder: DataFolder, logger: Logger): Promise<void> {
+  const { compatibility, valueFiles, dropsV2Data } = config;
+  const lock = await lockEtcdWal(folder);
+  try {
+    await convertFromEtcd({
+      compatibility,
+      valueFiles,
+      dropsV2Data,
+      disk: lock?.disk ?? nodeDisk,
+      folder,
+      dataMemoryBytes: nodeConfig(config).dataMemoryBytes,
+      openStore: openDiskStore,
+      freeBytes,
+      random: cryptoRandom,
+      logger,
+      onProgress: conversionProgress(logger, () => void extendStartTimeout(logger)),
+    });
+  } finally {
+    await lock?.release();
+  }
+}
+
+/** A running etcd holds a lock on its newest segment. The conversion reports a WAL that is missing. */
+async function lockEtcdWal(folder: DataFolder): Promise<SegmentLock | undefined> {
+  if (!(await walExists(nodeDisk, folder.wal))) return undefined;
+  const path = join(folder.wal, must((await existingSegments(nodeDisk, folder.wal)).at(-1)).file);
+  return lockEtcdSegment(path, join(folder.root, "lock", "etcd")).catch((cause: unknown) => {
+    if (!(cause instanceof DiskError && cause.code === LOCK_HELD)) throw cause;
+    throw cannotConvert(folder, `etcd is running and has locked ${path}: stop etcd first`, { cause });
+  });
+}

@@ -1,0 +1,41 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Option } from "commander";
+import { keepOption, parseNumber, seedOption, suiteCommand } from "../support/harness/suite-command.ts";
+import { Verdicts } from "../support/harness/verdicts.ts";
+import { checkFaultAtEachStep } from "./conversion/fault-at-each-step.ts";
+import { checkKilledEtcd } from "./conversion/killed-etcd.ts";
+import { checkLargeConversion } from "./conversion/large-conversion.ts";
+
+const PARTS = ["killed-etcd", "killed", "full-disk", "large"] as const;
+
+const options = suiteCommand(
+  "conversion",
+  `Converts data directories of real etcd with dist/bin/etcd, and back with dist/bin/etcdutl. "killed-etcd" kills etcd at random moments under
+writes, compactions and snapshot transfers, and compares etcd and Kvorum on copies (needs strace). "killed" and "full-disk" interrupt both
+conversions at each step (the second needs root). "large" times 2 GB under a memory limit of 512 MiB (needs cgroup v1).`,
+)
+  .addOption(new Option("--only <part>", "run one part").choices(PARTS))
+  .addOption(new Option("--to <server>", "interrupt only one direction").choices(["kvorum", "etcd"] as const))
+  .option("--rounds <n>", "kills for each etcd release", parseNumber, 20)
+  .addOption(seedOption("the seed of the kills and the writes"))
+  .addOption(keepOption())
+  .parse()
+  .opts();
+
+const verdicts = new Verdicts();
+const directions = options.to ? [options.to] : (["kvorum", "etcd"] as const);
+
+await verdicts.conclude(async () => {
+  for (const part of options.only ? [options.only] : PARTS) {
+    const folder = mkdtempSync(join(tmpdir(), "kvorum-conversion-"));
+    await verdicts.part(part, async (partVerdicts) => {
+      if (part === "large") await checkLargeConversion(folder, partVerdicts);
+      else if (part === "killed-etcd") await checkKilledEtcd(folder, options, partVerdicts);
+      else for (const to of directions) await checkFaultAtEachStep(join(folder, to), { to, fault: part }, partVerdicts);
+    });
+    if (options.keep) console.log(`files are kept in ${folder}`);
+    else rmSync(folder, { recursive: true, force: true });
+  }
+});

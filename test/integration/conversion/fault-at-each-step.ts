@@ -1,0 +1,120 @@
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { must } from "../../../server/base/assert.ts";
+import { Auth, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
+import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { convertBack, copyOf, discard, finalState, memberSites, startAt, type MemberSite } from "./member-site.ts";
+
+const FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=20"];
+const FAULT_MESSAGE = "the fault has struck";
+const CONVERTED_MESSAGE = "converted etcd's data directory";
+/** The two ways in which etcd refuses a directory that is not its own. */
+const ETCD_REFUSAL = /member\/snap\/db: is a directory|both member and proxy directories exist/;
+
+interface Trial {
+  readonly to: "kvorum" | "etcd";
+  readonly fault: "killed" | "full-disk";
+}
+
+/** Interrupts a conversion before each of its file operations in turn, and checks what both servers then start on. */
+export async function checkFaultAtEachStep(folder: string, trial: Trial, verdicts: Verdicts): Promise<void> {
+  const site = must((await memberSites(1, FLAGS))[0]);
+  const [original, disk] = [join(folder, "original"), join(folder, "disk")];
+  const state = await prepare(site, original, trial);
+  mkdirSync(disk);
+  if (trial.fault === "full-disk") execFileSync("mount", ["-t", "tmpfs", "-o", "size=128m", "tmpfs", disk]);
+  const failures: string[] = [];
+  const etcdStarts: boolean[] = [];
+  try {
+    for (let step = 0; ; step++) {
+      const interrupted = copyOf(original, join(disk, "member"));
+      const output = await interrupt(site, interrupted, trial, step);
+      if (output === undefined) break;
+      if (/unexpected error|^\s+at /m.test(output)) failures.push(`step ${String(step)}: no clear error in ${output}`);
+      const states = await statesAfter(site, interrupted, join(folder, "copy"), trial);
+      etcdStarts.push("etcd" in states);
+      for (const [name, actual] of Object.entries(states))
+        if (!isDeepStrictEqual(actual, state)) failures.push(`step ${String(step)}: ${name} has other data`);
+    }
+  } finally {
+    if (trial.fault === "full-disk") execFileSync("umount", ["--lazy", disk]);
+  }
+  const count = etcdStarts.filter(Boolean).length;
+  verdicts.check(
+    failures.length === 0 && count > 0 && count < etcdStarts.length,
+    `to ${trial.to}, ${trial.fault} at each of ${String(etcdStarts.length)} steps: Kvorum then has exactly the data from before, ` +
+      `and so has etcd after ${String(count)} steps; after the others it refuses to start${["", ...failures].join("\n")}`,
+  );
+}
+
+/** Writes several batches of data. The last server is killed, so some of them are only in its WAL. */
+async function prepare(site: MemberSite, folder: string, { to }: Trial): Promise<StoredState> {
+  let state: StoredState | undefined;
+  for (const name of to === "kvorum" ? ["etcd"] : ["etcd", "kvorum"]) {
+    const member = startAt(site, folder, [...serverBinary(name).command, "--backend-batch-interval=1h"]);
+    await member.ready();
+    await member.client.call(Lease.method.leaseGrant, { TTL: 3600n });
+    await member.client.call(Auth.method.userAdd, { name, options: { noPassword: true } });
+    for (let i = 0; i < 50; i++)
+      await member.client.put(`${name}/${String(i % 40)}`, String(i).repeat(i % 2 === 0 ? 40_000 : 1));
+    state = await storedState(member.client);
+    await discard(member);
+  }
+  return must(state);
+}
+
+/** Runs the conversion with a fault, and returns its output. Undefined if the conversion has fewer steps. */
+async function interrupt(
+  site: MemberSite,
+  folder: string,
+  { to, fault }: Trial,
+  step: number,
+): Promise<string | undefined> {
+  const filler = join(folder, "../filler");
+  const query = new URLSearchParams({ step: String(step), ...(fault === "full-disk" && { filler }) });
+  const prefix = ["env", `NODE_OPTIONS=--import=${import.meta.resolve("./fault-at-step.mjs")}?${String(query)}`];
+  let output: string;
+  if (to === "etcd") output = convertBack(folder, prefix).stderr;
+  else {
+    // The log must be writable while the disk is full.
+    const logPath = join(folder, "../../conversion.log");
+    rmSync(logPath, { force: true });
+    execFileSync("ln", ["-s", logPath, join(folder, "log")]);
+    const member = startAt(site, folder, [...prefix, ...serverBinary("kvorum").command]);
+    await member.logged(CONVERTED_MESSAGE).catch((error: unknown) => {
+      if (member.isRunning) throw error;
+    });
+    await discard(member);
+    output = must(readFileSync(logPath, "utf8").split(CONVERTED_MESSAGE)[0]);
+  }
+  rmSync(filler, { force: true });
+  return output.includes(FAULT_MESSAGE) ? output : undefined;
+}
+
+/** Returns the states of the servers that start. A start of etcd that is refused must do no harm either. */
+async function statesAfter(
+  site: MemberSite,
+  folder: string,
+  copy: string,
+  { to }: Trial,
+): Promise<Record<string, StoredState>> {
+  const start = (name: string) => startAt(site, copy, serverBinary(name).command);
+  const states: Record<string, StoredState> = {};
+  copyOf(folder, copy);
+  const etcd = start("etcd");
+  try {
+    states["etcd"] = await finalState(etcd);
+    copyOf(folder, copy);
+  } catch (error) {
+    if (!ETCD_REFUSAL.test(etcd.lastLog(50))) throw error;
+  }
+  states["Kvorum"] = await finalState(start("kvorum"));
+  if (to === "kvorum") return states;
+  const { status, stderr } = convertBack(copyOf(folder, copy));
+  if (status !== 0) throw new Error(`the second run failed: ${stderr}`);
+  return { ...states, "etcd after a second run": await finalState(start("etcd")) };
+}

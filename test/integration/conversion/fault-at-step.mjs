@@ -1,0 +1,30 @@
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+
+/**
+ * A preload that counts the calls with which a process changes or syncs files. Before call number `step` of its URL's
+ * query, it kills the process, or fills the disk with the file `filler`.
+ */
+const query = new URL(import.meta.url).searchParams;
+let remaining = Number(query.get("step"));
+
+function strike() {
+  fs.writeSync(2, "the fault has struck\n");
+  const filler = query.get("filler");
+  if (!filler) process.kill(process.pid, "SIGKILL");
+  const file = fs.openSync(filler, "a");
+  try {
+    for (const chunk = new Uint8Array(1024 * 1024); ;) fs.writeSync(file, chunk);
+  } catch (error) {
+    if (error.code !== "ENOSPC") throw error;
+  }
+}
+
+for (const name of ["writev", "ftruncate", "fdatasync", "fsync", "mkdir", "rename", "rm"]) {
+  const original = fs[name];
+  fs[name] = (...args) => {
+    if (remaining-- === 0) strike();
+    return original(...args);
+  };
+}
+syncBuiltinESMExports();

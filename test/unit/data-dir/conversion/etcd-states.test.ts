@@ -1,0 +1,190 @@
+import { describe, expect, test } from "vitest";
+import { bucketKey, META } from "../../../../server/backend/buckets.ts";
+import { confStateJson } from "../../../../server/backend/conf-state-json.ts";
+import { memberJson } from "../../../../server/cluster/member-json.ts";
+import { inspectEtcdData, keptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
+import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
+import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { receivedDatabaseName } from "../../../../server/snapshot/snap-file.ts";
+import { ConversionHost, firstEntries, puts, requestEntry, VOTERS, type MemberData } from "./conversion-host.ts";
+
+const UP_TO_6 = [...firstEntries(), ...puts(5, 6, 2)];
+const UP_TO_9 = [...UP_TO_6, ...puts(7, 9, 3)];
+const LOG_UP_TO_6 = { entries: UP_TO_6, hardState: { term: 2, vote: 3n, commit: 6 } };
+const SNAPSHOT_AT_9 = { entries: [], snapshot: { index: 9, term: 3, confState: VOTERS } };
+const COMMIT_OF_9 = { entries: [], hardState: { term: 3, vote: 0n, commit: 9 } };
+
+async function converted(host: ConversionHost): Promise<MemberData> {
+  await host.toKvorum();
+  return host.kvorumData();
+}
+
+async function expectRefusal(host: ConversionHost, reason: RegExp): Promise<void> {
+  const names = await host.names();
+  await expect(host.toKvorum()).rejects.toThrow(reason);
+  expect(await host.names()).toEqual(names);
+}
+
+function memberRow(id: bigint, isLearner: boolean) {
+  const member = { id, name: "", peerUrls: [`http://m${id}`], clientUrls: [], isLearner, replaces: undefined };
+  return { key: bucketKey("members", Buffer.from(id.toString(16))), value: Buffer.from(memberJson(member)) };
+}
+
+describe("etcd was killed", () => {
+  test("after it recorded a snapshot: the received database counts", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [
+      LOG_UP_TO_6,
+      SNAPSHOT_AT_9,
+      COMMIT_OF_9,
+      { entries: puts(10, 10, 3) },
+    ]);
+    await expectRefusal(host, /ends at entry 6, before the WAL's snapshot at 9/);
+    await host.writeDatabase(receivedDatabaseName(9), UP_TO_9);
+    const data = await converted(host);
+    expect(data).toMatchObject({ appliedIndex: 9, entries: ["10/3"] });
+    expect(data.rows.filter((row) => row.startsWith("key"))).toHaveLength(5);
+    expect(await host.disk.list(host.folder.snapshots)).toEqual(["db"]);
+  });
+
+  test("before it recorded a snapshot's commit: the old database counts", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6, { entries: puts(7, 7, 2) }, SNAPSHOT_AT_9]);
+    await host.writeDatabase(receivedDatabaseName(9), UP_TO_9);
+    expect(await converted(host)).toMatchObject({
+      appliedIndex: 6,
+      hardState: LOG_UP_TO_6.hardState,
+      entries: ["7/2"],
+    });
+  });
+
+  test.each([
+    ["a snapshot", [SNAPSHOT_AT_9, COMMIT_OF_9]],
+    ["a shorter log", [{ entries: puts(7, 9, 3) }, COMMIT_OF_9]],
+    ["entries that only the database got", []],
+  ])("after %s replaced its uncommitted entries: they do not return", async (_, appends) => {
+    const host = await ConversionHost.ofEtcd(UP_TO_9, [LOG_UP_TO_6, { entries: puts(7, 12, 2) }, ...appends]);
+    expect(await converted(host)).toMatchObject({ appliedIndex: 9, hardState: COMMIT_OF_9.hardState, entries: [] });
+  });
+
+  test("with its database ahead of its WAL: the database counts, and a vote of the same term stays", async () => {
+    const host = await ConversionHost.ofEtcd([...UP_TO_6, ...puts(7, 8, 2)], [LOG_UP_TO_6]);
+    expect(await converted(host)).toMatchObject({ appliedIndex: 8, hardState: { term: 2, vote: 3n, commit: 8 } });
+  });
+
+  test("before its database had any entry: the WAL has them all", async () => {
+    const host = await ConversionHost.ofEtcd([], [LOG_UP_TO_6]);
+    await host.writeDatabase("db", [], [memberRow(1n, false)]);
+    const { appliedIndex, rows, entries } = await converted(host);
+    expect([appliedIndex, entries.length, rows.filter((row) => row.startsWith("members"))]).toEqual([0, 6, []]);
+  });
+
+  test("before it applied an upgrade: the mode is the new one", async () => {
+    const upgrade = requestEntry(7, 2, { clusterVersionSet: { ver: "3.7.0" } });
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6, { entries: [upgrade] }]);
+    expect(keptMode(await inspectEtcdData({ disk: host.disk, folder: host.folder, dropsV2Data: false }))).toBe("3.7");
+  });
+});
+
+describe("the members", () => {
+  test("decide the configuration, not the row that a restore leaves", async () => {
+    const host = await ConversionHost.ofEtcd([], [LOG_UP_TO_6]);
+    const stale = { key: bucketKey("meta", META.confState), value: confStateJson({ ...VOTERS, voters: [7n] }) };
+    await host.writeDatabase("db", UP_TO_6, [stale, memberRow(4n, true)]);
+    expect((await converted(host)).confState).toEqual({ ...VOTERS, learners: [4n] });
+  });
+
+  const entriesOf35 = [...firstEntries("3.5.0"), ...puts(5, 6, 2)];
+  const logOf35 = [
+    { ...LOG_UP_TO_6, entries: entriesOf35 },
+    { entries: [], snapshot: { index: 5, term: 2, confState: VOTERS } },
+  ];
+
+  test("of etcd 3.5 include a promotion that its database has missed", async () => {
+    const host = await ConversionHost.ofEtcd([], logOf35);
+    await host.writeDatabase("db", entriesOf35, [memberRow(3n, true)]);
+    expect((await converted(host)).confState).toEqual(VOTERS);
+    expect(await host.withKvorum(async ({ replica }) => replica.machine.membership.member(3n)?.isLearner)).toBe(false);
+  });
+
+  test("of etcd 3.5 are refused if its database has kept a removed one", async () => {
+    const host = await ConversionHost.ofEtcd([], logOf35);
+    await host.writeDatabase("db", entriesOf35, [memberRow(4n, false)]);
+    await expectRefusal(host, /lists the member 4, which its log does not have/);
+  });
+});
+
+describe("a directory is refused unchanged", () => {
+  test.each([
+    ["3.4.0", /etcd 3\.4: first upgrade the cluster to etcd 3\.5/],
+    ["3.8.0", /etcd 3\.8, which is newer than this release supports/],
+  ])("if its version is %s", async (version, reason) => {
+    const entries = [...firstEntries(version), ...puts(5, 6, 2)];
+    await expectRefusal(await ConversionHost.ofEtcd(entries, [{ ...LOG_UP_TO_6, entries }]), reason);
+  });
+
+  test.each([
+    ["has another history", [...firstEntries(), ...puts(5, 6, 3)], [], /entry 6 has term 2 in the WAL and term 3/],
+    ["is far behind", [...UP_TO_6, ...puts(100_000, 100_000, 2)], [], /the WAL ends at entry 6, but/],
+    ["has lost committed entries", UP_TO_6, [COMMIT_OF_9], /entries 7 to 9 were committed but are lost/],
+  ])("if its WAL %s", async (_, applied, appends, reason) => {
+    await expectRefusal(await ConversionHost.ofEtcd(applied, [LOG_UP_TO_6, ...appends]), reason);
+  });
+
+  test("if its WAL is a Kvorum member's, as after a rollback of the data directory alone", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+    await host.toKvorum();
+    await host.disk.remove(host.folder.member);
+    await host.disk.makeFolder(host.folder.snapshots);
+    await host.writeDatabase("db", UP_TO_6);
+    await expectRefusal(host, /belongs to the Kvorum member 1/);
+  });
+
+  test("if its key index does not fit in memory", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+    host.dataMemoryBytes = 1;
+    await expectRefusal(host, /memory/);
+  });
+});
+
+describe("stored formats", () => {
+  test("the marker file has format 1, needs the same WAL, and is refused if it is newer or damaged", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+    host.diesAt = (operation, path) => operation === "renamed" && path === "/data/proxy";
+    await host.toKvorum();
+    host.diesAt = () => false;
+    const segment = "0000000000000001-0000000000000006.wal";
+    const marker = { format: 1, to: "kvorum", release: "3.6", dataFormat: 2, index: 6, segment };
+    expect(JSON.parse((await readSmallFile(host.disk, "/data/proxy")) ?? "")).toEqual({
+      ...marker,
+      note: expect.any(String),
+    });
+    const source = await readSmallFile(host.disk, "/data/member/store.converting/source.json");
+    expect(JSON.parse(source ?? "")).toEqual({ format: 1, fingerprint: expect.any(String), index: 6, dataFormat: 2 });
+    const withoutWal = host.copy();
+    await withoutWal.disk.remove("/wal/converting.tmp");
+    await expectRefusal(withoutWal, /its WAL is not in \/wal/);
+    for (const [text, reason] of [
+      [JSON.stringify({ ...marker, format: 2 }), /newer release/],
+      ["{", /damaged/],
+    ] as const) {
+      await writeDurableFile(host.disk, "/data/proxy", text);
+      await expectRefusal(host, reason);
+    }
+  });
+
+  test("the kept mode has format 1, and another format is refused", async () => {
+    const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+    await host.toKvorum();
+    const path = "/data/member/compatibility.json";
+    expect(await readSmallFile(host.disk, path)).toBe('{"format":1,"release":"3.6"}\n');
+    expect(await readKeptCompatibility(host.disk, host.folder)).toBe("3.6");
+    await writeDurableFile(host.disk, path, '{"format":2,"release":"3.6"}');
+    await expect(readKeptCompatibility(host.disk, host.folder)).rejects.toThrow(/newer release.*--compatibility/);
+  });
+});
+
+test("the start that a pod shares with the etcd command converts nothing", async () => {
+  const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+  const names = await host.names();
+  await expect(host.kvorumData()).rejects.toThrow("was written by etcd, not by Kvorum");
+  expect(await host.names()).toEqual(names);
+});
