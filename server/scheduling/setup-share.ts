@@ -4,7 +4,7 @@ import { MIN_SHARE_MS } from "./limits.ts";
 /**
  * Divides the time between new connections and established ones. Node accepts one connection per port in each
  * event-loop iteration, so a member whose iterations take 30 ms would accept only 33 a second. While connections are
- * being set up, other work therefore gets as much time per iteration as the setup takes, instead of its full limit.
+ * being set up, input and output therefore each get half as much time per iteration as the setup takes, instead of their full limits.
  */
 export class SetupShare {
   readonly #clock: LoopClock;
@@ -25,7 +25,7 @@ export class SetupShare {
   /** Returns the time that a scheduler with a limit of `fullMs` may use in this iteration. */
   limitMs(fullMs: number): number {
     if (this.#isIdle) return fullMs;
-    return Math.min(fullMs, Math.max(MIN_SHARE_MS, this.#currentMs ?? 0, this.#previousMs ?? 0));
+    return Math.min(fullMs, Math.max(MIN_SHARE_MS, (this.#currentMs ?? 0) / 2, (this.#previousMs ?? 0) / 2));
   }
 
   get #isIdle(): boolean {

@@ -7,9 +7,9 @@ import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 test.each([
   [[], TOTAL_INPUT_MS],
   [[0], MIN_SHARE_MS],
-  [[MIN_SHARE_MS, 1], MIN_SHARE_MS + 1],
-  [[TOTAL_INPUT_MS - 1], TOTAL_INPUT_MS - 1],
-  [[TOTAL_INPUT_MS + 1], TOTAL_INPUT_MS],
+  [[2 * MIN_SHARE_MS, 2], MIN_SHARE_MS + 1],
+  [[2 * TOTAL_INPUT_MS - 2], TOTAL_INPUT_MS - 1],
+  [[2 * TOTAL_INPUT_MS + 2], TOTAL_INPUT_MS],
 ])("after setup steps of %j ms, input gets %i ms", (steps, limitMs) => {
   const loop = new SteppedLoop();
   const setup = new SetupShare(loop);
@@ -21,7 +21,7 @@ test.each([
 test("the full limit returns after an iteration without setup", async () => {
   const loop = new SteppedLoop();
   const setup = new SetupShare(loop);
-  setup.record(3);
+  setup.record(6);
   await loop.iterate();
   expect(setup.limitMs(10)).toBe(3);
   await loop.iterate();
