@@ -1,6 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { Command } from "commander";
 import { Verdicts } from "../support/harness/verdicts.ts";
+import { cores } from "./cores/cores.ts";
+import { coresCommand } from "./cores/options.ts";
 import { crowd } from "./crowd/crowd.ts";
 import { crowdCommand } from "./crowd/options.ts";
 import { faults } from "./faults/faults.ts";
@@ -30,6 +32,7 @@ const BENCHMARKS = [
   [replicatedCommand(), replicated],
   [faultsCommand(), faults],
   [crowdCommand(), crowd],
+  [coresCommand(), cores],
 ] as const;
 
 const MISSED_TARGETS = `

@@ -12,7 +12,7 @@ export interface Contender {
   readonly flags: readonly string[];
   /** The memory limit for each of the server's processes. */
   readonly memoryLimitMib: number | undefined;
-  /** Whether the server is an earlier commit, which Kvorum is compared with and which has no targets. */
+  /** Whether the server is an earlier commit or another reference, which Kvorum is compared with and which has no targets. */
   readonly isEarlierCommit?: boolean;
 }
 

@@ -51,7 +51,8 @@ export async function withCpuPerOperation(members: readonly Member[], load: () =
   return { ...figures, ...meter.perOperation(operations) };
 }
 
-function readCpu(member: Member): CpuReading | undefined {
+/** Reads the counters of a member's process and threads. Returns undefined if it is not running. */
+export function readCpu(member: Member): CpuReading | undefined {
   if (!member.isRunning) return undefined;
   const { pid } = member;
   const folder = `/proc/${String(pid)}/task`;

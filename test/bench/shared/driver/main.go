@@ -45,6 +45,9 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"tenant-put":    (*store).tenantPut,
 
 	"watch-burst": (*store).watchBurst,
+
+	"update-with-watchers": (*store).updateWithWatchers,
+	"list-all":             (*store).listAll,
 }
 
 // localSteps use none of the store's connections.
@@ -60,6 +63,7 @@ var localSteps = map[string]func(*store) error{
 	"bystander":        (*store).bystand,
 	"renewals":         (*store).renewLeases,
 	"idle-connections": (*store).holdConnections,
+	"fan-out":          (*store).fanOut,
 }
 
 // stepTimeout ends a step whose server has stopped answering.

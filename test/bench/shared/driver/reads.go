@@ -51,6 +51,18 @@ func (s *store) namespaceList(ctx context.Context) (figures, error) {
 	return s.timed(ctx, s.namespaceLister())
 }
 
+// listAll lists all keys of a small store.
+func (s *store) listAll(ctx context.Context) (figures, error) {
+	ids := s.sortedIDs()
+	return s.timed(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		response, err := client.Get(ctx, prefix, clientv3.WithPrefix())
+		if err != nil {
+			return err
+		}
+		return s.checkList(response.Kvs, ids)
+	})
+}
+
 // namespaceLister returns an operation that lists a random namespace and checks the result.
 func (s *store) namespaceLister() operation {
 	var ids [namespaces][]uint64

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // apiServers is the number of connections that watch. With three endpoints, each member has one.
@@ -18,14 +21,9 @@ func (s *store) watchedUpdate(ctx context.Context) (figures, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	pods := &resource{store: *s, prefix: prefix}
-	var watchers []*resourceWatcher
-	for number := range apiServers {
-		watcher, err := watchResource(ctx, s.connection(number), pods, 0)
-		if err != nil {
-			return nil, err
-		}
-		watchers = append(watchers, watcher)
-		go func() { fail(fmt.Errorf("a watcher failed: %w", watcher.receive(func(time.Time) {}))) }()
+	watchers, err := s.watchAsAPIServers(ctx, pods, fail)
+	if err != nil {
+		return nil, err
 	}
 	var updates atomic.Int64
 	var isDone atomic.Bool
@@ -59,6 +57,38 @@ func (s *store) watchedUpdate(ctx context.Context) (figures, error) {
 	result["operations"] = float64(updates.Load())
 	result["watcherLagMs"] = milliseconds(time.Since(lastUpdate))
 	return result, nil
+}
+
+// updateWithWatchers is watchedUpdate without the warm-up and the compaction.
+func (s *store) updateWithWatchers(ctx context.Context) (figures, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	pods := &resource{store: *s, prefix: prefix}
+	watchers, err := s.watchAsAPIServers(ctx, pods, fail)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.timed(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		return pods.update(ctx, client, s.randomKey(), time.Now(), &updateParts{})
+	})
+	for _, watcher := range watchers {
+		err = errors.Join(err, watcher.awaitAll(ctx))
+	}
+	return result, err
+}
+
+// watchAsAPIServers starts one watcher of the resource for each API server. A watcher that fails calls fail.
+func (s *store) watchAsAPIServers(ctx context.Context, pods *resource, fail func(error)) ([]*resourceWatcher, error) {
+	var watchers []*resourceWatcher
+	for number := range apiServers {
+		watcher, err := watchResource(ctx, s.connection(number), pods, 0)
+		if err != nil {
+			return nil, err
+		}
+		watchers = append(watchers, watcher)
+		go func() { fail(fmt.Errorf("a watcher failed: %w", watcher.receive(func(time.Time) {}))) }()
+	}
+	return watchers, nil
 }
 
 // ratesAroundCompaction compacts to the revision that the slowest watcher has reached.
