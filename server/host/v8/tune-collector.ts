@@ -31,10 +31,15 @@ const BUSY_DURATION_MS = 60_000;
 const BUSY_MEMORY_SHARE = 1 / 16;
 const MAX_BUSY_BYTES = 96 * 1024 * 1024;
 /**
- * Two full collections within this time mean that large values are passing through. V8 starts one for every 64 MiB of
+ * Full collections that follow each other within this time mean that large values are passing through. V8 starts one for every 64 MiB of
  * buffers, which then takes a third of the CPU time. A member with memory for `MAX_BUSY_BYTES` turns that trigger off.
  */
 const STREAMING_GAP_MS = 1500;
+/**
+ * It takes this many such gaps in a row, which is about 400 MB of values. glibc keeps the additional memory for good, and
+ * a short burst is not worth that.
+ */
+const STREAMING_GAPS = 20;
 
 /**
  * Tunes V8's garbage collector for a server, including the threads that start afterwards. Call it once the program is
@@ -74,27 +79,39 @@ export function growingPercent(heapBytes: number, bufferBytes: number, busyBytes
   return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 
-/** Returns until when the trigger for buffers stays off, after a full collection that came `gapMs` after the last. */
-export function streamingEndMs(nowMs: number, gapMs: number, previousEndMs: number): number {
-  return gapMs < STREAMING_GAP_MS || nowMs < previousEndMs ? nowMs + BUSY_GAP_MS : previousEndMs;
+/** Decides from the times of full collections whether large values are passing through. */
+export class StreamingDetector {
+  #closeGaps = 0;
+  #untilMs = 0;
+
+  isStreaming(nowMs: number): boolean {
+    return nowMs < this.#untilMs;
+  }
+
+  /** Records a full collection that came `gapMs` after the last. */
+  onCollection(nowMs: number, gapMs: number): void {
+    this.#closeGaps = gapMs < STREAMING_GAP_MS ? this.#closeGaps + 1 : 0;
+    if (this.#closeGaps >= STREAMING_GAPS || this.isStreaming(nowMs)) this.#untilMs = nowMs + BUSY_GAP_MS;
+  }
 }
 
 /** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
 function startAdjustingHeapGrowth(): void {
   const busyBytes = Math.min(machineMemoryBytes() * BUSY_MEMORY_SHARE, MAX_BUSY_BYTES);
-  let [currentPercent, lastMajorMs, busyUntilMs, streamingUntilMs] = [0, -Infinity, 0, 0];
+  let [currentPercent, lastMajorMs, busyUntilMs] = [0, -Infinity, 0];
+  const streaming = new StreamingDetector();
   const adjust = (): void => {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     const percent = growingPercent(heapBytes, bufferBytes, performance.now() < busyUntilMs ? busyBytes : 0);
     if (percent !== currentPercent) setFlagsFromString(`--heap-growing-percent=${String(percent)}`);
     currentPercent = percent;
-    setBufferTrigger(busyBytes < MAX_BUSY_BYTES || performance.now() >= streamingUntilMs);
+    setBufferTrigger(busyBytes < MAX_BUSY_BYTES || !streaming.isStreaming(performance.now()));
   };
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       if (gcKind(entry) !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
       if (entry.startTime - lastMajorMs < BUSY_GAP_MS) busyUntilMs = entry.startTime + BUSY_DURATION_MS;
-      streamingUntilMs = streamingEndMs(entry.startTime, entry.startTime - lastMajorMs, streamingUntilMs);
+      streaming.onCollection(entry.startTime, entry.startTime - lastMajorMs);
       lastMajorMs = entry.startTime;
       adjust();
     }

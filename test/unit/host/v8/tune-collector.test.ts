@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { growingPercent, streamingEndMs } from "../../../../server/host/v8/tune-collector.ts";
+import { growingPercent, StreamingDetector } from "../../../../server/host/v8/tune-collector.ts";
 import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 
 function evaluate(flags: readonly string[], program: string): string {
@@ -37,13 +37,20 @@ test("a busy member may allocate more between two collections", () => {
   expect(growingPercent(20 * 2 ** 20, 10 * 2 ** 20, 32 * 2 ** 20)).toBe(240);
 });
 
+const times = (count: number, gapMs: number) => Array.from({ length: count }, () => gapMs);
+
 test.each([
-  { gapMs: 1499, previousEndMs: 0, endMs: 15_000 },
-  { gapMs: 1501, previousEndMs: 0, endMs: 0 },
-  { gapMs: 4999, previousEndMs: 10_001, endMs: 15_000 },
-  { gapMs: 5001, previousEndMs: 9999, endMs: 9999 },
-])("after a gap of $gapMs ms, the trigger for buffers stays off until $endMs ms", ({ gapMs, previousEndMs, endMs }) => {
-  expect(streamingEndMs(10_000, gapMs, previousEndMs)).toBe(endMs);
+  ["19 close collections", times(19, 1499), false],
+  ["20 close collections", times(20, 1499), true],
+  ["20 collections that are not close", times(20, 1501), false],
+  ["a break among the close collections", [...times(19, 100), 1501, ...times(19, 100)], false],
+  ["a later gap below five seconds", [...times(20, 100), 4999], true],
+  ["a later gap above five seconds", [...times(20, 100), 5001], false],
+])("after %s, streaming is detected or not", (_, gaps, expected) => {
+  const detector = new StreamingDetector();
+  let nowMs = 0;
+  for (const gapMs of gaps) detector.onCollection((nowMs += gapMs), gapMs);
+  expect([detector.isStreaming(nowMs + 4999), detector.isStreaming(nowMs + 5001)]).toEqual([expected, false]);
 });
 
 const trace = (isOn: boolean): string =>
