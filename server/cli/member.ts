@@ -7,6 +7,7 @@ import { PermitKey } from "../host/credentials/permit-key.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
+import { observeThreads } from "../observability/thread-metrics.ts";
 import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
 import type { Logger } from "../ports/logger.ts";
 import { createServiceAuth } from "../main/create-service-auth.ts";
@@ -158,7 +159,8 @@ async function superviseMember(
     const tracer = await createTracer(config, logger);
     const policy = await MemberPolicy.load(config, logger);
     await peerServer.listen();
-    await clientPort.listen(clientServer);
+    await clientPort.listen(clientServer, onFatal);
+    observeThreads(metrics, clientPort.ioThreads);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Do not serve requests until `MemberRun.open` has inspected the volume, because the operator acts on the
     // responses.

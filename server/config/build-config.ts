@@ -113,6 +113,7 @@ function limitsSection(settings: Settings) {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
     policyFile: settings.get("policy-file") || undefined,
     valueFiles: settings.get("value-files") as ValueFilesMode,
+    ioThreads: settings.get("io-threads"),
     valueCacheBytes: settings.get("value-cache-bytes"),
     backendBatchIntervalMs: settings.get("backend-batch-interval"),
     backendBatchLimit: settings.get("backend-batch-limit"),

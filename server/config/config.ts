@@ -93,6 +93,7 @@ export interface Config {
   /** The file with the tenants' limits and the audit rules. */
   readonly policyFile: string | undefined;
   readonly valueFiles: ValueFilesMode;
+  readonly ioThreads: number;
   /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;
   readonly backendBatchIntervalMs: number;

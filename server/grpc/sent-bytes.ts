@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { isRelayed } from "../rpc/relayed-socket.ts";
 import { underlyingSocket } from "./underlying-socket.ts";
 
 interface WithHandle {
@@ -10,6 +11,7 @@ interface WithHandle {
  * the public counters advance only when a whole write is done.
  */
 export function sentBytes(socket: Socket): number {
+  if (isRelayed(socket)) return socket.sentBytes;
   const { _handle: handle } = underlyingSocket(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }

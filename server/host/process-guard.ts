@@ -1,7 +1,7 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { messageOf } from "../base/message-of.ts";
 import type { ClientGuard, ClientWork } from "../ports/client-guard.ts";
-import type { Logger } from "../ports/logger.ts";
+import type { LogFields, Logger } from "../ports/logger.ts";
 
 /**
  * The client work (a connection, request or stream) that is currently running. Node propagates it through promises,
@@ -26,10 +26,10 @@ const rootScope = new AsyncResource("ClientWork");
  * logged and aborts only the work in which it occurred.
  */
 export class ProcessGuard implements ClientGuard {
-  readonly #logger: Logger;
+  readonly #logger: Pick<Logger, "error">;
   #bugCount = 0;
 
-  constructor(logger: Logger) {
+  constructor(logger: Pick<Logger, "error">) {
     this.#logger = logger;
   }
 
@@ -65,6 +65,12 @@ export class ProcessGuard implements ClientGuard {
     return work !== undefined;
   }
 
+  /** Logs and counts a bug. The guard of an I/O thread passes its bugs to that of the main thread. */
+  recordBug(fields: LogFields): void {
+    this.#bugCount++;
+    this.#logger.error("internal error while serving a client; please report this bug", fields);
+  }
+
   #failWork(work: ClientWork, error: unknown): void {
     this.#report(error, work);
     try {
@@ -75,8 +81,7 @@ export class ProcessGuard implements ClientGuard {
   }
 
   #report(error: unknown, work: ClientWork | undefined): void {
-    this.#bugCount++;
-    this.#logger.error("internal error while serving a client; please report this bug", {
+    this.recordBug({
       ...(work && { work: work.name }),
       error: messageOf(error),
       ...(error instanceof Error && { stack: error.stack, cause: messageOf(error.cause) }),

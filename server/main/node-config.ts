@@ -1,9 +1,10 @@
 import type { Config } from "../config/config.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../data-dir/store/saved-index.ts";
-import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
+import { hasMemoryLimit } from "../host/machine-memory.ts";
 import { memoryLimits, storeLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
+import { budgetedMemoryBytes } from "./budgeted-memory.ts";
 import { peerDialWindowMs } from "./listeners/early-peers.ts";
 
 const MEGABYTE = 1024 * 1024;
@@ -12,7 +13,7 @@ const DEFAULT_TOKEN_TTL_SECONDS = 300;
 
 /** Derives the node's settings from the server configuration. */
 export function nodeConfig(config: Config): NodeConfig {
-  const memoryBytes = machineMemoryBytes();
+  const memoryBytes = budgetedMemoryBytes(config.ioThreads);
   const { responseBudgetBytes, maxResponseBytes } = memoryLimits(memoryBytes);
   const { logBytes, valueCacheBytes, dataMemoryBytes, maxBufferedBytes } = storeLimits(memoryBytes, hasMemoryLimit());
   return {

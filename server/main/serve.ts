@@ -6,6 +6,7 @@ import { nodeDisk } from "../host/disk/node-disk.ts";
 import { notifyReady } from "../host/notify-ready.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
+import { observeThreads } from "../observability/thread-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import { rejectForeignData } from "../data-dir/safeguards/inspect-data.ts";
 import { convertAtStart, needsConversion } from "./conversion/convert-at-start.ts";
@@ -47,7 +48,8 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const policy = await MemberPolicy.load(config, logger);
     // Bind before touching the disk, so that a port in use does not leave a half-initialized data directory behind.
     await peerServer.listen();
-    await clientPort.listen(clientServer);
+    await clientPort.listen(clientServer, onFatal);
+    observeThreads(metrics, clientPort.ioThreads);
     // A conversion comes last, so that a wrong flag or a port in use leaves the directory to etcd.
     if (mustConvert) await convertAtStart(config, logger);
     const onMemberExit = (error: unknown): void => {

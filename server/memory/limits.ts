@@ -38,6 +38,9 @@ const MIN_VALUE_CACHE_BYTES = 16 * MIB;
  */
 const BASE_BYTES = 96 * MIB;
 
+/** The memory of an I/O thread without its connections: its heap and its rings. */
+export const IO_THREAD_BYTES = 25 * MIB;
+
 /** The limits on the memory for the data and the log. */
 export interface StoreLimits {
   /**

@@ -1,18 +1,14 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-
-/** The client of a TLS connection. */
-export interface TlsPeer {
-  /** The common name in the client's verified certificate, or undefined if the client presented none. */
-  readonly commonName: string | undefined;
-}
+import { isRelayed, type TlsPeer } from "./relayed-socket.ts";
 
 export function isSecure(socket: Socket): boolean {
-  return socket instanceof TLSSocket;
+  return isRelayed(socket) ? socket.tlsPeer !== undefined : socket instanceof TLSSocket;
 }
 
 /** Reads the client's identity from its certificate. The result is not cached. Returns undefined without TLS. */
 export function tlsPeerOf(socket: Socket): TlsPeer | undefined {
+  if (isRelayed(socket)) return socket.tlsPeer;
   if (!(socket instanceof TLSSocket)) return undefined;
   // Contrary to its declared type, this returns null once the socket is closed. Without a certificate it returns an
   // empty object.

@@ -100,6 +100,7 @@ const SERVER: Program = {
     "compiled-program": "server/host/v8/compiled-program",
     "decode-policy-worker": "server/main/policy/decode-policy-worker",
     "hash-thread-worker": "server/cli/etcdutl/hash-thread-worker",
+    "io-thread-worker": "server/main/io-threads/io-thread-worker",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
     "read-thread-worker": "server/host/store/read-thread-worker",

@@ -28,6 +28,8 @@ const bench = (...args: readonly string[]): readonly string[] => [
 /** A test that needs etcd's programs must fail even if another tier has fetched them. */
 const withoutEtcd = (command: readonly string[]): readonly string[] => withEnv("KVORUM_ETCD_BIN=/nonexistent", command);
 
+const withIoThreads = (command: readonly string[]): readonly string[] => withEnv("KVORUM_IO_THREADS=2", command);
+
 /** Marks steps whose purpose is a time or a rate, which a shared machine cannot measure. */
 const judgingTime = (steps: readonly Step[]): readonly Step[] =>
   steps.map((step) => ({ ...step, notNightly: "judges time" }));
@@ -89,6 +91,7 @@ export const CORE_FILES = {
     "test/integration/overload/leases",
     "test/integration/promises/",
     "test/integration/services/impaired-member",
+    "test/integration/services/io-threads",
     "test/integration/start/wiped-data-dirs",
   ],
   // These need only etcd 3.6, because a cold run has to build each release.
@@ -207,6 +210,17 @@ const verify: readonly Step[] = [
   { name: "models", command: suite("models") },
   { name: "mutants", command: suite("mutants") },
   { name: "mild-faults", command: bench("faults", "--mild") },
+  { name: "threads-tls", command: withIoThreads(["vitest", "run", "--reporter=default", "test/unit/host/"]) },
+  {
+    name: "threads-processes",
+    command: withIoThreads(
+      testFiles("integration/host/", "integration/overload/", "integration/services/", "gateway/", "auth/"),
+    ),
+  },
+  { name: "threads-etcd-common", command: withIoThreads(suite("conformance")) },
+  { name: "threads-robustness", command: withIoThreads(suite("robustness", "--rounds", "3")) },
+  { name: "threads-memory-limit", command: withIoThreads(suite("memory-limit")), notNightly: "needs cgroup v1" },
+  { name: "threads-mild-faults", command: bench("faults", "--mild", "--flags=--io-threads=2") },
   ...judgingTime([
     { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
     { name: "conversion-large", command: withEnv("KVORUM_JUDGE_TIME=1", suite("conversion", "--only", "large")) },
@@ -225,6 +239,9 @@ const verify: readonly Step[] = [
     { name: "bench-replicated", command: bench("replicated") },
     { name: "bench-faults", command: bench("faults") },
     { name: "bench-crowd", command: bench("crowd") },
+    { name: "bench-cores", command: bench("cores") },
+    { name: "threads-bench-faults", command: bench("faults", "--flags=--io-threads=2") },
+    { name: "threads-bench-crowd", command: bench("crowd", "--flags=--io-threads=2") },
   ]),
 ];
 

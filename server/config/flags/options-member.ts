@@ -142,6 +142,15 @@ export const MEMBER_OPTIONS = [
       "a flush also starts at 16 MiB. 0 means 2000 rows or 512 KiB.",
   },
   {
+    name: "io-threads",
+    kind: "uint",
+    default: "0",
+    status: "works",
+    help:
+      "Number of threads for the TLS handshakes, encryption and socket calls of client connections, at most 32. " +
+      "0 leaves that work on the main thread. Use 2 on a member with four or more cores.",
+  },
+  {
     name: "value-cache-bytes",
     kind: "uint",
     default: "0",

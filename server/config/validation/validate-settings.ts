@@ -8,6 +8,7 @@ import { tlsVersion } from "../values/tls-version.ts";
 import { validateTracing } from "../features/tracing.ts";
 
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
+const IO_THREADS_MAX = 32;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 const FORMATS_WITH_SOCKETS = 'in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
 
@@ -18,6 +19,7 @@ export function validateSettings(settings: Settings, { isFromFlags }: { isFromFl
     validateDiscoveryFallback,
     validateLogging,
     validateAuditLogFile,
+    validateIoThreads,
     validateListenUrls,
     validateAdvertisedUrls,
     validateDiscovery,
@@ -53,6 +55,12 @@ function validateLogging(settings: Settings): string | undefined {
 function validateAuditLogFile(settings: Settings): string | undefined {
   return settings.get("audit-log-file") !== "" && settings.get("policy-file") === ""
     ? "--audit-log-file would stay empty without audit rules: put them into a file, and pass it with --policy-file"
+    : undefined;
+}
+
+function validateIoThreads(settings: Settings): string | undefined {
+  return settings.get("io-threads") > IO_THREADS_MAX
+    ? `--io-threads must be at most ${String(IO_THREADS_MAX)}: 2 suit a member with four or more cores`
     : undefined;
 }
 

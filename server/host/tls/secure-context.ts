@@ -26,7 +26,7 @@ function completeChain(
   cert: SecureContextOptions["cert"],
   caCertificates: readonly X509Certificate[],
 ): Pick<SecureContextOptions, "cert"> {
-  if (!Buffer.isBuffer(cert) || cert.toString("latin1").match(/BEGIN [\w ]{0,8}CERTIFICATE/g)?.length !== 1) return {};
+  if (typeof cert !== "string" || cert.match(/BEGIN [\w ]{0,8}CERTIFICATE/g)?.length !== 1) return {};
   let last = new X509Certificate(cert);
   const chain = [last];
   while (!last.checkIssued(last)) {

@@ -9,7 +9,13 @@ import { createClientCheck, checkAllowedNames, type CertificateRules } from "../
 import { guardRecords } from "./guard-records.ts";
 import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
-import { ReloadingTlsMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
+import {
+  HeldTlsMaterial,
+  ReloadingTlsMaterial,
+  TlsFileError,
+  type TlsMaterial,
+  type TlsProtocol,
+} from "./tls-material.ts";
 
 /**
  * The TLS settings of one port: its certificate files, and the rules for the remote side's certificates. `ServerTls`
@@ -30,18 +36,31 @@ export interface TlsFiles extends TlsProtocol, CertificateRules {
 
 /** The listening side of TLS. Certificates are read again for new connections when their files have changed. */
 export class ServerTls {
-  readonly #material: ReloadingTlsMaterial;
+  readonly files: TlsFiles;
+  readonly #material: HeldTlsMaterial;
   readonly #requiresClientCertificate: boolean;
   readonly #verifier: CertificateVerifier;
   readonly #checkClient: ReturnType<typeof createClientCheck>;
 
-  /** Throws a TlsFileError if a file is unusable. */
-  constructor(files: TlsFiles, logger: Logger) {
+  /**
+   * With a logger, it reads the files itself, and throws a TlsFileError if one is unusable. An I/O thread passes the
+   * material that the main thread has read.
+   */
+  constructor(files: TlsFiles, source: Logger | HeldTlsMaterial) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
-    this.#material = new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
+    this.files = files;
+    this.#material =
+      source instanceof HeldTlsMaterial
+        ? source
+        : new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, source);
     this.#verifier = new CertificateVerifier(this.#material, CLIENT_AUTH);
     this.#checkClient = createClientCheck(files);
     this.#requiresClientCertificate = clientCertAuth || trustedCaFile !== undefined;
+  }
+
+  /** Returns the contents of the files for a new connection. It is the same object until they change. */
+  freshMaterial(): TlsMaterial {
+    return this.#material.fresh();
   }
 
   /**

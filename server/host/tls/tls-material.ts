@@ -73,45 +73,65 @@ export interface TlsMaterial extends SecureContextOptions {
   readonly ca?: string[];
 }
 
-/**
- * Loads and validates a port's TLS files, and reloads them when they change. If the new files are unusable, it keeps
- * the last good contents.
- */
-export class ReloadingTlsMaterial {
-  readonly #files: MaterialFiles;
-  readonly #logger: Logger;
-  #fingerprint: string;
+/** Holds a port's TLS material, and builds OpenSSL's context for it once. */
+export class HeldTlsMaterial {
   #current: TlsMaterial;
   #context: SecureContext | undefined;
 
-  constructor(files: MaterialFiles, logger: Logger) {
-    this.#files = files;
-    this.#logger = logger;
-    this.#fingerprint = fingerprintFiles(files);
-    this.#current = readMaterial(files);
+  constructor(material: TlsMaterial) {
+    this.#current = material;
   }
 
-  /** The loaded contents. This is the same object until the files change. */
+  /** The contents. This is the same object until they are replaced. */
   get current(): TlsMaterial {
     return this.#current;
   }
 
-  /** Returns the context for a new connection, after reloading the files if they have changed. */
-  freshContext(): SecureContext {
-    this.#refresh();
-    return (this.#context ??= buildSecureContext(this.#current));
+  replace(material: TlsMaterial): void {
+    this.#current = material;
+    this.#context = undefined;
   }
 
-  #refresh(): void {
+  /** Returns the contents for a new connection. */
+  fresh(): TlsMaterial {
+    return this.#current;
+  }
+
+  /** Returns the context for a new connection. */
+  freshContext(): SecureContext {
+    const material = this.fresh();
+    return (this.#context ??= buildSecureContext(material));
+  }
+}
+
+/**
+ * Loads and validates a port's TLS files, and reloads them when they change. If the new files are unusable, it keeps
+ * the last good contents.
+ */
+export class ReloadingTlsMaterial extends HeldTlsMaterial {
+  readonly #files: MaterialFiles;
+  readonly #logger: Logger;
+  #fingerprint: string;
+
+  constructor(files: MaterialFiles, logger: Logger) {
+    // The fingerprint comes first, so that a change during the read is noticed.
+    const fingerprint = fingerprintFiles(files);
+    super(readMaterial(files));
+    this.#files = files;
+    this.#logger = logger;
+    this.#fingerprint = fingerprint;
+  }
+
+  override fresh(): TlsMaterial {
     const fingerprint = fingerprintFiles(this.#files);
-    if (fingerprint === this.#fingerprint) return;
+    if (fingerprint === this.#fingerprint) return this.current;
     this.#fingerprint = fingerprint;
     try {
-      this.#current = readMaterial(this.#files);
-      this.#context = undefined;
+      this.replace(readMaterial(this.#files));
     } catch (error) {
       this.#logger.warn("failed to reload certificate files", { error: (error as Error).message });
     }
+    return this.current;
   }
 }
 
@@ -169,7 +189,8 @@ function readKeyPair(certFile: string | undefined, keyFile: string | undefined):
   } catch (error) {
     throw new TlsFileError(certFile, `the certificates cannot be used: ${(error as Error).message}`, error);
   }
-  return { cert, key };
+  // A buffer would reach an I/O thread as a plain array.
+  return { cert: cert.toString("latin1"), key: key.toString("latin1") };
 }
 
 /** Reads a CA file and parses each certificate separately, because OpenSSL would silently skip invalid ones. */

@@ -4,7 +4,7 @@ import { verifyChain, type Purpose } from "./certificate-chain.ts";
 import { readCertificate, type Certificate } from "./certificate.ts";
 import { nodeClock } from "../node-clock.ts";
 import { trustSystemCAs } from "./system-cas.ts";
-import type { ReloadingTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
+import type { HeldTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
 
 /** The number of accepted chains that a verifier remembers. A chain takes about 10 KiB for each certificate. */
 export const MAX_RECALLED_CHAINS = 64;
@@ -15,7 +15,7 @@ export const MAX_RECALLED_CHAINS = 64;
  * intermediate CA that is trusted without its root, and mismatched key identifiers.
  */
 export class CertificateVerifier {
-  readonly #material: ReloadingTlsMaterial;
+  readonly #material: HeldTlsMaterial;
   readonly #purpose: Purpose;
   #loadedMaterial: TlsMaterial | undefined;
   #trusted: readonly Certificate[] = [];
@@ -23,7 +23,7 @@ export class CertificateVerifier {
   #accepted: (readonly Certificate[])[] = [];
 
   /** The verifier trusts the CAs in `material`. */
-  constructor(material: ReloadingTlsMaterial, purpose: Purpose) {
+  constructor(material: HeldTlsMaterial, purpose: Purpose) {
     this.#material = material;
     this.#purpose = purpose;
   }

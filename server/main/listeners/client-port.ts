@@ -13,14 +13,17 @@ import type { GrpcServerOptions } from "../../grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
 import type { HttpResponder } from "../../grpc/guarded-requests.ts";
 import { httpServers, type HttpServers } from "../../grpc/http-servers.ts";
-import { SharedListener, type ListenerTls, type Protocols } from "../../grpc/shared-listener.ts";
+import { SharedListener, type Protocols } from "../../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
-import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { ProcessGuard } from "../../host/process-guard.ts";
+import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { BoundMethod } from "../../rpc/service.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
 import { bindUrl, groupByAddress } from "./bind-url.ts";
+import { budgetedMemoryBytes } from "../budgeted-memory.ts";
 import { clientAccounts } from "../client-accounts.ts";
+import { IoThread, leastLoaded } from "../io-threads/io-thread.ts";
 import { EarlyConnections } from "./early-connections.ts";
 
 /** The gRPC overhead that etcd allows on top of --max-request-bytes. */
@@ -77,23 +80,25 @@ export class ClientPort {
   readonly accounts: SocketAccounts;
   readonly #config: Config;
   readonly #logger: Logger;
-  readonly #guard: ClientGuard;
+  readonly #guard: ProcessGuard;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #listeners: SharedListener[] = [];
   readonly #urls: ServerUrl[] = [];
   readonly #earlyConnections = new EarlyConnections();
   readonly #earlyProbeConnections = new EarlyConnections();
+  #ioThreads: readonly IoThread[] = [];
+  #isStopped = false;
   #plaintextConnections = 0;
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
   #probes: HttpServers | undefined;
   #health: HttpServers | undefined;
 
-  constructor(config: Config, logger: Logger, guard: ClientGuard) {
+  constructor(config: Config, logger: Logger, guard: ProcessGuard) {
     this.#config = config;
     this.#logger = logger;
     this.#guard = guard;
-    this.accounts = clientAccounts(logger);
+    this.accounts = clientAccounts(budgetedMemoryBytes(config.ioThreads), logger);
     const { clientConnections } = computeMaxConnections(openFilesMax());
     this.#connectionLimiter = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
@@ -107,8 +112,20 @@ export class ClientPort {
     return this.#plaintextConnections;
   }
 
-  /** Binds all client, HTTP and metrics URLs. Rejects with an error that names the URL that cannot be bound. */
-  async listen(tls: ListenerTls | undefined): Promise<void> {
+  get ioThreads(): readonly IoThread[] {
+    return this.#ioThreads;
+  }
+
+  /**
+   * Binds all client, HTTP and metrics URLs. Rejects with an error that names the URL that cannot be bound. Calls
+   * `onFatal` if an I/O thread fails.
+   */
+  async listen(tls: ServerTls | undefined, onFatal: (error: unknown) => void): Promise<void> {
+    const shared = { tls, accounts: this.accounts, guard: this.#guard, onRejected: this.#onRejected, onFatal };
+    this.#ioThreads = Array.from(
+      { length: this.#config.ioThreads },
+      (_, index) => new IoThread({ ...shared, name: `io-${String(index)}` }),
+    );
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
     const hasSeparateHttpUrls = listenClientHttpUrls.length > 0;
     await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasSeparateHttpUrls ? "none" : "all" });
@@ -189,6 +206,7 @@ export class ClientPort {
    * been told to start no more calls here.
    */
   async stop(graceMs: number, onDraining?: () => void): Promise<void> {
+    this.#isStopped = true;
     for (const listener of this.#listeners) listener.stopAccepting();
     const stopped = this.stopGrpc(graceMs);
     onDraining?.();
@@ -210,11 +228,11 @@ export class ClientPort {
   }
 
   /** Binds one listener per address. It detects TLS from the first byte of a connection. */
-  async #bindAll(urls: readonly ServerUrl[], tls: ListenerTls | undefined, roles: UrlRoles): Promise<void> {
+  async #bindAll(urls: readonly ServerUrl[], tls: ServerTls | undefined, roles: UrlRoles): Promise<void> {
     for (const group of groupByAddress(urls)) await this.#bind(group, tls, roles);
   }
 
-  async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: UrlRoles): Promise<void> {
+  async #bind(urls: readonly ServerUrl[], tls: ServerTls | undefined, { grpc, http }: UrlRoles): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
     const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
     const trackConnection = (socket: Socket): void => {
@@ -236,12 +254,13 @@ export class ClientPort {
         else if (http === "none") socket.destroy();
         else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http2"));
       },
-      onRejected: (error, remote) => {
-        this.#logger.warn("rejected connection on client endpoint", { "remote-addr": remote, error: error.message });
-      },
+      onRejected: this.#onRejected,
     };
+    // Probes and scrapes are few, and must not wait behind a busy thread.
+    const hasThreads = this.#ioThreads.length > 0 && "host" in url && (grpc || http === "all");
     const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
       acceptsPlaintext: security === "both",
+      delegate: hasThreads ? (socket) => leastLoaded(this.#ioThreads).delegate(socket, security) : undefined,
     });
     try {
       await bindUrl(listener, url, this.#config);
@@ -253,6 +272,11 @@ export class ClientPort {
     this.#listeners.push(listener);
     this.#urls.push(...urls);
   }
+
+  readonly #onRejected = (error: Error, remote: string): void => {
+    if (this.#isStopped) return;
+    this.#logger.warn("rejected connection on client endpoint", { "remote-addr": remote, error: error.message });
+  };
 
   #countIfPlaintext(socket: Socket): void {
     if (socket.destroyed || isSecure(socket)) return;

@@ -355,7 +355,9 @@ function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
  */
 function serverEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
-  return { UV_THREADPOOL_SIZE: "20", ...Object.fromEntries(inherited) };
+  // etcd and older releases only warn about this variable.
+  const threads = process.env["KVORUM_IO_THREADS"];
+  return { UV_THREADPOOL_SIZE: "20", ...(threads && { ETCD_IO_THREADS: threads }), ...Object.fromEntries(inherited) };
 }
 
 function readFrom(path: string, position: number): Buffer {

@@ -3,6 +3,8 @@ import type { TlsOptions, TLSSocket } from "node:tls";
 import { onTestFinished } from "vitest";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls/tls-files.ts";
+import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
+import { IoThread } from "../../../server/main/io-threads/io-thread.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "../network/peer-member.ts";
 import { strictGuard } from "../harness/strict-guard.ts";
@@ -17,14 +19,20 @@ export async function listenTls(
   files: TlsFiles | ServerTls,
 ): Promise<{ readonly port: number; readonly rejections: string[] }> {
   const rejections: string[] = [];
+  const tls = files instanceof ServerTls ? files : new ServerTls(files, silentLogger);
+  const onRejected = (error: Error) => rejections.push(error.message);
+  const onBug = (cause: unknown) => strictGuard.onBug(new Error("the I/O thread has a bug", { cause }));
+  const options = { tls, accounts: new SocketAccounts(), guard: { recordBug: onBug }, onRejected, onFatal: onBug };
+  const thread = process.env["KVORUM_IO_THREADS"] ? new IoThread({ ...options, name: "io-0" }) : undefined;
   const listener = new SharedListener(
     {
       guard: strictGuard,
       http1: (socket) => socket.end(HELLO_RESPONSE),
       http2: (socket) => socket.destroy(),
-      onRejected: (error) => rejections.push(error.message),
+      onRejected,
     },
-    files instanceof ServerTls ? files : new ServerTls(files, silentLogger),
+    tls,
+    { delegate: thread && ((socket) => thread.delegate(socket, "tls")) },
   );
   await listener.listen({ host: "127.0.0.1", port: 0 });
   onTestFinished(() => {

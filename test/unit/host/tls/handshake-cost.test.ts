@@ -103,6 +103,6 @@ test.each([
 ])("%s", (_name, certificates, ca, expected) => {
   const create = vi.spyOn(tls, "createSecureContext");
   syncBuiltinESMExports();
-  buildSecureContext({ cert: Buffer.from(certificates.join("")), key: KEY, ca });
-  expect(create.mock.calls.map(([options]) => String(options?.cert as Buffer))).toEqual([expected.join("")]);
+  buildSecureContext({ cert: certificates.join(""), key: KEY, ca });
+  expect(create.mock.calls.map(([options]) => options?.cert)).toEqual([expected.join("")]);
 });

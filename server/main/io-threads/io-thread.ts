@@ -1,0 +1,124 @@
+import type { Socket } from "node:net";
+import { Worker, type Transferable } from "node:worker_threads";
+import type { Protocol } from "../../grpc/connection-setup.ts";
+import type { Delegation } from "../../grpc/shared-listener.ts";
+import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import type { ProcessGuard } from "../../host/process-guard.ts";
+import type { ServerTls } from "../../host/tls/tls-files.ts";
+import type { TlsMaterial } from "../../host/tls/tls-material.ts";
+import { Channel, createChannel } from "./channel.ts";
+import type { Security, ThreadData, ToMain, ToThread } from "./protocol.ts";
+import { ThreadSocket, type SocketOwner } from "./thread-socket.ts";
+
+/** The worker's module, which is a TypeScript file in the repository and a JavaScript file in the build. */
+const WORKER_FILE = new URL(
+  import.meta.url.endsWith(".ts") ? "./io-thread-worker.ts" : "./io-thread-worker.js",
+  import.meta.url,
+);
+
+export interface IoThreadOptions {
+  readonly name: string;
+  readonly tls: ServerTls | undefined;
+  readonly accounts: SocketAccounts;
+  readonly guard: Pick<ProcessGuard, "recordBug">;
+  readonly onRejected: (error: Error, remote: string) => void;
+  /** Called if the thread ends. It must exit the process, because the thread's connections would stay open and silent. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The main thread's handle on one I/O thread. */
+export class IoThread implements SocketOwner {
+  readonly name: string;
+  readonly channel: Channel<ToThread, ToMain>;
+  readonly accounts: SocketAccounts;
+  readonly #options: IoThreadOptions;
+  readonly #worker: Worker;
+  readonly #sockets = new Map<number, ThreadSocket>();
+  readonly #onReady = new Map<number, (protocol: Protocol) => void>();
+  /** The certificates that the thread has. */
+  #material: TlsMaterial | undefined;
+  #lastId = 0;
+
+  constructor(options: IoThreadOptions) {
+    const { name, tls, accounts, onFatal } = options;
+    this.name = name;
+    this.accounts = accounts;
+    this.#options = options;
+    const { main, thread } = createChannel();
+    this.channel = new Channel(
+      main,
+      {
+        allocate: (length) => Buffer.allocUnsafe(length),
+        onData: (id, bytes) => this.#sockets.get(id)?.onData(bytes),
+        onSignal: (id, signal, value) => this.#sockets.get(id)?.onSignal(signal, value),
+        onMessage: (message) => this.#onMessage(message),
+      },
+      // The output scheduler writes for all connections in one callback, at the end of an iteration.
+      (run) => process.nextTick(run),
+    );
+    const workerData: ThreadData = { channel: thread, tls: tls && { files: tls.files, material: tls.freshMaterial() } };
+    this.#material = workerData.tls?.material;
+    this.#worker = new Worker(WORKER_FILE, { name, workerData, transferList: [thread.port] });
+    this.#worker.on("error", (cause) => onFatal(new Error(`the I/O thread ${name} failed`, { cause })));
+    this.#worker.unref();
+  }
+
+  get connections(): number {
+    return this.#sockets.size;
+  }
+
+  /** The time that the thread has not spent waiting for work. */
+  get busySeconds(): number {
+    return this.#worker.performance.eventLoopUtilization().active / 1000;
+  }
+
+  /** Prepares to pass a new connection to this thread. */
+  delegate(accepted: Socket, security: Security): Delegation {
+    const id = this.#nextId();
+    const socket = new ThreadSocket(id, accepted, this);
+    const start = (onReady: (protocol: Protocol) => void): void => {
+      // The memory limit may have evicted the connection.
+      if (socket.destroyed) return void accepted.destroy();
+      this.#sockets.set(id, socket);
+      this.#onReady.set(id, onReady);
+      socket.once("close", () => {
+        this.#sockets.delete(id);
+        this.#onReady.delete(id);
+      });
+      if (security !== "plain") this.#shareMaterial();
+      this.channel.sendMessage({ type: "accept", connection: id, socket: accepted, security }, [
+        accepted as unknown as Transferable,
+      ]);
+    };
+    return { socket, start };
+  }
+
+  /** Only the main thread reads the files, so that all threads keep the same certificates while the files are unusable. */
+  #shareMaterial(): void {
+    const material = this.#options.tls?.freshMaterial();
+    if (material && material !== this.#material) this.channel.sendMessage({ type: "material", material });
+    this.#material = material;
+  }
+
+  /** A record holds 32 bits, so the IDs wrap around. */
+  #nextId(): number {
+    do this.#lastId = (this.#lastId + 1) | 0;
+    while (this.#sockets.has(this.#lastId));
+    return this.#lastId;
+  }
+
+  #onMessage(message: ToMain): void {
+    if (message.type === "bug") return this.#options.guard.recordBug(message.fields);
+    if (message.type === "rejected") return this.#options.onRejected(new Error(message.reason), message.remote);
+    const socket = this.#sockets.get(message.connection);
+    if (!socket) return;
+    socket.tlsPeer = message.peer;
+    this.#onReady.get(message.connection)?.(message.protocol);
+    this.#onReady.delete(message.connection);
+  }
+}
+
+/** Returns the thread with the fewest connections. */
+export function leastLoaded(threads: readonly IoThread[]): IoThread {
+  return threads.reduce((a, b) => (b.connections < a.connections ? b : a));
+}

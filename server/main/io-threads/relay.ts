@@ -1,0 +1,102 @@
+import type { Socket } from "node:net";
+import { releaseBuffer } from "../../base/buffer-pool.ts";
+import { sentBytes } from "../../grpc/sent-bytes.ts";
+import { collectYoungAfter } from "../../host/v8/young-collection.ts";
+import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
+import { after, every, type RunningTimer } from "../../timers/after.ts";
+import type { Channel } from "./channel.ts";
+import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
+
+/** How long a socket that the main thread has closed may still pass its last writes to the kernel. */
+const CLOSE_DELAY_MS = 20;
+
+/** Runs on an I/O thread, and passes the plaintext of one established connection to and from its `ThreadSocket`. */
+export class Relay {
+  /** The relays that have written since the last report of progress, or that still have output. */
+  static readonly #writing = new Set<Relay>();
+  static #progressTimer: RunningTimer | undefined;
+  readonly #id: number;
+  readonly #socket: Socket;
+  readonly #channel: Channel<ToMain, ToThread>;
+  #inputCredit = INPUT_WINDOW;
+  /** The chunks that wait for space in the ring. */
+  #waitingChunks = 0;
+  /** The output that has been written, and that the main thread has no credit for yet. */
+  #writtenBytes = 0;
+  #reportedSentBytes = 0;
+
+  constructor(id: number, socket: Socket, channel: Channel<ToMain, ToThread>) {
+    this.#id = id;
+    this.#socket = socket;
+    this.#channel = channel;
+    // The main thread decides what a half-close means.
+    socket.allowHalfOpen = true;
+    socket.on("data", (bytes: Buffer) => this.#onInput(bytes));
+    socket.once("end", () => channel.sendSignal(id, Signal.END));
+    socket.once("close", () => Relay.#writing.delete(this));
+  }
+
+  write(bytes: Uint8Array): void {
+    const { length } = bytes;
+    collectYoungAfter(length);
+    this.#socket.write(bytes, (error) => {
+      if (error) return;
+      releaseBuffer(bytes);
+      this.#onWritten(length);
+    });
+    Relay.#writing.add(this);
+    Relay.#progressTimer ??= every(CONNECTION_POLL_MS, Relay.#reportProgress);
+  }
+
+  onSignal(signal: number, value: number): void {
+    const socket = this.#socket;
+    if (signal === Signal.CREDIT) {
+      this.#inputCredit += value;
+      this.#resumeIfAllowed();
+    } else if (signal === Signal.END) socket.end(() => this.#channel.sendSignal(this.#id, Signal.FINISHED));
+    else if (socket.writableLength === 0) socket.destroy();
+    else after(CLOSE_DELAY_MS, () => socket.destroy());
+  }
+
+  #onInput(bytes: Buffer): void {
+    collectYoungAfter(bytes.length);
+    this.#inputCredit -= inputCost(bytes);
+    if (!this.#channel.sendData(this.#id, [bytes], this.#onCopied)) this.#waitingChunks++;
+    if (this.#inputCredit <= 0 || this.#waitingChunks > 0) this.#socket.pause();
+  }
+
+  readonly #onCopied = (): void => {
+    this.#waitingChunks--;
+    this.#resumeIfAllowed();
+  };
+
+  #resumeIfAllowed(): void {
+    if (this.#inputCredit > 0 && this.#waitingChunks === 0 && this.#socket.isPaused()) this.#socket.resume();
+  }
+
+  /** Returns credit in large steps, because each signal may wake the main thread. */
+  #onWritten(bytes: number): void {
+    this.#writtenBytes += bytes;
+    if (this.#writtenBytes < OUTPUT_WINDOW_BYTES / 2 || this.#socket.writableLength > OUTPUT_WINDOW_BYTES) return;
+    this.#channel.sendSignal(this.#id, Signal.CREDIT, this.#writtenBytes);
+    this.#writtenBytes = 0;
+  }
+
+  #reportSent(): void {
+    const bytes = sentBytes(this.#socket) - this.#reportedSentBytes;
+    if (bytes < MIN_PROGRESS_BYTES) return;
+    this.#reportedSentBytes += bytes;
+    this.#channel.sendSignal(this.#id, Signal.SENT, bytes);
+  }
+
+  /** The main thread needs these reports to tell a slow client from one that has stalled. */
+  static #reportProgress(this: void): void {
+    for (const relay of Relay.#writing) {
+      relay.#reportSent();
+      if (relay.#socket.writableLength === 0) Relay.#writing.delete(relay);
+    }
+    if (Relay.#writing.size > 0) return;
+    Relay.#progressTimer?.cancel();
+    Relay.#progressTimer = undefined;
+  }
+}

@@ -1,0 +1,135 @@
+import { Socket } from "node:net";
+import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import type { ConnectionAccount } from "../../memory/connection-account.ts";
+import type { RelayedSocket, TlsPeer } from "../../rpc/relayed-socket.ts";
+import type { Channel } from "./channel.ts";
+import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
+
+type Callback = (error?: Error | null) => void;
+
+interface Chunk {
+  readonly chunk: Uint8Array | string;
+  readonly encoding: BufferEncoding;
+}
+
+/** What all connections of one I/O thread share. */
+export interface SocketOwner {
+  readonly channel: Channel<ToThread, ToMain>;
+  readonly accounts: SocketAccounts;
+}
+
+/**
+ * The main thread's view of a connection that an I/O thread holds. It carries the plaintext, and behaves like any other
+ * socket, so HTTP/2, HTTP/1.1 and the memory limits need no second implementation.
+ */
+export class ThreadSocket extends Socket implements RelayedSocket {
+  override readonly remoteAddress: string | undefined;
+  override readonly remotePort: number | undefined;
+  override bytesRead = 0;
+  sentBytes = 0;
+  tlsPeer: TlsPeer | undefined;
+  readonly #id: number;
+  readonly #owner: SocketOwner;
+  /** The cost of the input for which the I/O thread has no credit back yet. */
+  #inputCost = 0;
+  /** The input that arrived while the reader wanted none. It counts toward the client's memory. */
+  #held: { readonly account: ConnectionAccount; bytes: number } | undefined;
+  /** The output that the I/O thread has not reported as written. */
+  #unwrittenBytes = 0;
+  #isCopying = false;
+  #onWritten: Callback | undefined;
+  #onFinished: Callback | undefined;
+
+  constructor(id: number, accepted: Socket, owner: SocketOwner) {
+    super();
+    this.#id = id;
+    this.#owner = owner;
+    this.remoteAddress = accepted.remoteAddress;
+    this.remotePort = accepted.remotePort;
+  }
+
+  onData(bytes: Uint8Array): void {
+    this.bytesRead += bytes.length;
+    this.#inputCost += inputCost(bytes);
+    if (!this.push(bytes)) this.#hold(bytes.length);
+  }
+
+  onSignal(signal: number, value: number): void {
+    switch (signal) {
+      case Signal.CREDIT:
+        this.#unwrittenBytes -= value;
+        return this.#completeWrite();
+      case Signal.SENT:
+        this.sentBytes += value;
+        return;
+      case Signal.CHARGE:
+        return this.#owner.accounts.forSocket(this).add(value, 0);
+      case Signal.END:
+        this.push(null);
+        // As with any socket, the end is noticed even if nothing is reading.
+        return void this.read(0);
+      case Signal.FINISHED:
+        return this.#onFinished?.();
+      default:
+        this.destroy();
+    }
+  }
+
+  override _read(): void {
+    this.#held?.account.add(-this.#held.bytes, 0);
+    this.#held = undefined;
+    if (this.#inputCost < INPUT_WINDOW / 4) return;
+    this.#owner.channel.sendSignal(this.#id, Signal.CREDIT, this.#inputCost);
+    this.#inputCost = 0;
+  }
+
+  override _write(chunk: Uint8Array | string, encoding: BufferEncoding, callback: Callback): void {
+    this._writev([{ chunk, encoding }], callback);
+  }
+
+  override _writev(chunks: readonly Chunk[], callback: Callback): void {
+    const parts: Uint8Array[] = [];
+    for (const { chunk, encoding } of chunks) {
+      const bytes = typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;
+      if (bytes.length > 0) parts.push(bytes);
+      this.#unwrittenBytes += bytes.length;
+    }
+    this.#onWritten = callback;
+    this.#isCopying = parts.length > 0 && !this.#owner.channel.sendData(this.#id, parts, this.#onCopied);
+    this.#completeWrite();
+  }
+
+  override _final(callback: Callback): void {
+    this.#onFinished = callback;
+    this.#owner.channel.sendSignal(this.#id, Signal.END);
+  }
+
+  override _destroy(error: Error | null, callback: Callback): void {
+    this.#owner.channel.sendSignal(this.#id, Signal.CLOSE);
+    const onWritten = this.#onWritten;
+    this.#onWritten = undefined;
+    onWritten?.(error ?? new Error("the connection is closed"));
+    callback(error);
+    process.nextTick(() => this.emit("close", error !== null));
+  }
+
+  #hold(bytes: number): void {
+    const account = this.#owner.accounts.forSocket(this);
+    // The connection gets a new account when its setup ends.
+    if (this.#held?.account !== account) this.#held = { account, bytes: 0 };
+    this.#held.bytes += bytes;
+    account.add(bytes, 0);
+  }
+
+  readonly #onCopied = (): void => {
+    this.#isCopying = false;
+    this.#completeWrite();
+  };
+
+  #completeWrite(): void {
+    if (this.#isCopying || this.#unwrittenBytes > OUTPUT_WINDOW_BYTES) return;
+    const onWritten = this.#onWritten;
+    this.#onWritten = undefined;
+    onWritten?.();
+  }
+}
