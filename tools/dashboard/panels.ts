@@ -264,6 +264,10 @@ const RESOURCES: readonly Graph[] = [
     highest(memberMetric("kvorum_value_cache_bytes"), "value cache"),
   ),
   graph("CPU", "none", "In cores.", perPod(rate("process_cpu_seconds_total"))),
+  graph("Thread utilization", "percentunit", "A full main thread limits the member, however many cores are free.", {
+    expr: `max by (pod, thread) (${rate("kvorum_thread_busy_seconds_total")})`,
+    legend: "{{pod}} {{thread}}",
+  }),
   graph("Longest event-loop delay", "s", "A delay near the election timeout causes elections.", {
     expr: `max by (pod) (kvorum_event_loop_delay_seconds{${MEMBER_MATCHERS}, quantile="1"})`,
     legend: "{{pod}}",

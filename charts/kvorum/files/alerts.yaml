@@ -131,6 +131,20 @@ groups:
           description: A member's index uses {{ humanizePercentage $value }} of its limit. At 100%, the cluster rejects writes.
           runbook_url: docs/operator/alerts.md#kvorummemorylow
 
+      - alert: KvorumMainThreadBusy
+        expr: |
+          max by (namespace, job, pod) (
+            rate(kvorum_thread_busy_seconds_total{job=~"etcd/.+/.+", thread="main"}[5m])
+          ) > 0.85
+        for: 15m
+        labels:
+          severity: warning
+          cluster: *cluster
+        annotations:
+          summary: The main thread of {{ $labels.pod }} is nearly full.
+          description: It is busy {{ humanizePercentage $value }} of the time. At 100%, requests queue up, however many cores the node has.
+          runbook_url: docs/operator/alerts.md#kvorummainthreadbusy
+
       - alert: KvorumNoSpace
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Available", reason="NoSpace"})
         for: 1m

@@ -23,7 +23,7 @@ export type Quota = { readonly preservedBytes: number } | { readonly diskBytes: 
 /** Converts `spec.server` to server flags. Their order must not change, because that would change the pod template. */
 export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage">, quota?: Quota): readonly string[] {
   const { server } = spec;
-  const { autoCompaction, extraArgs = [], snapshotCount } = server;
+  const { autoCompaction, extraArgs = [], ioThreads = 0, snapshotCount } = server;
   return [
     `--heartbeat-interval=${milliseconds(server.heartbeatInterval)}`,
     `--election-timeout=${milliseconds(server.electionTimeout)}`,
@@ -35,6 +35,8 @@ export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage"
           `--auto-compaction-retention=${autoCompaction.retention}`,
         ]
       : []),
+    // An older image does not know this flag.
+    ...(ioThreads === 0 ? [] : [`--io-threads=${String(ioThreads)}`]),
     ...extraArgs.map(({ name, value }) => `--${name}=${value}`),
   ];
 }

@@ -8,6 +8,7 @@ const SPEC_FIELD_BY_FLAG = {
   "snapshot-count": "spec.server.snapshotCount",
   "auto-compaction-mode": "spec.server.autoCompaction.mode",
   "auto-compaction-retention": "spec.server.autoCompaction.retention",
+  "io-threads": "spec.server.ioThreads",
   "value-files": "spec.storage.valueFiles",
 } as const;
 

@@ -68,6 +68,18 @@ export const SERVER = {
         },
       ],
     },
+    ioThreads: {
+      type: "integer",
+      format: "int32",
+      description:
+        "The number of threads for the TLS and socket work of client connections. Use 2 if a member has four or more cores. If unset or 0, the main thread does that work.",
+      "x-kubernetes-validations": [
+        {
+          rule: "self >= 0 && self <= 32",
+          message: "ioThreads must be 0 to 32; 2 suit a member with four or more cores",
+        },
+      ],
+    },
     heartbeatInterval: {
       ...DURATION,
       description: "The interval between the leader's heartbeats. Use about one round-trip time between members.",

@@ -50,6 +50,8 @@ const MEMBER_SERIES = eachPod((pod) => ({
   [podSeries("etcd_server_leader_changes_seen_total", pod)]: constant(1),
   [impairedSeries(pod)]: constant(0),
   [podSeries("kvorum_damaged_files", pod)]: constant(0),
+  [podSeries("kvorum_thread_busy_seconds_total", pod, ',thread="main"')]: rising(0, 50),
+  [podSeries("kvorum_thread_busy_seconds_total", pod, ',thread="io-0"')]: rising(0, 60),
   [fsyncSeries(pod, "0.008")]: rising(0, 600),
   [fsyncSeries(pod, "0.512")]: rising(0, 600),
   [fsyncSeries(pod, "+Inf")]: rising(0, 600),
@@ -245,6 +247,18 @@ export const CASES: readonly RuleCase[] = [
         labels: { job },
         summary: "The key index of etcd/shop/db is near its memory limit.",
         description: "A member's index uses 90% of its limit. At 100%, the cluster rejects writes.",
+      },
+    ],
+  },
+  {
+    name: "one main thread is nearly full",
+    series: { [podSeries("kvorum_thread_busy_seconds_total", "db-1", ',thread="main"')]: rising(0, 54) },
+    firing: [
+      {
+        alert: "KvorumMainThreadBusy",
+        labels: { job, pod: "db-1" },
+        summary: "The main thread of db-1 is nearly full.",
+        description: "It is busy 90% of the time. At 100%, requests queue up, however many cores the node has.",
       },
     ],
   },

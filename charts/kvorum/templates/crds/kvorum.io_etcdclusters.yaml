@@ -211,6 +211,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self >= 100 && self <= 10000000
                           message: snapshotCount must be 100 to 10000000; 10000 suits most clusters
+                    ioThreads:
+                      type: integer
+                      format: int32
+                      description: The number of threads for the TLS and socket work of client connections. Use 2 if a member has four or more cores. If unset or 0, the main thread does that work.
+                      x-kubernetes-validations:
+                        - rule: self >= 0 && self <= 32
+                          message: ioThreads must be 0 to 32; 2 suit a member with four or more cores
                     heartbeatInterval:
                       type: string
                       maxLength: 32
@@ -252,9 +259,9 @@ spec:
                             description: The flag value, such as 256 or true.
                             maxLength: 1024
                         x-kubernetes-validations:
-                          - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'value-files': 'spec.storage.valueFiles'})"
+                          - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads', 'value-files': 'spec.storage.valueFiles'})"
                             message: "this flag has its own field in the spec: set that field instead"
-                            messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'value-files': 'spec.storage.valueFiles'}[self.name] + ' instead'"
+                            messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads', 'value-files': 'spec.storage.valueFiles'}[self.name] + ' instead'"
                             fieldPath: .name
                           - rule: "!(self.name in ['name', 'data-dir', 'wal-dir', 'config-file', 'listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls', 'initial-advertise-peer-urls', 'advertise-client-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'strict-reconfig-check', 'max-learners', 'force-new-cluster', 'unsafe-no-fsync', 'cert-file', 'key-file', 'trusted-ca-file', 'auto-tls', 'self-signed-cert-validity']) && !self.name.startsWith('discovery') && !self.name.startsWith('peer-') && !self.name.startsWith('client-') && !self.name.startsWith('tls-') && !self.name.startsWith('force-new-cluster-')"
                             message: "this flag is managed by the operator: remove it"

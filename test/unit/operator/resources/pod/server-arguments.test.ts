@@ -21,6 +21,7 @@ test("the spec's settings are translated into server flags", () => {
     electionTimeout: "2s500ms",
     quotaBackendBytes: "4Gi",
     snapshotCount: 500,
+    ioThreads: 2,
     autoCompaction: { mode: "Revision", retention: "1000" },
     extraArgs: [
       { name: "max-txn-ops", value: "256" },
@@ -34,9 +35,14 @@ test("the spec's settings are translated into server flags", () => {
     "--snapshot-count=500",
     "--auto-compaction-mode=revision",
     "--auto-compaction-retention=1000",
+    "--io-threads=2",
     "--max-txn-ops=256",
     "--log-level=debug",
   ]);
+});
+
+test("no I/O threads need no flag, so the pods stay as they are", () => {
+  expect(argumentsOf({ server: { ioThreads: 0 } })).toEqual(argumentsOf({}));
 });
 
 test.each<[string, EtcdClusterSpecInput, number]>([
@@ -50,7 +56,7 @@ test.each<[string, EtcdClusterSpecInput, number]>([
 });
 
 test("the server accepts the generated flags", () => {
-  const server = { snapshotCount: 500, autoCompaction: { retention: "1h30m" } } as const;
+  const server = { snapshotCount: 500, ioThreads: 32, autoCompaction: { retention: "1h30m" } } as const;
   const loaded = loadConfig({ args: [...argumentsOf({ server })], env: {}, readFile: () => "" });
   expect(loaded).toMatchObject({ kind: "run" });
 });
