@@ -29,7 +29,9 @@ const WATCHERS = 150;
 const PUTS_PER_SECOND = 4;
 /** At the measured rate, V8 would need minutes to optimize the code. */
 const WARM_UP_PUTS_PER_SECOND = 40;
-const CONNECTIONS = 1500;
+const CONNECTIONS = 1000;
+/** The runs of a load before the measured one. V8 needs about ten seconds of it to optimize the code. */
+const WARM_UP_RUNS = 3;
 
 export const CASES: readonly CoresCase[] = [
   { name: "calls", title: "gets and updates of 10,000 keys of 1 KiB, from 100 clients and from one", run: runCalls },
@@ -88,6 +90,6 @@ function startSession({ member, program, tlsFlags }: Testbed, step: string, flag
 }
 
 async function measureWarm(server: MeasuredServer, load: () => Promise<Figures>): Promise<Figures> {
-  await load();
+  for (let run = 0; run < WARM_UP_RUNS; run++) await load();
   return measureThreads(server, load);
 }

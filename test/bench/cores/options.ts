@@ -36,7 +36,7 @@ export function coresCommand(): Command {
     .addOption(shared.caseOption("only this case", CASES))
     .addOption(shared.ONLY_SIDE)
     .addOption(countOption("--io-threads <n>", "Kvorum's I/O threads", DEFAULT_THREADS))
-    .addOption(countOption("--seconds <n>", "length of each measurement, and of the warm-up before it", 4))
+    .addOption(countOption("--seconds <n>", "length of each measurement. Its warm-up takes three times as long", 3))
     .addOption(shared.roundsOption(3))
     .addOption(shared.SERVER)
     .addOption(shared.FLAGS)
