@@ -184,13 +184,14 @@ function readKeyPair(certFile: string | undefined, keyFile: string | undefined):
   const certificate = parseCertificate(cert, certFile);
   if (!certificate.checkPrivateKey(parseKey(key, keyFile)))
     throw new TlsFileError(keyFile, `the key does not match the certificate in ${certFile}`);
+  // A buffer would reach an I/O thread as a plain array.
+  const pair = { cert: cert.toString(), key: key.toString() };
   try {
-    createSecureContext({ ...protocolOptions({}), cert, key });
+    createSecureContext({ ...protocolOptions({}), ...pair });
   } catch (error) {
     throw new TlsFileError(certFile, `the certificates cannot be used: ${(error as Error).message}`, error);
   }
-  // A buffer would reach an I/O thread as a plain array.
-  return { cert: cert.toString("latin1"), key: key.toString("latin1") };
+  return pair;
 }
 
 /** Reads a CA file and parses each certificate separately, because OpenSSL would silently skip invalid ones. */

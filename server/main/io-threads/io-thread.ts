@@ -1,11 +1,12 @@
 import type { Socket } from "node:net";
-import { Worker, type Transferable } from "node:worker_threads";
+import { Worker } from "node:worker_threads";
 import type { Protocol } from "../../grpc/connection-setup.ts";
 import type { Delegation } from "../../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { TlsMaterial } from "../../host/tls/tls-material.ts";
+import { after } from "../../timers/after.ts";
 import { Channel, createChannel } from "./channel.ts";
 import type { Security, ThreadData, ToMain, ToThread } from "./protocol.ts";
 import { ThreadSocket, type SocketOwner } from "./thread-socket.ts";
@@ -15,6 +16,9 @@ const WORKER_FILE = new URL(
   import.meta.url.endsWith(".ts") ? "./io-thread-worker.ts" : "./io-thread-worker.js",
   import.meta.url,
 );
+
+/** How often the certificate files are checked while a connection has not finished its handshake. */
+const MATERIAL_POLL_MS = 1000;
 
 export interface IoThreadOptions {
   readonly name: string;
@@ -37,6 +41,7 @@ export class IoThread implements SocketOwner {
   readonly #onReady = new Map<number, (protocol: Protocol) => void>();
   /** The certificates that the thread has. */
   #material: TlsMaterial | undefined;
+  #isPollScheduled = false;
   #lastId = 0;
 
   constructor(options: IoThreadOptions) {
@@ -48,7 +53,8 @@ export class IoThread implements SocketOwner {
     this.channel = new Channel(
       main,
       {
-        allocate: (length) => Buffer.allocUnsafe(length),
+        // A request may keep a view of its input for hours, which must not keep the input of other connections alive.
+        allocate: (length) => Buffer.allocUnsafeSlow(length),
         onData: (id, bytes) => this.#sockets.get(id)?.onData(bytes),
         onSignal: (id, signal, value) => this.#sockets.get(id)?.onSignal(signal, value),
         onMessage: (message) => this.#onMessage(message),
@@ -86,9 +92,7 @@ export class IoThread implements SocketOwner {
         this.#onReady.delete(id);
       });
       if (security !== "plain") this.#shareMaterial();
-      this.channel.sendMessage({ type: "accept", connection: id, socket: accepted, security }, [
-        accepted as unknown as Transferable,
-      ]);
+      this.channel.sendMessage({ type: "accept", connection: id, socket: accepted, security }, [accepted]);
     };
     return { socket, start };
   }
@@ -98,7 +102,15 @@ export class IoThread implements SocketOwner {
     const material = this.#options.tls?.freshMaterial();
     if (material && material !== this.#material) this.channel.sendMessage({ type: "material", material });
     this.#material = material;
+    // A client may connect minutes before it starts its handshake.
+    if (!this.#isPollScheduled) after(MATERIAL_POLL_MS, this.#pollMaterial, { keepsAlive: false });
+    this.#isPollScheduled = true;
   }
+
+  readonly #pollMaterial = (): void => {
+    this.#isPollScheduled = false;
+    if (this.#onReady.size > 0) this.#shareMaterial();
+  };
 
   /** A record holds 32 bits, so the IDs wrap around. */
   #nextId(): number {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { releaseBuffer } from "../../base/buffer-pool.ts";
+import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
 import { sentBytes } from "../../grpc/sent-bytes.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
 import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
@@ -39,7 +39,9 @@ export class Relay {
   write(bytes: Uint8Array): void {
     const { length } = bytes;
     collectYoungAfter(length);
-    this.#socket.write(bytes, (error) => {
+    // A small chunk is part of a slab that other connections share, and would keep all of it alive while it waits.
+    const mustCopy = this.#socket.writableLength > 0 && !isBorrowedBuffer(bytes);
+    this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes, (error) => {
       if (error) return;
       releaseBuffer(bytes);
       this.#onWritten(length);

@@ -84,10 +84,14 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   }
 
   override _write(chunk: Uint8Array | string, encoding: BufferEncoding, callback: Callback): void {
-    this._writev([{ chunk, encoding }], callback);
+    this.#send([{ chunk, encoding }], callback);
   }
 
   override _writev(chunks: readonly Chunk[], callback: Callback): void {
+    this.#send(chunks, callback);
+  }
+
+  #send(chunks: readonly Chunk[], callback: Callback): void {
     const parts: Uint8Array[] = [];
     for (const { chunk, encoding } of chunks) {
       const bytes = typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;

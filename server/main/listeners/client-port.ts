@@ -99,7 +99,7 @@ export class ClientPort {
     this.#logger = logger;
     this.#guard = guard;
     this.accounts = clientAccounts(budgetedMemoryBytes(config.ioThreads), logger);
-    const { clientConnections } = computeMaxConnections(openFilesMax());
+    const { clientConnections } = computeMaxConnections(openFilesMax(), config.ioThreads);
     this.#connectionLimiter = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
         limit: clientConnections,

@@ -10,6 +10,7 @@ import { silentLogger } from "../network/peer-member.ts";
 import { strictGuard } from "../harness/strict-guard.ts";
 
 const HELLO_RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello";
+const onBug = (cause: unknown) => strictGuard.onBug(new Error("the I/O thread has a bug", { cause }));
 
 /**
  * Opens a member's TLS port that responds to every request with "hello". `rejections` collects the error message of
@@ -21,7 +22,6 @@ export async function listenTls(
   const rejections: string[] = [];
   const tls = files instanceof ServerTls ? files : new ServerTls(files, silentLogger);
   const onRejected = (error: Error) => rejections.push(error.message);
-  const onBug = (cause: unknown) => strictGuard.onBug(new Error("the I/O thread has a bug", { cause }));
   const options = { tls, accounts: new SocketAccounts(), guard: { recordBug: onBug }, onRejected, onFatal: onBug };
   const thread = process.env["KVORUM_IO_THREADS"] ? new IoThread({ ...options, name: "io-0" }) : undefined;
   const listener = new SharedListener(

@@ -13,3 +13,7 @@ test.each([
     expect(computeMaxConnections(maxOpenFiles)).toEqual(expected);
   },
 );
+
+test("each I/O thread takes five descriptors from the clients", () => {
+  expect(computeMaxConnections(1024, 32).clientConnections).toBe(computeMaxConnections(1024).clientConnections - 160);
+});

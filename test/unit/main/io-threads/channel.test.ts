@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Channel } from "../../../../server/main/io-threads/channel.ts";
 import { allocateRing, Ring } from "../../../../server/main/io-threads/ring.ts";

@@ -36,16 +36,16 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
   const accounts = new SocketAccounts();
   const rejections: string[] = [];
   const served: Socket[] = [];
+  const onRejected = (error) => rejections.push(error.message);
+  const serve = (socket) => served.push(socket);
   let [files, listener, threads] = [];
 
   beforeAll(async () => {
     files = await ca.issue(`server-${count}`, ["127.0.0.1"], "first");
     const tls = new ServerTls({ ...files, trustedCaFile: ca.caFile, crlFile }, silentLogger);
-    const onRejected = (error) => rejections.push(error.message);
     const guard = { recordBug: (fields) => expect.unreachable(JSON.stringify(fields)) };
     const options = { tls, accounts, guard, onRejected, onFatal: expect.unreachable };
     threads = Array.from({ length: count }, (_, index) => new IoThread({ ...options, name: `io-${index}` }));
-    const serve = (socket) => served.push(socket);
     const limiter = new ConnectionLimiter(8, () => undefined);
     listener = new SharedListener(
       { guard: strictGuard, accounts, limiter, http1: serve, http2: serve, onRejected },
@@ -77,6 +77,8 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
     await expect.poll(() => served.length, SOON).toBe(1);
     return { client, server: served.pop() };
   }
+
+  const presented = async () => (await open(alice)).client.getPeerCertificate().subject.CN;
 
   describe.each([
     ["TLS", alice],
@@ -163,13 +165,24 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
   });
 
   test("every thread presents the last usable certificate, even if only another one has served it", async () => {
-    const presented = async () => (await open(alice)).client.getPeerCertificate().subject.CN;
     const renewed = await ca.issue("renewed", ["127.0.0.1"], "second");
     copyFileSync(renewed.certFile, files.certFile);
     copyFileSync(renewed.keyFile, files.keyFile);
     expect(await presented()).toBe("second");
     writeFileSync(files.certFile, "");
     expect(await presented()).toBe("second");
+  });
+
+  test("a connection that starts its handshake late gets the files of that time, even if they begin with a BOM", async () => {
+    const renewed = await ca.issue("late", ["127.0.0.1"], "third");
+    const socket = dial();
+    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(SOCKET_BYTES);
+    for (const file of ["certFile", "keyFile"])
+      writeFileSync(files[file], `\uFEFF${readFileSync(renewed[file], "utf8")}`);
+    await sleep(count > 0 ? 1100 : 0);
+    const client = connectTls({ socket, rejectUnauthorized: false }).on("error", () => undefined);
+    await once(client, "secureConnect");
+    expect(client.getPeerCertificate().subject.CN).toBe("third");
   });
 });
 
