@@ -126,6 +126,11 @@ const CLUSTERS: readonly InvalidRow[] = [
   row("a heartbeat of 1 ms", cluster({ server: { heartbeatInterval: "1ms" } }), "heartbeatInterval must be 10ms to 5s"),
   row("a heartbeat without a unit", cluster({ server: { heartbeatInterval: "100" } }), DURATION_ERROR),
   row("an election timeout written in words", cluster({ server: { electionTimeout: "1 minute" } }), DURATION_ERROR),
+  row(
+    "two I/O threads in 99Mi",
+    cluster({ server: { ioThreads: 2 }, resources: { limits: { memory: "99Mi" } } }),
+    "each I/O thread needs 50Mi",
+  ),
   row("33 I/O threads", cluster({ server: { ioThreads: 33 } }), "ioThreads must be 0 to 32"),
   row("a snapshot count of 0", cluster({ server: { snapshotCount: 0 } }), "snapshotCount must be 100 to 10000000"),
   row(

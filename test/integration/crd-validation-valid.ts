@@ -30,7 +30,7 @@ const FULL_CLUSTER_SPEC = {
     quotaBackendBytes: "8Gi",
     autoCompaction: { mode: "Revision", retention: "10000" },
     snapshotCount: 20_000,
-    ioThreads: 32,
+    ioThreads: 2,
     heartbeatInterval: "50ms",
     electionTimeout: "0.5s",
     extraArgs: [

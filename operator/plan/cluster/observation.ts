@@ -310,7 +310,7 @@ export interface StatefulSet extends MemberLimits {
 /** The settings of a pod template that limit a member's data. */
 export interface MemberLimits {
   readonly quotaBytes?: number;
-  /** The container's memory limit, if it is lower than that of a running member. */
+  /** The container's memory limit less that of the I/O threads, if it is lower than that of a running member. */
   readonly lowerMemoryBytes?: number;
 }
 

@@ -11,6 +11,7 @@ const DEFAULT_QUOTA_MAX_BYTES = 8 * 2 ** 30;
 const DEFAULT_QUOTA_SHARE = 0.5;
 
 const QUOTA_FLAG = "--quota-backend-bytes=";
+const IO_THREADS_FLAG = "--io-threads=";
 
 /**
  * The source of the quota if the spec sets none.
@@ -36,7 +37,7 @@ export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage"
         ]
       : []),
     // An older image does not know this flag.
-    ...(ioThreads === 0 ? [] : [`--io-threads=${String(ioThreads)}`]),
+    ...(ioThreads === 0 ? [] : [`${IO_THREADS_FLAG}${String(ioThreads)}`]),
     ...extraArgs.map(({ name, value }) => `--${name}=${value}`),
   ];
 }
@@ -55,8 +56,17 @@ export function quotaBytes({ server, storage }: Pick<EtcdClusterSpec, "server" |
 
 /** Returns the quota in a server's command, or undefined if the command sets none. */
 export function quotaFromCommand(command: readonly string[]): number | undefined {
-  const flag = command.find((argument) => argument.startsWith(QUOTA_FLAG));
-  return flag === undefined ? undefined : Number(flag.slice(QUOTA_FLAG.length));
+  return numberAfter(QUOTA_FLAG, command);
+}
+
+/** Returns the number of I/O threads in a server's command. */
+export function ioThreadsFromCommand(command: readonly string[]): number {
+  return numberAfter(IO_THREADS_FLAG, command) ?? 0;
+}
+
+function numberAfter(prefix: string, command: readonly string[]): number | undefined {
+  const flag = command.find((argument) => argument.startsWith(prefix));
+  return flag === undefined ? undefined : Number(flag.slice(prefix.length));
 }
 
 function milliseconds(duration: string): string {

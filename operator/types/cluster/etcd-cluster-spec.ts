@@ -139,6 +139,15 @@ const QUOTA_LIMIT_RULE: Rule = {
   fieldPath: ".server.quotaBackendBytes",
 };
 
+const MEMORY_LIMIT = "string(self.resources.limits['memory'])";
+
+/** A member exits if its I/O threads would take more than half of its memory. */
+const IO_THREADS_RULE: Rule = {
+  rule: `!has(self.server.ioThreads) || !has(self.resources) || !has(self.resources.limits) || !('memory' in self.resources.limits) || !isQuantity(${MEMORY_LIMIT}) || quantity(${MEMORY_LIMIT}).sub(self.server.ioThreads * 52428800).compareTo(quantity('0')) >= 0`,
+  message: "each I/O thread needs 50Mi of resources.limits.memory: use fewer threads, or increase the limit",
+  fieldPath: ".server.ioThreads",
+};
+
 const AUTO_GROW_QUOTA_RULE: Rule = {
   rule: "!has(self.storage.autoGrow) || !has(self.server.quotaBackendBytes)",
   message: "storage.autoGrow keeps the quota at half of the volume: remove server.quotaBackendBytes",
@@ -219,6 +228,7 @@ export const ETCD_CLUSTER_TEMPLATE = {
   },
   "x-kubernetes-validations": [
     QUOTA_LIMIT_RULE,
+    IO_THREADS_RULE,
     AUTO_GROW_QUOTA_RULE,
     FINAL_BACKUP_STORE_RULE,
     AUTH_REQUIRES_TLS_RULE,
@@ -243,6 +253,7 @@ export const ETCD_CLUSTER_SPEC = {
   },
   "x-kubernetes-validations": [
     QUOTA_LIMIT_RULE,
+    IO_THREADS_RULE,
     AUTO_GROW_QUOTA_RULE,
     FINAL_BACKUP_STORE_RULE,
     AUTH_REQUIRES_TLS_RULE,

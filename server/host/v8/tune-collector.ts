@@ -36,8 +36,8 @@ const MAX_BUSY_BYTES = 96 * 1024 * 1024;
  */
 const STREAMING_GAP_MS = 1500;
 /**
- * It takes this many such gaps in a row, which is about 400 MB of values. glibc keeps the additional memory for good, and
- * a short burst is not worth that.
+ * It takes this many such gaps in a row. That is about 400 MB of values, because each is copied several times. glibc keeps
+ * the additional memory for good, and a short burst is not worth that.
  */
 const STREAMING_GAPS = 20;
 

@@ -2106,6 +2106,9 @@ spec:
                     - rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))"
                       message: "server.quotaBackendBytes must be greater than 0 and at most half of storage.size: lower the quota, or increase storage.size"
                       fieldPath: .server.quotaBackendBytes
+                    - rule: "!has(self.server.ioThreads) || !has(self.resources) || !has(self.resources.limits) || !('memory' in self.resources.limits) || !isQuantity(string(self.resources.limits['memory'])) || quantity(string(self.resources.limits['memory'])).sub(self.server.ioThreads * 52428800).compareTo(quantity('0')) >= 0"
+                      message: "each I/O thread needs 50Mi of resources.limits.memory: use fewer threads, or increase the limit"
+                      fieldPath: .server.ioThreads
                     - rule: "!has(self.storage.autoGrow) || !has(self.server.quotaBackendBytes)"
                       message: "storage.autoGrow keeps the quota at half of the volume: remove server.quotaBackendBytes"
                       fieldPath: .storage.autoGrow

@@ -1,9 +1,9 @@
 import type { MemberLimits, Observation, Pod, StatefulSet } from "../../../plan/cluster/observation.ts";
-import { quotaBytes, quotaFromCommand } from "../../../resources/pod/server-arguments.ts";
+import { budgetedBytes } from "../../../plan/cluster/lifecycle/template-fit.ts";
+import { ioThreadsFromCommand, quotaBytes, quotaFromCommand } from "../../../resources/pod/server-arguments.ts";
 import type { TemplateChange } from "../../../resources/workload/template-change.ts";
 import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 
 /**
@@ -19,14 +19,12 @@ export function observeLimits(
   const runningPods = objects.pods.filter(({ pod }) => {
     return pods.some(({ uid, process }) => uid === pod.metadata.uid && process.kind === "Running");
   });
-  const memoryLimitIfLower = (limit: Quantity): MemberLimits =>
-    runningPods.some(({ pod }) => toBytes(limit) < toBytes(podLimits(pod).memory))
-      ? { lowerMemoryBytes: toBytes(limit) }
-      : {};
-  const { quota, memory } = podLimits(objects.statefulSet?.spec?.template);
-  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...memoryLimitIfLower(memory) };
+  const memoryLimitIfLower = (bytes: number): MemberLimits =>
+    runningPods.some(({ pod }) => bytes < podLimits(pod).memoryBytes) ? { lowerMemoryBytes: bytes } : {};
+  const { quota, memoryBytes } = podLimits(objects.statefulSet?.spec?.template);
+  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...memoryLimitIfLower(memoryBytes) };
   if (!change || change.cause === "None") return applied;
-  const desiredMemory = memoryLimitIfLower(spec.resources?.limits?.["memory"]);
+  const desiredMemory = memoryLimitIfLower(budgetedBytes(spec.resources?.limits?.["memory"], spec.server.ioThreads));
   return { ...applied, desiredLimits: { quotaBytes: quotaBytes(spec, change.preserved.quota), ...desiredMemory } };
 }
 
@@ -46,14 +44,18 @@ export function withoutUncheckedLimits(
 ): EtcdCluster {
   if (change?.cause !== "Spec" || !wasBootstrapped(cluster) || areSizesKnown(cluster, state)) return cluster;
   const { spec } = cluster;
-  const { quota = 0, memory } = podLimits(statefulSet?.spec?.template);
+  const { quota = 0, memory, ioThreads, memoryBytes } = podLimits(statefulSet?.spec?.template);
   const { memory: desiredMemory, ...otherLimits } = spec.resources?.limits ?? {};
   const keepsQuota = quotaBytes(spec, change.preserved.quota) < quota;
-  const keepsMemory = toBytes(desiredMemory) < toBytes(memory) && !mayNeedLessMemory(state);
+  const keepsMemory = budgetedBytes(desiredMemory, spec.server.ioThreads) < memoryBytes && !mayNeedLessMemory(state);
   if (!keepsQuota && !keepsMemory) return cluster;
   const limits = { ...otherLimits, ...(memory !== undefined && { memory }) };
   const preserved = {
-    ...(keepsQuota && { server: { ...spec.server, quotaBackendBytes: String(quota) } }),
+    server: {
+      ...spec.server,
+      ...(keepsQuota && { quotaBackendBytes: String(quota) }),
+      ...(keepsMemory && { ioThreads }),
+    },
     ...(keepsMemory && { resources: { ...spec.resources, limits } }),
   };
   // Negate the generation, so that the template does not record the current spec as its source. Otherwise the postponed
@@ -79,11 +81,11 @@ type Quantity = number | string | undefined;
 function podLimits(pod: Pick<StoredPod, "spec"> | undefined): {
   readonly quota: number | undefined;
   readonly memory: Quantity;
+  readonly ioThreads: number;
+  readonly memoryBytes: number;
 } {
   const container = pod?.spec?.containers[0];
-  return { quota: quotaFromCommand(container?.command ?? []), memory: container?.resources?.limits?.["memory"] };
-}
-
-function toBytes(limit: Quantity): number {
-  return quantityValue(limit ?? "") ?? Infinity;
+  const command = container?.command ?? [];
+  const [memory, ioThreads] = [container?.resources?.limits?.["memory"], ioThreadsFromCommand(command)];
+  return { quota: quotaFromCommand(command), memory, ioThreads, memoryBytes: budgetedBytes(memory, ioThreads) };
 }

@@ -1,4 +1,4 @@
-import { MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
+import { IO_THREAD_BYTES, MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
@@ -32,6 +32,11 @@ export function isTemplateHeld(observation: Observation): boolean {
 export function templateTooSmall(observation: Observation): string | undefined {
   const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.desiredLimits ?? {};
   return dataTooLarge(observation, "Rollout", quotaBytes) ?? indexTooLarge(observation, lowerMemoryBytes);
+}
+
+/** Returns the memory from which a member derives its budgets. Without a limit, it is infinite. */
+export function budgetedBytes(memoryLimit: number | string | undefined, ioThreads = 0): number {
+  return (quantityValue(memoryLimit ?? "") ?? Infinity) - ioThreads * IO_THREAD_BYTES;
 }
 
 /** Builds a decision to leave all pods running, because a restart would be harmful. */

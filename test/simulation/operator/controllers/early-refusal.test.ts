@@ -68,6 +68,15 @@ describe("limits that do not fit the data or the volumes", () => {
     await simulation.settle({ resources: { limits: { memory: "300Mi" } } });
     expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
   });
+
+  test("I/O threads that leave too little memory for the key index are not rolled out", async () => {
+    await createHealthyCluster(simulation, SPEC);
+    simulation.members.space.indexBytes = 160 * MEBIBYTE;
+    await simulation.settle({ server: { ioThreads: 2 } });
+    expectBlocked("RolloutBlocked", "has 160Mi, and the new memory limit allows 155Mi");
+    await simulation.settle({ resources: { limits: { memory: "562Mi" } } });
+    expect([simulation.environment.podsCreated, isClusterHealthy(simulation)]).toEqual([2, true]);
+  });
 });
 
 describe("lower limits while the members' sizes are unknown", () => {
