@@ -20,6 +20,7 @@ const OPERATOR_FLAGS = [
   "name",
   "data-dir",
   "wal-dir",
+  "check-data-dir",
   "config-file",
   "listen-peer-urls",
   "listen-client-urls",

@@ -36,8 +36,9 @@ test("a member with 256 MiB lists the keys of 100 MB of data, serves a 50 MB ran
   expect([half.header?.revision, half.kvs.length, half.count, half.more]).toEqual([101n, KEYS / 2, BigInt(KEYS), true]);
   expect(half.kvs.every(({ value }, index) => Buffer.alloc(VALUE_BYTES, index).equals(value))).toBe(true);
 
+  const maxBytes = ((256 - 25 * Number(process.env.KVORUM_IO_THREADS ?? 0)) * 2 ** 20) / 4;
   await expect(member.client.call(KV.method.range, all, TIMEOUT_MS)).rejects.toThrow(
-    /larger than max \(10\d{7} vs\. 67108864\).*in pages.*more memory/,
+    new RegExp(String.raw`larger than max \(10\d{7} vs\. ${maxBytes}\).*in pages.*more memory`),
   );
   await member.logged("refused a response that is too large");
 

@@ -6,10 +6,12 @@ import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 
+const withThreads = () => ["env", "ETCD_IO_THREADS=2"];
+
 test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports each thread, and exits cleanly", async () => {
   const ca = await TestCA.make(tempFolder(), "ca");
   const tls = { caFile: ca.caFile, ...(await ca.issue("root", ["127.0.0.1", "localhost"])) };
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, flags: ["--io-threads=2"] });
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, wrapper: withThreads });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const member = cluster.member(0);
