@@ -30,6 +30,8 @@ export interface ChurnOptions {
  * read determines the outcome of a write that got no response. At the end, every object is read once more.
  */
 export class ObjectChurn {
+  /** The resourceVersions of all acknowledged creations and updates. */
+  readonly acknowledgedVersions: string[] = [];
   readonly #options: ChurnOptions;
   readonly #model = new ObjectModel();
   readonly #violations: string[] = [];
@@ -131,6 +133,7 @@ export class ObjectChurn {
       current === "absent"
         ? await api.call("POST", collectionPath, { body })
         : await api.call("PUT", `${collectionPath}/${name}`, { body });
+    this.acknowledgedVersions.push(written.metadata.resourceVersion);
     return { content: desired.content, resourceVersion: written.metadata.resourceVersion };
   }
 

@@ -100,7 +100,8 @@ export async function verifyNoObjectLost(verdicts: Verdicts, { churn, plane, nod
   );
 }
 
-async function verifyWatchesAgree(verdicts: Verdicts, { plane, watchers }: Run): Promise<void> {
+/** Checks each watcher against a quorum list and the watch cache. */
+export async function verifyWatchesAgree(verdicts: Verdicts, { plane, watchers }: Run): Promise<void> {
   for (const watcher of watchers) {
     const { resource, objects, mismatches } = await compareWatcher(plane.api, watcher);
     const problems = [...watcher.state.violations, ...mismatches];
@@ -156,7 +157,8 @@ async function verifyWatchCaches(verdicts: Verdicts, { plane, cachesAtStart, opt
   );
 }
 
-async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): Promise<void> {
+/** Checks that the API server has compacted at its interval. */
+export async function verifyCompaction(verdicts: Verdicts, { cluster, options }: Run): Promise<void> {
   const { client } = cluster.member(0);
   const { kvs } = await client.range({ key: bytes("compact_rev_key") });
   const { compactRevision } = await client.hashKv(0n, 30_000);

@@ -3,6 +3,7 @@ export class WriteTimes {
   readonly #durationsMs: number[] = [];
   #lastMs: number | undefined;
   #longestGapMs = 0;
+  #takenCount = 0;
 
   get count(): number {
     return this.#durationsMs.length;
@@ -18,6 +19,13 @@ export class WriteTimes {
     this.#durationsMs.push(nowMs - startMs);
     if (this.#lastMs !== undefined) this.#longestGapMs = Math.max(this.#longestGapMs, nowMs - this.#lastMs);
     this.#lastMs = nowMs;
+  }
+
+  /** Returns the highest latency since the last call. */
+  takeLongestMs(): number {
+    const durationsMs = this.#durationsMs.slice(this.#takenCount);
+    this.#takenCount = this.count;
+    return Math.max(0, ...durationsMs);
   }
 
   /** Returns the latency that the given fraction of the writes did not exceed. */
