@@ -130,3 +130,9 @@ export function kubernetesBinary(name: string): string {
 export function kubernetesBinaryForVersion(minor: string, name: string): string {
   return goBinary([kubernetesModule(minor)], name);
 }
+
+/** Fetches kubeadm and returns its path. A throwaway cluster does not need it, so `clusterBinaries` leaves it out. */
+export function kubeadmBinary(): string {
+  const builds = [{ name: "kubeadm", path: "k8s.io/kubernetes/cmd/kubeadm" }];
+  return goBinary([{ ...kubernetesModule(KUBERNETES_MINOR), builds }], "kubeadm");
+}

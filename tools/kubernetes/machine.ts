@@ -34,6 +34,15 @@ echo 1 > /proc/sys/net/ipv4/ip_forward
 exec "$@"
 `;
 
+/** An overlay on the parent folder provides the mount point, so that none is created on the host. */
+const OWN_FOLDER_SCRIPT = `set -e
+parent=$(dirname "$1") layers=$(mktemp -d -p /run)
+mkdir -p "$0" "$layers/upper" "$layers/work"
+mount -t overlay overlay -o "lowerdir=$parent,upperdir=$layers/upper,workdir=$layers/work" "$parent"
+mkdir -p "$1"
+mount --bind "$0" "$1"
+`;
+
 /** Returns the host PID of the machine's init process, or undefined if no machine is running. */
 export function machinePid(node = firstNode): number | undefined {
   const parent = unsharePid(node);
@@ -90,6 +99,11 @@ export function inMachine(node: NodeLayout, command: readonly string[]): readonl
 export function runInMachine(node: NodeLayout, ...command: readonly string[]): string {
   const [program, ...args] = inMachine(node, command);
   return run(program, ...args);
+}
+
+/** Gives a running machine its own folder at this path. The files are stored in the node's folder. */
+export function mountOwnFolder(node: NodeLayout, path: string): void {
+  runInMachine(node, "sh", "-c", OWN_FOLDER_SCRIPT, join(node.folder, "root", path), path);
 }
 
 function run(program: string, ...args: readonly string[]): string {

@@ -1,6 +1,16 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { imageFolder } from "./layout.ts";
 
@@ -16,19 +26,45 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "
  */
 export function programImage(binary: string, image: string, args: readonly string[] = []): string {
   const program = basename(binary);
-  const archive = join(imageFolder, `${program}.tar`);
+  return writeImage({
+    binary,
+    program,
+    image,
+    archiveName: program,
+    config: { Entrypoint: [`/${program}`, ...args], User: "65532:65532" },
+  });
+}
+
+/** Like `programImage`, for an image that runs as root and has the program on its PATH under another name. */
+export function rootCommandImage(binary: string, command: string, image: string): string {
+  const archiveName = image.replaceAll(/\W/g, "-");
+  return writeImage({ binary, program: command, image, archiveName, config: { Env: ["PATH=/"] } });
+}
+
+interface ImageContents {
+  readonly binary: string;
+  /** The program's name in the image. */
+  readonly program: string;
+  readonly image: string;
+  readonly archiveName: string;
+  readonly config: object;
+}
+
+function writeImage({ binary, program, image, archiveName, config: containerConfig }: ImageContents): string {
+  const archive = join(imageFolder, `${archiveName}.tar`);
   if (existsSync(archive) && isNewer(archive, binary)) return archive;
   mkdirSync(imageFolder, { recursive: true });
   const tempFolder = mkdtempSync(join(imageFolder, `${program}-`));
   try {
-    tar(tempFolder, "layer.tar", [binary]);
+    copyFileSync(binary, join(tempFolder, program));
+    tar(tempFolder, "layer.tar", [join(tempFolder, program)]);
     const layer = createHash("sha256")
       .update(readFileSync(join(tempFolder, "layer.tar")))
       .digest("hex");
     const config = {
       architecture: ARCHITECTURES[process.arch] ?? process.arch,
       os: "linux",
-      config: { Entrypoint: [`/${program}`, ...args], User: "65532:65532" },
+      config: containerConfig,
       rootfs: { type: "layers", diff_ids: [`sha256:${layer}`] },
     };
     writeFileSync(join(tempFolder, "config.json"), JSON.stringify(config));
