@@ -18,6 +18,7 @@ conversions at each step (the second needs root). "large" times 2 GB under a mem
 )
   .addOption(new Option("--only <part>", "run one part").choices(PARTS))
   .addOption(new Option("--to <server>", "interrupt only one direction").choices(["kvorum", "etcd"] as const))
+  .option("--first-step <n>", "the first step to interrupt", parseNumber, 0)
   .option("--rounds <n>", "kills for each etcd release", parseNumber, 20)
   .addOption(seedOption("the seed of the kills and the writes"))
   .addOption(keepOption())
@@ -33,7 +34,9 @@ await verdicts.conclude(async () => {
     await verdicts.part(part, async (partVerdicts) => {
       if (part === "large") await checkLargeConversion(folder, partVerdicts);
       else if (part === "killed-etcd") await checkKilledEtcd(folder, options, partVerdicts);
-      else for (const to of directions) await checkFaultAtEachStep(join(folder, to), { to, fault: part }, partVerdicts);
+      else
+        for (const to of directions)
+          await checkFaultAtEachStep(join(folder, to), { ...options, to, fault: part }, partVerdicts);
     });
     if (options.keep) console.log(`files are kept in ${folder}`);
     else rmSync(folder, { recursive: true, force: true });

@@ -2,6 +2,8 @@ import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { surveyWal } from "../../../server/data-dir/wal-survey.ts";
+import { lockEtcdSegment } from "../../../server/host/disk/etcd-segment-lock.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
@@ -115,6 +117,18 @@ test("the check creates nothing for a new member, and the way back refuses a run
   expect(runKvorum(dataDir, "--check-data-dir").stdout).toMatch(/data: Kvorum's.*\naccepted\n$/s);
   const { status, stderr } = kvorumTool("etcdutl", "convert-to-etcd", "--data-dir", dataDir, "--timeout=1ms");
   expect([status, stderr]).toEqual([1, expect.stringContaining("stop the member first")]);
+});
+
+test("etcd exits while a conversion holds its lock, also after the conversion has read the segment", async () => {
+  const dataDir = copyOfStoppedEtcd();
+  const lock = await lockEtcdSegment(join(dataDir, SEGMENT), join(tempFolder(), "lock"));
+  await surveyWal(lock.disk, join(dataDir, "member/wal"));
+  const { stderr } = spawnSync(etcdOf("3.7"), ["--data-dir", dataDir, ...ANY_PORTS], {
+    encoding: "utf8",
+    timeout: 30_000,
+  });
+  await lock.release();
+  expect(stderr).toContain("file already locked");
 });
 
 test.each(["3.5", "3.6", "3.7"] as const)("the marker file of a conversion keeps etcd %s out", (release) => {

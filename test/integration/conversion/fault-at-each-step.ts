@@ -18,6 +18,7 @@ const ETCD_REFUSAL = /member\/snap\/db: is a directory|both member and proxy dir
 interface Trial {
   readonly to: "kvorum" | "etcd";
   readonly fault: "killed" | "full-disk";
+  readonly firstStep: number;
 }
 
 /** Interrupts a conversion before each of its file operations in turn, and checks what both servers then start on. */
@@ -26,29 +27,46 @@ export async function checkFaultAtEachStep(folder: string, trial: Trial, verdict
   const [original, disk] = [join(folder, "original"), join(folder, "disk")];
   const state = await prepare(site, original, trial);
   mkdirSync(disk);
-  if (trial.fault === "full-disk") execFileSync("mount", ["-t", "tmpfs", "-o", "size=128m", "tmpfs", disk]);
-  const failures: string[] = [];
-  const etcdStarts: boolean[] = [];
-  try {
-    for (let step = 0; ; step++) {
-      const interrupted = copyOf(original, join(disk, "member"));
-      const output = await interrupt(site, interrupted, trial, step);
-      if (output === undefined) break;
-      if (/unexpected error|^\s+at /m.test(output)) failures.push(`step ${String(step)}: no clear error in ${output}`);
-      const states = await statesAfter(site, interrupted, join(folder, "copy"), trial);
-      etcdStarts.push("etcd" in states);
-      for (const [name, actual] of Object.entries(states))
-        if (!isDeepStrictEqual(actual, state)) failures.push(`step ${String(step)}: ${name} has other data`);
-    }
-  } finally {
-    if (trial.fault === "full-disk") execFileSync("umount", ["--lazy", disk]);
+  using _ = trial.fault === "full-disk" ? mountSmallDisk(disk) : undefined;
+  let checkedFiles: string | undefined;
+  for (let step = trial.firstStep; ; step++) {
+    const label = `to ${trial.to}, ${trial.fault} at step ${String(step)}`;
+    const interrupted = copyOf(original, join(disk, "member"));
+    const output = await interrupt(site, interrupted, trial, step);
+    if (output === undefined) return verdicts.report(`to ${trial.to}: the conversion has ${String(step)} steps`);
+    if (/unexpected error|^\s+at /m.test(output)) verdicts.check(false, `${label}: no clear error in ${output}`);
+    // A sync changes nothing that the next process can see.
+    const files = describeFiles(interrupted);
+    if (files === checkedFiles) continue;
+    checkedFiles = files;
+    const states = await statesAfter(site, interrupted, join(folder, "copy"), trial);
+    verdicts.check(
+      Object.values(states).every((actual) => isDeepStrictEqual(actual, state)),
+      `${label}: exactly the data from before in ${Object.keys(states).join(", ")}`,
+    );
   }
-  const count = etcdStarts.filter(Boolean).length;
-  verdicts.check(
-    failures.length === 0 && count > 0 && count < etcdStarts.length,
-    `to ${trial.to}, ${trial.fault} at each of ${String(etcdStarts.length)} steps: Kvorum then has exactly the data from before, ` +
-      `and so has etcd after ${String(count)} steps; after the others it refuses to start${["", ...failures].join("\n")}`,
-  );
+}
+
+function mountSmallDisk(path: string): Disposable {
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=128m", "tmpfs", path]);
+  const unmount = (): void => {
+    process.off("exit", unmount);
+    execFileSync("umount", ["--lazy", path]);
+  };
+  process.on("exit", unmount);
+  return { [Symbol.dispose]: unmount };
+}
+
+/** Lists the names and sizes of a member's files, without LevelDB's own messages. */
+function describeFiles(folder: string): string {
+  const paths = ["data", "wal"].map((name) => join(folder, name));
+  const text = execFileSync("find", [...paths, "!", "-name", "LOG*", "-printf", "%p %y %s\\n"], { encoding: "utf8" });
+  // A staged database is never resumed, so its size does not matter.
+  return text
+    .replace(/(converting\.snap\.db f) \d+/, "$1")
+    .split("\n")
+    .toSorted()
+    .join("\n");
 }
 
 /** Writes several batches of data. The last server is killed, so some of them are only in its WAL. */

@@ -8,7 +8,16 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { convertBack, copyOf, discard, finalState, memberSites, startAt, type MemberSite } from "./member-site.ts";
+import {
+  checkDataDir,
+  convertBack,
+  copyOf,
+  discard,
+  finalState,
+  memberSites,
+  startAt,
+  type MemberSite,
+} from "./member-site.ts";
 import { mixedWrites } from "./mixed-writes.ts";
 
 const SNAPSHOT_COUNT = 200;
@@ -21,7 +30,7 @@ const FLAGS = [
   "--compaction-batch-limit=10",
 ];
 /** When the member is killed. `installing` is after the WAL has recorded a snapshot, and before its database is in place. */
-const MOMENTS = ["under writes", "receiving", "under writes", "installing"] as const;
+const MOMENTS = ["under writes", "receiving", "after --check-data-dir", "installing"] as const;
 
 interface Trial {
   readonly folder: string;
@@ -86,8 +95,9 @@ async function runAndKill(trial: Trial, moment: (typeof MOMENTS)[number]): Promi
     random,
   );
   try {
+    if (moment === "after --check-data-dir") await checkDataDir(must(sites[0]), join(folder, "m0"));
     await sleep(100 + random.below(1000));
-    if (moment !== "under writes") {
+    if (moment === "receiving" || moment === "installing") {
       await discard(must(members.pop()));
       await waitForCompactedLog(must(others[0]));
       const database = join(folder, "m0/data/member/snap/db");

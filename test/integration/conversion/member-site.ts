@@ -1,6 +1,7 @@
-import { execFileSync, spawnSync, type SpawnSyncReturns } from "node:child_process";
+import { execFile, execFileSync, spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
 import { ClusterMember } from "../../support/members/cluster.ts";
@@ -67,6 +68,12 @@ export function convertBack(folder: string, prefix: readonly string[] = []): Spa
     ...pathFlags(folder),
   ];
   return spawnSync(program, args, { encoding: "utf8" });
+}
+
+/** Runs the check on the files in `folder`, and rejects unless it accepts them. */
+export async function checkDataDir({ name }: MemberSite, folder: string): Promise<void> {
+  const args = ["--check-data-dir", `--name=${name}`, ...pathFlags(folder)];
+  await promisify(execFile)(join(repositoryRoot, "dist/bin/etcd"), args);
 }
 
 /** Replaces `to` with a copy of a member's files, and returns it. */
