@@ -96,8 +96,11 @@ async function interrupt(
   const query = new URLSearchParams({ step: String(step), ...(fault === "full-disk" && { filler }) });
   const prefix = ["env", `NODE_OPTIONS=--import=${import.meta.resolve("./fault-at-step.mjs")}?${String(query)}`];
   let output: string;
-  if (to === "etcd") output = convertBack(folder, prefix).stderr;
-  else {
+  let isConverted: boolean;
+  if (to === "etcd") {
+    const { stderr, status } = convertBack(folder, prefix);
+    [output, isConverted] = [stderr, status === 0];
+  } else {
     // The log must be writable while the disk is full.
     const logPath = join(folder, "../../conversion.log");
     rmSync(logPath, { force: true });
@@ -107,10 +110,13 @@ async function interrupt(
       if (member.isRunning) throw error;
     });
     await discard(member);
-    output = must(readFileSync(logPath, "utf8").split(CONVERTED_MESSAGE)[0]);
+    const parts = readFileSync(logPath, "utf8").split(CONVERTED_MESSAGE);
+    [output, isConverted] = [must(parts[0]), parts.length > 1];
   }
   rmSync(filler, { force: true });
-  return output.includes(FAULT_MESSAGE) ? output : undefined;
+  if (output.includes(FAULT_MESSAGE)) return output;
+  if (!isConverted) throw new Error(`the conversion failed without a fault: ${output}`);
+  return undefined;
 }
 
 /** Returns the states of the servers that start. A start of etcd that is refused must do no harm either. */
