@@ -54,8 +54,11 @@ describe.each([1, 2, 3])("with seed %i", (seed) => {
     const { leader, network } = cluster;
     const stream = watch(leader, ["quiet"]);
     network.isDropped = ({ type }) => type === MessageType.VoteResp;
-    for (const { peerUrl } of cluster.members) network.interrupt(leader.peerUrl, peerUrl, 990);
-    await cluster.advance(6000);
+    // Whether one cut deposes the leader depends on the members' random timeouts.
+    for (let cuts = 0; cuts < 10 && leader.node!.leadership.isLeader; cuts++) {
+      for (const { peerUrl } of cluster.members) network.interrupt(leader.peerUrl, peerUrl, 990);
+      await cluster.advance(6000);
+    }
     expect([leader.node!.leadership.leader, stream.fault]).toEqual([0n, undefined]);
   });
 

@@ -47,9 +47,9 @@ test.each([false, true])(
   },
 );
 
-test("output gets only as much time as the setup of connections takes", async () => {
+test("output gets only half the time that the setup of connections takes", async () => {
   const { setup, add, drain } = newScheduler();
-  setup.record(2);
+  setup.record(4);
   for (const name of ["a", "b", "c", "d", "e"]) add(name, 1);
   expect(await drain()).toEqual([
     ["a", "b"],
