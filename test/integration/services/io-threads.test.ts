@@ -36,5 +36,6 @@ test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports e
   ]);
 
   await member.stop();
-  expect(member.exit).toBe(0);
+  // Like etcd, a member that has shut down raises the signal again.
+  expect(member.exit).toBe("SIGTERM");
 });
