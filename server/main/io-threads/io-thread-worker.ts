@@ -59,9 +59,10 @@ const setups = {
 };
 
 // An error that belongs to no connection ends this thread, and the main thread then exits the process.
-process.on("uncaughtException", (error) => {
+const onUncaught = (error: unknown): void => {
   if (!guard.failCurrentWork(error)) throw error;
-});
+};
+process.on("uncaughtException", onUncaught).on("unhandledRejection", onUncaught);
 // Waiting for the ring does not keep a thread alive.
 parentPort?.on("message", () => undefined);
 
