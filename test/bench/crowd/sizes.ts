@@ -3,7 +3,7 @@ export const LEASE_TTL_SECONDS = 10;
 export const KEY_UPDATE_SECONDS = 30;
 export const SERVED_TIMEOUT_SECONDS = 60;
 
-/** Twice as many would leave etcd and the agents hardly any spare time on two cores. */
+/** With twice as many, etcd loses leases on two cores while they connect. */
 export const DEFAULT_AGENTS = 1000;
 export const MIN_AGENTS = 20;
 export const VALUE_BYTES = 256;
