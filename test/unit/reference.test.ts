@@ -2,14 +2,15 @@ import { marked } from "marked";
 import { expect, test } from "vitest";
 import { KINDS } from "../../operator/types/custom-resource-definition.ts";
 import { kindPage } from "../../tools/reference/kind-page.ts";
-import { LINKED_TYPES } from "../../tools/reference/linked-types.ts";
+import { LINKED_TYPES, linkedType } from "../../tools/reference/linked-types.ts";
 import { prose } from "../../tools/reference/markdown.ts";
 
 /** Returns the path and the schema of every field, except for the fields inside a linked type. */
-function fieldsOf(schema, prefix = "") {
+function fieldsOf(kind, schema, prefix = "") {
   return Object.entries((schema.items ?? schema).properties ?? {}).flatMap(([name, field]) => {
     const path = `${prefix}${name}`;
-    return [[path, field], ...(path in LINKED_TYPES ? [] : fieldsOf(field, `${path}${field.items ? "[]" : ""}.`))];
+    const isLinked = linkedType(kind, path, field) !== undefined;
+    return [[path, field], ...(isLinked ? [] : fieldsOf(kind, field, `${path}${field.items ? "[]" : ""}.`))];
   });
 }
 
@@ -24,7 +25,7 @@ function documentedPaths(page) {
 }
 
 test.each(KINDS)("the page of $kind has one row for each field, and every validation message", (kind) => {
-  const [page, fields] = [kindPage(kind), fieldsOf(kind.schema)];
+  const [page, fields] = [kindPage(kind), fieldsOf(kind.kind, kind.schema)];
   const paths = fields.map(([path]) => path).filter((path) => path.includes("."));
   const documented = documentedPaths(page);
   expect([new Set(documented), documented.length]).toEqual([new Set(paths), paths.length]);
@@ -35,8 +36,21 @@ test.each(KINDS)("the page of $kind has one row for each field, and every valida
 });
 
 test("every linked type belongs to an existing field", () => {
-  const paths = KINDS.flatMap(({ schema }) => fieldsOf(schema).map(([path]) => path));
+  const paths = KINDS.flatMap(({ kind, schema }) =>
+    fieldsOf(kind, schema).flatMap(([path]) => [path, `${kind}.${path}`]),
+  );
   expect(Object.keys(LINKED_TYPES).filter((path) => !paths.includes(path))).toEqual([]);
+});
+
+test.each([
+  ["EtcdBackupSchedule", "spec", "external"],
+  ["EtcdRestore", "status", "progress"],
+])("%s has the same fields in %s.%s as the EtcdBackup that it links to", (kind, part, name) => {
+  const fieldsIn = (wanted) => {
+    const { schema } = KINDS.find((each) => each.kind === wanted);
+    return new Map(fieldsOf("", schema)).get(`${part}.${name}`).properties;
+  };
+  expect(fieldsIn(kind)).toEqual(fieldsIn("EtcdBackup"));
 });
 
 test("a description stays text in Markdown, and links only to the manual", () => {

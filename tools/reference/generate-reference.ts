@@ -36,5 +36,7 @@ function indexPage(): string {
       "- The API server rejects an object that breaks a validation rule, with the message that is listed below the table.",
       "- A Kubernetes type has a link instead of its fields. `kubectl explain` lists the fields that Kvorum accepts.",
     ].join("\n"),
+    "## References",
+    "A reference has one required field, `name`, which names an object in the same namespace. The name has up to 253 lower-case letters, digits, hyphens and dots.",
   ].join("\n\n");
 }

@@ -6,10 +6,9 @@ import { childFields, nestedFields, typeText, type Field } from "./schema-fields
 /** Builds the reference page of one kind, in Markdown. */
 export function kindPage(definition: KindDefinition): string {
   const { kind, schema, columns } = definition;
-  const columnRows = columns.map(({ name, jsonPath, description, priority }) => [
+  const columnRows = columns.map(({ name, jsonPath, priority }) => [
     `${name}${priority === 1 ? " (with `-o wide`)" : ""}`,
     code(jsonPath),
-    prose(description),
   ]);
   return [
     `# ${kind}`,
@@ -18,10 +17,10 @@ export function kindPage(definition: KindDefinition): string {
     namesTable(definition),
     ...ruleList(ruleMessages(schema).map(prose)),
     ...Object.entries(schema.properties ?? {}).flatMap(([path, part]) =>
-      partSections({ path, schema: part, isRequired: false }),
+      partSections({ kind, path, schema: part, isRequired: false }),
     ),
     "## Columns of kubectl get",
-    table(["Column", "Source", "Description"], columnRows),
+    table(["Column", "Source"], columnRows),
   ].join("\n\n");
 }
 
@@ -44,26 +43,44 @@ function partSections(part: Field): readonly string[] {
   const rows = children.flatMap((child) => (large.includes(child) ? [child] : [child, ...nestedFields(child)]));
   return [
     `## ${part.path}`,
+    descriptionOf(part),
     ...section(part, rows, large),
-    ...large.flatMap((field) => [`### ${field.path}`, ...section(field, nestedFields(field), [])]),
+    ...large.flatMap((field) => {
+      const text = descriptionOf(field);
+      const isAllInRow = text === firstSentence(text);
+      return [`### ${field.path}`, ...(isAllInRow ? [] : [text]), ...section(field, nestedFields(field), [])];
+    }),
   ];
+}
+
+function descriptionOf({ schema }: Field): string {
+  return prose(schema.description ?? "");
+}
+
+function firstSentence(text: string): string {
+  const end = text.search(/\. [A-Z]/);
+  return end === -1 ? text : text.slice(0, end + 1);
 }
 
 /** Describes the fields of `parent`. Those in `linked` have their own section, which lists their rules. */
 function section(parent: Field, fields: readonly Field[], linked: readonly Field[]): readonly string[] {
   const nameOf = ({ path }: Field): string => code(path.slice(parent.path.length).replace(/^\./, ""));
+  // Only the operator writes a status, so its defaults and required fields concern no user.
+  const hasDefaults = !parent.path.startsWith("status");
   const rows = fields.map((field) => [
     linked.includes(field) ? `[${nameOf(field)}](#${field.path.replaceAll(".", "").toLowerCase()})` : nameOf(field),
     typeText(field),
-    defaultText(field),
-    prose(field.schema.description ?? ""),
+    ...(hasDefaults ? [defaultText(field)] : []),
+    linked.includes(field) ? firstSentence(descriptionOf(field)) : descriptionOf(field),
   ]);
-  const fieldRules = fields
+  const rules = fields
     .filter((field) => !linked.includes(field))
-    .flatMap((field) => ruleMessages(field.schema).map((message) => `${nameOf(field)}: ${prose(message)}`));
+    .flatMap((field) => ruleMessages(field.schema).map((message) => ({ name: nameOf(field), message })));
+  const fieldRules = [...Map.groupBy(rules, ({ message }) => message)].map(
+    ([message, group]) => `${group.map(({ name }) => name).join(", ")}: ${prose(message)}`,
+  );
   return [
-    prose(parent.schema.description ?? ""),
-    table(["Field", "Type", "Default", "Description"], rows),
+    table(["Field", "Type", ...(hasDefaults ? ["Default"] : []), "Description"], rows),
     ...ruleList([...ruleMessages(parent.schema).map(prose), ...fieldRules]),
   ];
 }

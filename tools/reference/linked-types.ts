@@ -1,3 +1,7 @@
+import { isDeepStrictEqual } from "node:util";
+import { NAME_REFERENCE } from "../../operator/types/schema/reference.ts";
+import type { Schema } from "../../operator/types/schema/schema.ts";
+
 const KUBERNETES = "https://kubernetes.io/docs/reference/kubernetes-api";
 
 const podType = (name: string, anchor: string): string =>
@@ -7,7 +11,7 @@ const CONDITION = "[Condition](https://pkg.go.dev/k8s.io/apimachinery/pkg/apis/m
 
 /**
  * The fields whose type is documented elsewhere, by path, and the link that the reference shows instead of their
- * fields. For a list, the link describes an item.
+ * fields. For a list, the link describes an item. A path that begins with a kind applies only to that kind.
  */
 export const LINKED_TYPES: Readonly<Record<string, string>> = {
   "spec.access.clients": NETWORK_POLICY_PEER,
@@ -19,4 +23,12 @@ export const LINKED_TYPES: Readonly<Record<string, string>> = {
   "spec.scheduling.tolerations": podType("Toleration", "scheduling"),
   "spec.template": "[EtcdCluster spec](etcdcluster.md#spec)",
   "status.conditions": CONDITION,
+  "EtcdBackupSchedule.spec.external": "[EtcdBackup external](etcdbackup.md#specexternal)",
+  "EtcdRestore.status.progress": "[EtcdBackup progress](etcdbackup.md#statusprogress)",
 };
+
+/** Returns the link that stands for a field's own fields, or undefined if the page lists them. */
+export function linkedType(kind: string, path: string, schema: Schema): string | undefined {
+  const isReference = isDeepStrictEqual((schema.items ?? schema).properties, NAME_REFERENCE.properties);
+  return isReference ? "[reference](README.md#references)" : (LINKED_TYPES[`${kind}.${path}`] ?? LINKED_TYPES[path]);
+}

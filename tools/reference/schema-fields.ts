@@ -1,9 +1,10 @@
 import type { Schema } from "../../operator/types/schema/schema.ts";
-import { LINKED_TYPES } from "./linked-types.ts";
+import { linkedType } from "./linked-types.ts";
 import { code } from "./markdown.ts";
 
 /** A field of a kind. */
 export interface Field {
+  readonly kind: string;
   /** The path from the object's root, such as `spec.limits[].prefix`. */
   readonly path: string;
   readonly schema: Schema;
@@ -11,10 +12,11 @@ export interface Field {
 }
 
 /** Returns the fields directly inside an object or inside the items of a list. A linked type has none. */
-export function childFields({ path, schema }: Field): readonly Field[] {
-  if (LINKED_TYPES[path] !== undefined) return [];
+export function childFields({ kind, path, schema }: Field): readonly Field[] {
+  if (linkedType(kind, path, schema) !== undefined) return [];
   const { properties = {}, required = [] } = schema.items ?? schema;
   return Object.entries(properties).map(([name, child]) => ({
+    kind,
     path: `${path}${schema.items ? "[]" : ""}.${name}`,
     schema: child,
     isRequired: required.includes(name),
@@ -27,13 +29,13 @@ export function nestedFields(field: Field): readonly Field[] {
 }
 
 /** Describes a field's type and its allowed values. A status has size limits too, but they concern no user. */
-export function typeText({ path, schema }: Field): string {
+export function typeText({ kind, path, schema }: Field): string {
   const describe = (part: Schema): string => {
     const limit = path.startsWith("status.") ? undefined : limitText(part);
     return `${typeName(part)}${limit === undefined ? "" : ` (${limit})`}`;
   };
   const element = schema.items ?? schema.additionalProperties;
-  const linked = LINKED_TYPES[path];
+  const linked = linkedType(kind, path, schema);
   if (!element) return linked ?? describe(schema);
   const count = path.startsWith("status.") ? undefined : limitText(schema);
   const elements = linked ?? describe(element).replaceAll(/\b(object|string|integer)\b/g, "$1s");

@@ -1,4 +1,3 @@
-import { flagVariableName } from "../sources/environment.ts";
 import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.ts";
 import { shownDefault } from "./help.ts";
 import { OPTION_GROUPS } from "./options.ts";
@@ -9,9 +8,8 @@ const INTRODUCTION = `# Server flags
 
 <!-- Generated from server/config by \`npm run generate\`. -->
 
-The server accepts the flags of etcd 3.7 and the \`--experimental-*\` flags of etcd 3.6. In the tables below, the status
-**works** means that a flag has the same effect as in etcd. The status **ignored** means that Kvorum accepts the flag, but it
-has no effect. \`--discovery\` and \`--discovery-proxy\` require \`--compatibility=3.6\`.
+The server accepts the flags of etcd 3.7 and the \`--experimental-*\` flags of etcd 3.6. A flag has the same effect as in etcd,
+unless it is marked as **ignored**. \`--discovery\` and \`--discovery-proxy\` require \`--compatibility=3.6\`.
 
 ## Ways to set a flag
 
@@ -19,8 +17,8 @@ has no effect. \`--discovery\` and \`--discovery-proxy\` require \`--compatibili
 value only after \`=\`, as in \`--pre-vote=false\`. If a flag is repeated, the last value wins. Durations look like \`100ms\`,
 \`1m30s\` or \`2h\`.
 
-**Environment.** Each flag has an environment variable. If a flag is set both there and on the command line, the server
-refuses to start.
+**Environment.** Each flag has an environment variable, such as \`ETCD_INITIAL_ADVERTISE_PEER_URLS\`. If a flag is set both
+there and on the command line, the server refuses to start.
 
 **Configuration file.** \`--config-file\` or \`ETCD_CONFIG_FILE\` names a YAML or JSON file. The server then ignores all other flags
 and environment variables. The keys of the file are the flag names, with these exceptions:
@@ -42,17 +40,15 @@ export function flagsReference(): string {
 }
 
 function groupSection({ title, options }: OptionGroup): string {
-  return `## ${title}\n\n${markdownTable(["Flag", "Environment", "Default", "Status", "Description"], options.map(flagRow))}`;
+  return `## ${title}\n\n${markdownTable(["Flag", "Default", "Description"], options.map(flagRow))}`;
 }
 
 function flagRow(option: Option): readonly string[] {
   const defaultText = shownDefault(option);
   return [
     `\`--${option.name}\``,
-    `\`${flagVariableName(option.name)}\``,
     defaultText === "" ? "" : `\`${defaultText}\``,
-    option.status,
-    option.help,
+    option.status === "ignored" ? `**Ignored.** ${option.help}` : option.help,
   ];
 }
 
