@@ -9,8 +9,8 @@ export interface LeaderWorkContext {
 }
 
 /**
- * The owner of this member's view of the leader. The Ready loop updates it, and every other component reads it or
- * listens to it.
+ * The owner of this member's view of the leader. The Ready loop updates it, and other components read it or
+ * listen to it. Status reports, and code that acts on Raft directly, read Raft's own status instead.
  */
 export class Leadership {
   readonly pauses: PauseDetector;
