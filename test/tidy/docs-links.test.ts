@@ -36,6 +36,31 @@ test("docs/README.md links to every page, or to the index of its folder", () => 
   expect(unlisted).toEqual([]);
 });
 
+const FIRST_PAGES = [
+  "quickstart",
+  "demo",
+  "package",
+  "production",
+  "operator/install",
+  "operator/clusters",
+  "operator/connect-applications",
+  "operator/move-in",
+  "operator/backup",
+  "operator/restore",
+  "operator/standby",
+  "operator/upgrades",
+  "server/replace-etcd",
+  "server/migrate-from-etcd",
+  "server/running",
+];
+const countWords = (text) => text.match(/\S+/g).length;
+
+test.each(FIRST_PAGES)("docs/%s.md opens with its commands, and takes at most five minutes to read", (name) => {
+  const text = readFileSync(`docs/${name}.md`, "utf8");
+  expect(countWords(text.split("```")[0]), "words before the first code block").toBeLessThanOrEqual(100);
+  expect(countWords(text), "move rare cases to a page for looking up").toBeLessThanOrEqual(1000);
+});
+
 test("every source path that the docs name exists", () => {
   const missing = pages.flatMap((page) =>
     page.spans
