@@ -39,6 +39,16 @@ updates:
       - dependency-name: "@azure/storage-blob"
         update-types: ["version-update:semver-major", "version-update:semver-minor"]
 
+  - package-ecosystem: npm
+    directory: /tools/site
+    schedule:
+      interval: weekly
+    cooldown:
+      default-days: 7
+    groups:
+      site:
+        patterns: ["*"]
+
   - package-ecosystem: github-actions
     directory: /
     schedule:

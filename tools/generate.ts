@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { flagsReference } from "../server/config/flags/flags-reference.ts";
 import { dashboardJson } from "./dashboard/dashboard-json.ts";
 import { generateCrds } from "./generate/generate-crds.ts";
+import { drawCharts } from "./pictures/draw-charts.ts";
 import { generateReference } from "./reference/generate-reference.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { terminalPicture } from "./generate/terminal-picture.ts";
@@ -22,3 +23,5 @@ mkdirSync(join(target, "charts/kvorum/files"), { recursive: true });
 writeFileSync(join(target, "charts/kvorum/files/dashboard.json"), dashboardJson());
 await generateCrds(target);
 await generateReference(target);
+// `npm test` generates into another folder, and must not install the library that draws. `npm run check` covers the charts.
+if (target === repositoryRoot) await drawCharts();

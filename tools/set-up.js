@@ -58,10 +58,23 @@ function lacksDependencies() {
 function isBuildStale() {
   // A build with --no-packages or --no-shell lacks one of these files.
   const builtMs = Math.min(modifiedMs("dist/packages/client/package.json"), modifiedMs("dist/lib/tools/demo.js"));
-  const sources = ["server", "operator", "tools"].flatMap((folder) =>
-    ["", ...readdirSync(join(root, folder), { recursive: true })].map((file) => join(folder, file)),
-  );
+  const sources = ["server", "operator", "tools"].flatMap(sourcePaths);
   return [...sources, "package-lock.json"].some((path) => modifiedMs(path) > builtMs);
+}
+
+/**
+ * @param {string} folder relative to the checkout
+ * @returns {string[]} the folder and everything in it, except for the site and its packages, which the build does not use
+ */
+function sourcePaths(folder) {
+  if (folder === join("tools", "site")) return [];
+  const entries = readdirSync(join(root, folder), { withFileTypes: true });
+  return [
+    folder,
+    ...entries.flatMap((entry) =>
+      entry.isDirectory() ? sourcePaths(join(folder, entry.name)) : [join(folder, entry.name)],
+    ),
+  ];
 }
 
 /**

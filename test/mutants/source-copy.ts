@@ -30,7 +30,8 @@ export class SourceCopy {
   #group: number | undefined;
 
   constructor() {
-    for (const path of COPIED) cpSync(join(repositoryRoot, path), join(this.#root, path), { recursive: true });
+    const options = { recursive: true, filter: (path: string) => !path.endsWith("tools/site/node_modules") };
+    for (const path of COPIED) cpSync(join(repositoryRoot, path), join(this.#root, path), options);
     symlinkSync(join(repositoryRoot, "node_modules"), join(this.#root, "node_modules"));
   }
 

@@ -14,7 +14,10 @@ const verify = TIERS["verify"]!;
 
 test("the nightly workflow gets a job for each step of verify that gives no reason against it, before npm ci", () => {
   const folder = tempFolder();
-  cpSync(join(repositoryRoot, "tools"), join(folder, "tools"), { recursive: true });
+  cpSync(join(repositoryRoot, "tools"), join(folder, "tools"), {
+    recursive: true,
+    filter: (path) => !path.endsWith("tools/site/node_modules"),
+  });
   writeFileSync(join(folder, "package.json"), '{"type": "module"}');
   const output = execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts"], { cwd: folder, encoding: "utf8" });
   const jobs = JSON.parse(output) as readonly string[];
