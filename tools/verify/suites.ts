@@ -41,6 +41,7 @@ export const SUITES = {
   robustness: "tools/etcd-suites/robustness.ts",
   sbom: "tools/release/sbom.ts",
   "shared-control-planes": "test/integration/shared-control-planes.ts",
+  site: "test/site/run.ts",
   sim: "tools/verify/sim.ts",
   standstills: "test/integration/process-pauses.ts",
   workflows: "tools/verify/lint-workflows.ts",

@@ -132,6 +132,7 @@ const verify: readonly Step[] = [
   { name: "random-seeds", command: withRandomSeed(["vitest", "run", "--reporter=default", "test/unit/"]) },
   { name: "package-libraries", command: testFiles("test/package/bundled-libraries") },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
+  { name: "site", command: suite("site") },
   { name: "sim", command: suite("sim", "--seeds", "2000") },
   { name: "sim-standby", command: suite("sim", "--standby", "--seeds", "500") },
   { name: "robustness", command: suite("robustness", "--rounds", "3") },

@@ -1,0 +1,38 @@
+import type { Verdicts } from "../support/harness/verdicts.ts";
+import { DESKTOP, screenshot, visit, type SiteBrowser } from "./site-browser.ts";
+
+/** A reader sees this many results without scrolling. */
+const TOP_RESULTS = 3;
+
+const SEARCHES = [
+  ["field", "spec.storage.storageClassName", "docs/reference/etcdcluster.md"],
+  ["field", "fromArchive", "docs/reference/etcdbackup.md"],
+  ["flag", "--quota-backend-bytes", "docs/server/flags.md"],
+  ["metric", "kvorum_cluster_archive_lag_seconds", "docs/operator/monitoring.md"],
+  ["reason", "PartnerDiverged", "docs/runbooks/partner-diverged.md"],
+  ["task", "cluster is full", "docs/runbooks/no-space.md"],
+  ["task", "lost region", "docs/operator/lost-region.md"],
+  ["task", "move a kubeadm cluster", "docs/server/replace-etcd.md"],
+] as const;
+
+/** Types each search as a reader would, and opens the result. */
+export async function checkSearch(browser: SiteBrowser, verdicts: Verdicts): Promise<void> {
+  for (const [kind, query, path] of SEARCHES) {
+    const tab = await browser.newTab(DESKTOP);
+    await visit(tab, browser.siteUrl);
+    await tab.getByRole("button", { name: "Search" }).click();
+    await tab.getByRole("searchbox").fill(query);
+    const results = tab.locator(".VPLocalSearchBox a.result");
+    await results.first().waitFor();
+    await screenshot(tab, `search-${query.replaceAll(/\W+/g, "-")}`);
+    const urls: string[] = (await results.evaluateAll((links) => links.map(({ href }) => href))).slice(0, TOP_RESULTS);
+    const position = urls.findIndex((url) => url.split("#")[0] === browser.urlOf(path));
+    if (position === -1) verdicts.report(`found ${urls.join(", ")}`);
+    else {
+      await results.nth(position).click();
+      await tab.locator(`.vp-doc [id="${new URL(urls[position]).hash.slice(1)}"]`).waitFor();
+    }
+    verdicts.check(position !== -1, `a search for the ${kind} "${query}" leads to ${path}`);
+    await tab.close();
+  }
+}
