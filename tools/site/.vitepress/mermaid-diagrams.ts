@@ -4,8 +4,8 @@ import type { MarkdownRenderer } from "vitepress";
 /** Mermaid's theme for each of the site's. The style sheet shows one of the two drawings. */
 const THEMES = { light: "default", dark: "dark" } as const;
 
-/** The width of a page's text on a large screen. */
-const TEXT_WIDTH_PX = 688;
+/** Mermaid's default would wrap a label of three words. */
+const LABEL_WIDTH_PX = 200;
 
 // Markdown is rendered synchronously, so Mermaid must have loaded its parts before.
 await mermaid.preload({
@@ -23,8 +23,7 @@ export function mermaidDiagrams(markdown: MarkdownRenderer): void {
     const drawings = Object.entries(THEMES).map(([name, theme]) => {
       const { svg } = mermaid.renderSync(token.content, {
         id: `diagram-${String(index)}-${name}`,
-        config: { theme },
-        availableWidth: TEXT_WIDTH_PX,
+        config: { theme, flowchart: { wrappingWidth: LABEL_WIDTH_PX } },
       });
       // Vue's templates allow no <style>, so the drawing is passed as a string.
       return `<div class="diagram in-${name}" v-html="${markdown.utils.escapeHtml(JSON.stringify(svg))}"></div>`;
