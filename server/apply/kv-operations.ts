@@ -72,12 +72,16 @@ export function put(
   txn.put(key, value, ignoreLease ? lessor.leaseOf(byteString(key)) : lease);
   const header = revisionHeader(txn.currentRevision);
   if (!previous) return resolvedDeferred(putResponse(header));
-  return {
-    *make() {
-      const [record] = yield* fetchRecords(records, [previous]);
-      return { ...putResponse(header), prevKv: decodeRecord(must(record)) };
-    },
-  };
+  return { make: () => putResponseWithPrevious(header, records, previous) };
+}
+
+function* putResponseWithPrevious(
+  header: ResponseHeader,
+  records: RecordCache,
+  previous: KeyVersion,
+): Fetching<PutResponse> {
+  const [record] = yield* fetchRecords(records, [previous]);
+  return { ...putResponse(header), prevKv: decodeRecord(must(record)) };
 }
 
 /** Deletes the keys in a range. It is not an error if there are none. */
@@ -93,13 +97,17 @@ export function* deleteRange(
   if (deleted.length === 0) {
     return resolvedDeferred(deletionResponse(header, BigInt(txn.changes.length - changesBefore)));
   }
-  return {
-    *make() {
-      const bytes = recordBytes(deleted);
-      if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
-      return new DeleteWireResponse(header, yield* fetchRecords(records, deleted));
-    },
-  };
+  return { make: () => deletionResponseWithPrevious(header, records, deleted) };
+}
+
+function* deletionResponseWithPrevious(
+  header: ResponseHeader,
+  records: RecordCache,
+  deleted: readonly KeyVersion[],
+): Fetching<DeleteRangeResponse> {
+  const bytes = recordBytes(deleted);
+  if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
+  return new DeleteWireResponse(header, yield* fetchRecords(records, deleted));
 }
 
 /** Returns the current version of a key, or undefined if the key does not exist. */

@@ -17,8 +17,9 @@ import type {
   PutRequest,
   RangeRequest,
   TxnRequest,
+  TxnResponse,
 } from "../proto/gen/rpc_pb.js";
-import { resolveDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
+import { mapDeferred, resolveDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
@@ -169,13 +170,11 @@ function* applyTxn(
   const txn = mvcc.beginWrite();
   const response = yield* executeTxn(txn, context, request, path);
   const header = revisionHeader(txn.currentRevision);
-  return writeResult(mvcc, txn, {
-    *make() {
-      const txnResponse = yield* resolveDeferred(response);
-      txnResponse.header = header;
-      return txnResponse;
-    },
-  });
+  const addHeader = (txnResponse: TxnResponse): TxnResponse => {
+    txnResponse.header = header;
+    return txnResponse;
+  };
+  return writeResult(mvcc, txn, mapDeferred(response, addHeader));
 }
 
 /** Revokes a lease. Deletes its attached keys in key order and in one revision, and then the lease itself. */

@@ -3,7 +3,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
-import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
+import { mapDeferred, resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { buildRangeResponse } from "../mvcc/range-wire-response.ts";
 import { planRange, type RangeView } from "../mvcc/range-plan.ts";
@@ -76,7 +76,7 @@ export function* executeTxn(
     parts.push(part ?? (yield* executeOp(txn, context, operation, path.nested.get(parts.length))));
     if (context.pace.shouldYield()) yield;
   }
-  return combineResponses(parts, path.isSuccess, context);
+  return { make: () => combineResponses(parts, path.isSuccess, context) };
 }
 
 /** Executes a txn that contains only ranges against the given view. */
@@ -191,29 +191,16 @@ function branch(txn: TxnRequest, isSuccess: boolean): readonly RequestOp[] {
 }
 
 /** Combines the responses of the operations into one Txn response. */
-function combineResponses(
+function* combineResponses(
   parts: readonly Deferred<ResponseOp>[],
   succeeded: boolean,
   { pace, allowance }: TxnContext,
-): Deferred<TxnResponse> {
-  return {
-    *make() {
-      allowance.check();
-      const responses: ResponseOp[] = [];
-      for (const part of parts) {
-        responses.push("value" in part ? part.value : yield* part.make());
-        if (pace.shouldYield()) yield;
-      }
-      return new TxnWireResponse(succeeded, responses);
-    },
-  };
-}
-
-function mapDeferred<A, B>(deferred: Deferred<A>, transform: (value: A) => B): Deferred<B> {
-  if ("value" in deferred) return resolvedDeferred(transform(deferred.value));
-  return {
-    *make() {
-      return transform(yield* deferred.make());
-    },
-  };
+): Fetching<TxnResponse> {
+  allowance.check();
+  const responses: ResponseOp[] = [];
+  for (const part of parts) {
+    responses.push("value" in part ? part.value : yield* part.make());
+    if (pace.shouldYield()) yield;
+  }
+  return new TxnWireResponse(succeeded, responses);
 }

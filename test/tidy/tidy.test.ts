@@ -78,3 +78,9 @@ test("unit and simulation tests need only Node: no /proc, no /dev/full and no ot
     .filter((path) => [linuxOnly, program, helper].some((pattern) => pattern.test(readFileSync(path, "utf8"))));
   expect(found).toEqual([]);
 });
+
+test("the state machine creates no generator as a closure, because V8 builds a new prototype for each", () => {
+  const closure = /^ {4,}\*\w+\(|^ +\S.*\bfunction\*|^ +function\*/m;
+  const hotFiles = sourceFiles.filter((path) => /^server\/(apply|mvcc|api|lease|auth|replica)\//.test(path));
+  expect(hotFiles.filter((path) => closure.test(readFileSync(path, "utf8")))).toEqual([]);
+});
