@@ -54,6 +54,12 @@ export class TreeIndex implements HistoryIndex {
   /** The last key that `get` found, which is likely to be looked up again for a write. */
   #lastHitKey: ByteString | undefined;
   #lastHit: KeyIndex | undefined;
+  #generation = 0;
+
+  /** A number that changes whenever the handles from `get` become invalid. */
+  get generation(): number {
+    return this.#generation;
+  }
 
   /** The number of keys that currently exist. */
   get aliveCount(): number {
@@ -160,8 +166,7 @@ export class TreeIndex implements HistoryIndex {
   *pack(): Slices<void> {
     const first = this.#blockFor("");
     if (first.count === 0) return;
-    this.#lastMiss = undefined;
-    this.#lastHitKey = undefined;
+    this.#invalidateHandles();
     this.#separatorBytes = 0;
     let level: Split[] = [];
     for (const block of yield* packBlocks(first, this.#pages)) {
@@ -175,6 +180,12 @@ export class TreeIndex implements HistoryIndex {
     this.#root = must(level[0]).right;
   }
 
+  #invalidateHandles(): void {
+    this.#lastMiss = undefined;
+    this.#lastHitKey = undefined;
+    this.#generation++;
+  }
+
   #blockFor(key: ByteString): KeyBlock {
     let node = this.#root;
     while (!(node instanceof KeyBlock)) node = node.children[upperBound(node.keys, key)] as Node;
@@ -183,8 +194,7 @@ export class TreeIndex implements HistoryIndex {
 
   #insert(key: ByteString, version: KeyVersion): void {
     const lastMiss = this.#lastMiss;
-    this.#lastMiss = undefined;
-    this.#lastHitKey = undefined;
+    this.#invalidateHandles();
     if (lastMiss?.key === key && !lastMiss.block.isFull) {
       lastMiss.block.insert(lastMiss.position, key, version);
       return;
@@ -209,8 +219,7 @@ export class TreeIndex implements HistoryIndex {
 
   /** Removes the keys in these slots, and frees the memory of dropped versions. */
   #removeSlots(block: KeyBlock, emptiedSlots: ReadonlySet<number>): void {
-    this.#lastMiss = undefined;
-    this.#lastHitKey = undefined;
+    this.#invalidateHandles();
     if (emptiedSlots.size === block.count) return this.#removeBlock(block);
     block.retain((slot) => !emptiedSlots.has(slot));
     if (emptiedSlots.size > 0 && block.count <= SPARSE_KEYS && block.bytes <= MAX_MERGED_BYTES) this.#merge(block);

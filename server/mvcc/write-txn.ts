@@ -11,6 +11,7 @@ import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import type { KeyChange } from "./events.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
+import { KeyIndex } from "./key-index.ts";
 import type { KeyLeases } from "./key-leases.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
@@ -41,6 +42,8 @@ export interface WriteTargets {
 /** A change together with the encoded record that the store will hold. */
 interface Change extends KeyChange {
   readonly record: Uint8Array;
+  /** The key's handle in the store's index, if staging has looked it up there. */
+  readonly handle?: KeyIndex | undefined;
 }
 
 const NO_VALUE = new Uint8Array();
@@ -99,6 +102,8 @@ export class WriteTxn implements RangeView {
   readonly #targets: WriteTargets;
   readonly #view: RangeView;
   readonly #main: Revision;
+  /** The index's generation before any change had a handle. */
+  readonly #generation: number;
   readonly #changes: Change[] = [];
   /** The store's index plus the first `#indexedCount` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
@@ -117,6 +122,7 @@ export class WriteTxn implements RangeView {
     this.#targets = targets;
     this.#view = view;
     this.#main = view.currentRevision + 1;
+    this.#generation = targets.index.generation;
   }
 
   get index(): HistoryIndex {
@@ -189,6 +195,7 @@ export class WriteTxn implements RangeView {
       lease,
       version: { main, sub, isTombstone: false, createRevision, version, rowBytes },
       record,
+      handle: existing instanceof KeyIndex ? existing : undefined,
     });
   }
 
@@ -286,9 +293,9 @@ export class WriteTxn implements RangeView {
     }
   }
 
-  #writeToIndex({ name, version, record }: Change): void {
+  #writeToIndex({ name, version, record, handle }: Change): void {
     const { index, cache, observers } = this.#targets;
-    const existing = index.get(name);
+    const existing = handle && index.generation === this.#generation ? handle : index.get(name);
     for (const observer of observers) observer.onKeyWritten(name, existing?.newest(), version);
     index.add(name, existing, version);
     if (!version.isTombstone) cache.set(version.main, version.sub, record);
