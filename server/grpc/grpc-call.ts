@@ -8,7 +8,7 @@ import type { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext, CallOrigin } from "../rpc/service.ts";
 import { INTERNAL_ERROR_STATUS, Code, type Status } from "../rpc/status.ts";
-import { after, type RunningTimer } from "../timers/after.ts";
+import { Deadline } from "../timers/deadline.ts";
 import { RESPONSE_HEADERS, trailersOnlyResponse, trailersOf } from "./call-status.ts";
 import { messagePrefix } from "./message-reader.ts";
 import type { Caller } from "./caller.ts";
@@ -51,7 +51,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
    */
   protected record: CallRecord | undefined;
   readonly #headers: RequestHeaders;
-  readonly #deadline: RunningTimer | undefined;
+  readonly #deadline: Deadline | undefined;
   /** When the handler started, or undefined if it has not. */
   #startMs: number | undefined;
   #onCancelled: (() => void)[] | undefined;
@@ -68,8 +68,13 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
-    if (timeoutMs !== undefined)
-      this.#deadline = after(timeoutMs, () => this.cancelWithStatus(DEADLINE_EXCEEDED_STATUS), { keepsAlive: false });
+    if (timeoutMs !== undefined) this.#deadline = new Deadline(timeoutMs, () => this.#expire());
+  }
+
+  /** The timer may have been set from another connection's work, so the call needs its own error boundary. */
+  #expire(): void {
+    const work = { name: this.method.path, fail: () => this.abort() };
+    this.caller.options.guard.run(work, () => this.cancelWithStatus(DEADLINE_EXCEEDED_STATUS));
   }
 
   metadata(key: string): string | undefined {

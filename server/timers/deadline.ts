@@ -1,0 +1,38 @@
+import { after, type RunningTimer } from "./after.ts";
+
+/** How long a deadline may wait for its timer. Most calls end sooner, and never need one. */
+const ARM_DELAY_MS = 50;
+
+let unarmed: Deadline[] = [];
+
+/**
+ * A timer that is cheap if it is canceled soon. Node keeps a list and a heap entry for each distinct delay, and the
+ * delays of calls' deadlines all differ. It does not keep the process alive.
+ */
+export class Deadline implements RunningTimer {
+  readonly #dueMs: number;
+  #run: (() => void) | undefined;
+  #timer: RunningTimer | undefined;
+
+  constructor(delayMs: number, run: () => void) {
+    this.#dueMs = performance.now() + delayMs;
+    this.#run = run;
+    if (delayMs <= ARM_DELAY_MS) this.#arm();
+    else if (unarmed.push(this) === 1) after(ARM_DELAY_MS, Deadline.#armAll, { keepsAlive: false });
+  }
+
+  cancel(): void {
+    this.#run = undefined;
+    this.#timer?.cancel();
+  }
+
+  #arm(): void {
+    if (this.#run) this.#timer = after(this.#dueMs - performance.now(), this.#run, { keepsAlive: false });
+  }
+
+  static #armAll(this: void): void {
+    const deadlines = unarmed;
+    unarmed = [];
+    for (const deadline of deadlines) deadline.#arm();
+  }
+}
