@@ -7,6 +7,7 @@ import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
 import { setBufferTrigger } from "./major-collection.ts";
 import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
+import { makeGlobalsPlain } from "./plain-globals.ts";
 
 /**
  * How much the old generation may grow before it is collected. V8's default uses a third more memory and saves no CPU
@@ -52,6 +53,7 @@ export function tuneCollector(): void {
   // Cached code is valid only under the flags that it was saved with. Save it before they change, so that it matches
   // the flags of the next start.
   flushCompileCache();
+  makeGlobalsPlain();
   startAdjustingHeapGrowth();
   // With pretenuring, V8 allocates objects directly in the old generation if many from the same site survived one
   // collection. The rows of a scan would then keep their buffers until the next full collection, which blocks the event
