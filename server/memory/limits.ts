@@ -39,7 +39,15 @@ const MIN_VALUE_CACHE_BYTES = 16 * MIB;
 const BASE_BYTES = 96 * MIB;
 
 /** The memory of an I/O thread without its connections: its heap and its rings. */
-export const IO_THREAD_BYTES = 25 * MIB;
+const IO_THREAD_BYTES = 25 * MIB;
+
+/** The memory that a member needs for each I/O thread, so that the threads take at most half. */
+export const MIN_BYTES_PER_IO_THREAD = 2 * IO_THREAD_BYTES;
+
+/** Returns the memory from which a member derives its budgets. */
+export function memoryBesideThreads(memoryBytes: number, ioThreads: number): number {
+  return memoryBytes - ioThreads * IO_THREAD_BYTES;
+}
 
 /** The limits on the memory for the data and the log. */
 export interface StoreLimits {

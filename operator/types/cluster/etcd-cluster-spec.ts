@@ -1,3 +1,4 @@
+import { MIN_BYTES_PER_IO_THREAD } from "../../../server/memory/limits.ts";
 import { ACCESS } from "../cluster-spec/access-schema.ts";
 import { AUTH, AUTH_REQUIRES_TLS_RULE } from "../cluster-spec/auth-schema.ts";
 import { AUTO_REPLACE } from "../cluster-spec/auto-replace-schema.ts";
@@ -143,8 +144,8 @@ const MEMORY_LIMIT = "string(self.resources.limits['memory'])";
 
 /** A member exits if its I/O threads would take more than half of its memory. */
 const IO_THREADS_RULE: Rule = {
-  rule: `!has(self.server.ioThreads) || !has(self.resources) || !has(self.resources.limits) || !('memory' in self.resources.limits) || !isQuantity(${MEMORY_LIMIT}) || quantity(${MEMORY_LIMIT}).sub(self.server.ioThreads * 52428800).compareTo(quantity('0')) >= 0`,
-  message: "each I/O thread needs 50Mi of resources.limits.memory: use fewer threads, or increase the limit",
+  rule: `!has(self.server.ioThreads) || !has(self.resources) || !has(self.resources.limits) || !('memory' in self.resources.limits) || !isQuantity(${MEMORY_LIMIT}) || quantity(${MEMORY_LIMIT}).sub(self.server.ioThreads * ${String(MIN_BYTES_PER_IO_THREAD)}).compareTo(quantity('0')) >= 0`,
+  message: `each I/O thread needs ${String(MIN_BYTES_PER_IO_THREAD / 2 ** 20)}Mi of resources.limits.memory: use fewer threads, or increase the limit`,
   fieldPath: ".server.ioThreads",
 };
 

@@ -1,4 +1,4 @@
-import { IO_THREAD_BYTES, MAX_INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
+import { MAX_INDEX_SHARE, memoryBesideThreads, storeLimits } from "../../../../server/memory/limits.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
@@ -36,7 +36,7 @@ export function templateTooSmall(observation: Observation): string | undefined {
 
 /** Returns the memory from which a member derives its budgets. Without a limit, it is infinite. */
 export function budgetedBytes(memoryLimit: number | string | undefined, ioThreads = 0): number {
-  return (quantityValue(memoryLimit ?? "") ?? Infinity) - ioThreads * IO_THREAD_BYTES;
+  return memoryBesideThreads(quantityValue(memoryLimit ?? "") ?? Infinity, ioThreads);
 }
 
 /** Builds a decision to leave all pods running, because a restart would be harmful. */
