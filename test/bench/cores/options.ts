@@ -48,7 +48,7 @@ export function readOptions(command: Command): Options {
   const values = command.opts<Values>();
   const { only, ioThreads, server, flags } = values;
   const withThreads = shared.kvorumContenders({ ...values, flags: `${flags} --io-threads=${String(ioThreads)}` });
-  const withoutThreads = { ...parseContender("Without threads", `${server} ${flags}`), isEarlierCommit: true };
+  const withoutThreads = { ...parseContender("Without threads", `${server} ${flags}`), isReference: true };
   const threadsPart = ioThreads === DEFAULT_THREADS ? [] : [`threads-${String(ioThreads)}`];
   return {
     ...values,

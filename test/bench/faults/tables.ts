@@ -65,7 +65,7 @@ function cells(
     const values = rounds.flatMap(({ figures }) => figures[figure] ?? []);
     if (values.length === 0) return "";
     const text = formatFigure(median(values));
-    const hasTargets = server.binary.isKvorum && server.isEarlierCommit !== true;
+    const hasTargets = server.binary.isKvorum && server.isReference !== true;
     const target = hasTargets ? fault.targets?.[client.name]?.[figure] : undefined;
     if (target === undefined) return text;
     const [isMet, bound] = [median(values) <= target, `at most ${String(target)}`];

@@ -11,7 +11,7 @@ const REGRESSION_LIMITS = {
   cost: { bound: "at most", ratio: 4 / 3 },
 } as const satisfies Record<string, Target>;
 
-type Server = Pick<Contender, "label" | "isEarlierCommit">;
+type Server = Pick<Contender, "label" | "isReference">;
 type TableVerdicts = Pick<Verdicts, "check" | "checkFigure">;
 
 /** The column `server` ÷ `baseline`. */
@@ -71,8 +71,8 @@ export function comparisonTable(
 
 function ratioColumns([first, ...others]: readonly Server[]): readonly RatioColumn[] {
   const baseline = first?.label ?? "";
-  return others.flatMap(({ label, isEarlierCommit }): RatioColumn[] =>
-    isEarlierCommit === true
+  return others.flatMap(({ label, isReference }): RatioColumn[] =>
+    isReference === true
       ? [
           { server: label, baseline, judges: "nothing" },
           { server: KVORUM, baseline: label, judges: "regressions" },

@@ -13,7 +13,7 @@ export interface Contender {
   /** The memory limit for each of the server's processes. */
   readonly memoryLimitMib: number | undefined;
   /** Whether the server is an earlier commit or another reference, which Kvorum is compared with and which has no targets. */
-  readonly isEarlierCommit?: boolean;
+  readonly isReference?: boolean;
 }
 
 /** The label of the server that --server selects. */

@@ -19,7 +19,7 @@ export function extraContenders(
     const label = seen.has(name) ? `${name} ${number}` : name;
     seen.add(name);
     const command = [join(releaseFolder(commit), "dist/bin/etcd")] as const;
-    return { ...contender, label, binary: { name, command, isKvorum: true }, isEarlierCommit: true };
+    return { ...contender, label, binary: { name, command, isKvorum: true }, isReference: true };
   });
 }
 

@@ -9,7 +9,7 @@ function report(figure: string, values: Readonly<Record<string, readonly number[
   const samples = Object.entries(values).flatMap(([server, rounds]) =>
     rounds.map((value, index) => ({ round: index + 1, server, step: "phase", figures: { [figure]: value } })),
   );
-  const servers = Object.keys(values).map((label) => ({ label, isEarlierCommit: label === "earlier" }));
+  const servers = Object.keys(values).map((label) => ({ label, isReference: label === "earlier" }));
   const checkFigure = vi.fn();
   const table = comparisonTable(samples, servers, CROWD_LAYOUT, { check: vi.fn(), checkFigure });
   return [table.split("\n")[2] ?? "", checkFigure.mock.calls.map(([isMet]: readonly unknown[]) => isMet)];

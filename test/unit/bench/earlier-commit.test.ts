@@ -23,7 +23,7 @@ function judge(layout: TableLayout, figure: string, values: readonly number[]) {
       figures: { [figure]: value },
     })),
   );
-  const servers = [{ label: "etcd" }, { label: "Kvorum" }, { label: "abc", isEarlierCommit: true }];
+  const servers = [{ label: "etcd" }, { label: "Kvorum" }, { label: "abc", isReference: true }];
   const verdicts = { check: vi.fn(), checkFigure: vi.fn() };
   return { ...verdicts, lines: comparisonTable(samples, servers, layout, verdicts).split("\n") };
 }
@@ -31,7 +31,7 @@ function judge(layout: TableLayout, figure: string, values: readonly number[]) {
 test("a commit's column is labelled by its hash, and starts its cached build with its own flags", () => {
   const also = ["v1", "source-3.7", "HEAD~2 --a=1"];
   const contenders = extraContenders(also, undefined, (name) => earlierCommit(name, () => HASH));
-  expect(contenders.map(({ label, flags, isEarlierCommit }) => [label, flags, isEarlierCommit])).toEqual([
+  expect(contenders.map(({ label, flags, isReference }) => [label, flags, isReference])).toEqual([
     ["1a2b3c4d", [], true],
     ["Kvorum 3", [], undefined],
     ["1a2b3c4d 4", ["--a=1"], true],
