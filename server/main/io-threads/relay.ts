@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
 import { sentBytes } from "../../grpc/sent-bytes.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
@@ -6,6 +7,7 @@ import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
 import { after, every, type RunningTimer } from "../../timers/after.ts";
 import type { Channel } from "./channel.ts";
 import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
+import { separateLargeWrites } from "./separate-writes.ts";
 
 /** How long a socket that the main thread has closed may still pass its last writes to the kernel. */
 const CLOSE_DELAY_MS = 20;
@@ -31,6 +33,7 @@ export class Relay {
     this.#channel = channel;
     // The main thread decides what a half-close means.
     socket.allowHalfOpen = true;
+    if (socket instanceof TLSSocket) separateLargeWrites(socket);
     socket.on("data", (bytes: Buffer) => this.#onInput(bytes));
     socket.once("end", () => channel.sendSignal(id, Signal.END));
     socket.once("close", () => Relay.#writing.delete(this));
@@ -38,9 +41,10 @@ export class Relay {
 
   write(bytes: Uint8Array): void {
     const { length } = bytes;
-    collectYoungAfter(length);
+    const isPooled = isBorrowedBuffer(bytes);
+    if (!isPooled) collectYoungAfter(length);
     // A small chunk is part of a slab that other connections share, and would keep all of it alive while it waits.
-    const mustCopy = this.#socket.writableLength > 0 && !isBorrowedBuffer(bytes);
+    const mustCopy = this.#socket.writableLength > 0 && !isPooled;
     this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes, (error) => {
       if (error) return;
       releaseBuffer(bytes);
