@@ -214,10 +214,9 @@ const verify: readonly Step[] = [
   { name: "models", command: suite("models") },
   { name: "mutants", command: suite("mutants") },
   { name: "mild-faults", command: bench("faults", "--mild") },
-  // The spies of `handshake-cost` do not reach another thread.
   {
     name: "threads-tls",
-    command: withIoThreads(["vitest", "run", "--reporter=default", "--exclude=**/handshake-cost*", "test/unit/host/"]),
+    command: withIoThreads(["vitest", "run", "--reporter=default", "test/unit/host/"]),
   },
   {
     name: "threads-processes",

@@ -15,6 +15,9 @@ import { silentLogger } from "../../../support/network/peer-member.ts";
 import { CA_EXTENSION, forge, LOOPBACK_SAN_EXTENSION, party } from "../../../support/tls/forged-certificates.ts";
 import { listenTls, requestOverTls } from "../../../support/tls/tls-port.ts";
 
+// The spies do not reach another thread.
+vi.stubEnv("KVORUM_IO_THREADS", "");
+
 const [root, intermediate, member] = [party("root"), party("intermediate"), party("member")];
 const ROOT = forge(root, root, [CA_EXTENSION]);
 const INTERMEDIATE = forge(intermediate, root, [CA_EXTENSION]);
