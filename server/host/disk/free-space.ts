@@ -10,9 +10,10 @@ const MIN_FREE_INODES = 16;
  */
 export async function freeBytes(folder: string): Promise<number> {
   try {
-    const { bavail, bsize, files, ffree } = await statfs(folder);
+    // Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which is 1 MiB on virtiofs.
+    const { bavail, frsize, files, ffree } = await statfs(folder);
     // Some file systems do not count their inodes.
-    return files > 0 && ffree < MIN_FREE_INODES ? 0 : bavail * bsize;
+    return files > 0 && ffree < MIN_FREE_INODES ? 0 : bavail * frsize;
   } catch (error) {
     throw new DiskError("stat file system of", folder, error);
   }

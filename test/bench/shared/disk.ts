@@ -34,8 +34,8 @@ export function requireFreeDisk(workload: Workload, members: number): void {
 
 /** Returns the free space on the file system that holds the stores. */
 export function freeBytes(): number {
-  const { bavail, bsize } = statfsSync(tmpdir());
-  return bavail * bsize;
+  const { bavail, frsize } = statfsSync(tmpdir());
+  return bavail * frsize;
 }
 
 /** Returns a message with the needed and the free space, or undefined if there is enough. */

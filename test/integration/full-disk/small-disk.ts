@@ -34,8 +34,8 @@ export function unmountAll(): void {
 }
 
 export function freeMib({ dataDir }: ClusterMember): number {
-  const { bavail, bsize } = statfsSync(dataDir);
-  return (bavail * bsize) / MIB;
+  const { bavail, frsize } = statfsSync(dataDir);
+  return (bavail * frsize) / MIB;
 }
 
 /**
