@@ -1,18 +1,15 @@
 import type { ObjectSource } from "./object-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
-/**
- * S3's limits for a multipart upload: the minimum size of every part except the last, and the maximum number of parts.
- * Azure's limits are less strict.
- */
+/** S3's minimum size of every part except the last. */
 const MIN_PART_BYTES = 5 * MEBIBYTE;
-const MAX_PARTS = 10_000;
-/**
- * The default part size. With `PARTS_IN_FLIGHT` parts at a time, an upload holds 32 MiB in memory, unless a very large
- * object needs larger parts.
- */
+/** Scaleway's limit. AWS allows 10,000 parts, and Azure more. */
+const MAX_PARTS = 1000;
+/** The default part size. With `PARTS_IN_FLIGHT` parts at a time, an upload holds 32 MiB in memory. */
 const PART_BYTES = 8 * MEBIBYTE;
 const PARTS_IN_FLIGHT = 4;
+/** A large object needs larger parts. Fewer of them are then sent at a time, down to one, to stay within this size. */
+const MAX_BYTES_IN_FLIGHT = 64 * MEBIBYTE;
 
 /** The size of a part, at least 5 MiB, and the number of parts that are in memory at once. */
 export interface PartLimits {
@@ -39,7 +36,7 @@ export class UploadParts {
   constructor(source: ObjectSource, { partBytes = PART_BYTES, partsInFlight = PARTS_IN_FLIGHT }: PartLimits) {
     this.#source = source;
     this.#partBytes = partBytesFor(source.size, partBytes);
-    this.#inFlight = partsInFlight;
+    this.#inFlight = Math.max(1, Math.min(partsInFlight, Math.floor(MAX_BYTES_IN_FLIGHT / this.#partBytes)));
     this.count = Math.max(1, Math.ceil(source.size / this.#partBytes));
   }
 
@@ -78,7 +75,7 @@ export class UploadParts {
   }
 }
 
-/** Returns the desired part size, or a larger one if S3's limits require it. */
+/** Returns the desired part size, or a larger one if a store's limits require it. */
 export function partBytesFor(objectBytes: number, desiredBytes: number): number {
   const neededBytes = Math.ceil(objectBytes / MAX_PARTS / MEBIBYTE) * MEBIBYTE;
   return Math.max(desiredBytes, neededBytes, MIN_PART_BYTES);

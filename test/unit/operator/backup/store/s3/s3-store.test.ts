@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { bytesSource, type ObjectSource } from "../../../../../../operator/backup/store/object-store.ts";
 import { S3Store, type S3Options } from "../../../../../../operator/backup/store/s3/s3-store.ts";
-import { partBytesFor } from "../../../../../../operator/backup/store/upload-parts.ts";
+import { partBytesFor, UploadParts } from "../../../../../../operator/backup/store/upload-parts.ts";
 import { fakeS3, type FakeS3 } from "../../../../../support/backup/fake-s3.ts";
 
 const MEBIBYTE = 1024 * 1024;
@@ -240,13 +240,30 @@ test.each(["s3.example.com", "ftp://s3", "http://", "https://host/bucket"])("rej
 test.each([
   [100 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
   [100 * MEBIBYTE, 1 * MEBIBYTE, 5 * MEBIBYTE],
-  [80_000 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
-  [80_001 * MEBIBYTE, 8 * MEBIBYTE, 9 * MEBIBYTE],
-  [5_000_000 * MEBIBYTE, 8 * MEBIBYTE, 500 * MEBIBYTE],
+  [8000 * MEBIBYTE, 8 * MEBIBYTE, 8 * MEBIBYTE],
+  [8001 * MEBIBYTE, 8 * MEBIBYTE, 9 * MEBIBYTE],
+  [500_000 * MEBIBYTE, 8 * MEBIBYTE, 500 * MEBIBYTE],
 ])(
   "an object of %i bytes with a preferred part size of %i uses parts of %i bytes",
   (size, preferredPartBytes, expected) => {
     expect(partBytesFor(size, preferredPartBytes)).toBe(expected);
-    expect(Math.ceil(size / partBytesFor(size, preferredPartBytes))).toBeLessThanOrEqual(10_000);
+    expect(Math.ceil(size / partBytesFor(size, preferredPartBytes))).toBeLessThanOrEqual(1000);
   },
 );
+
+test.each([
+  [8000, 4],
+  [20_000, 3],
+  [100_000, 1],
+])("an object of %i MiB has %i parts in memory at once", async (mebibytes, expected) => {
+  const buffers = new Set<unknown>();
+  const read: ObjectSource["read"] = (_position, _length, buffer) => {
+    buffers.add(buffer);
+    return Promise.resolve(new Uint8Array());
+  };
+  await new UploadParts({ size: mebibytes * MEBIBYTE, read }, {}).send(
+    () => Promise.resolve(),
+    () => undefined,
+  );
+  expect(buffers.size).toBe(expected);
+});
