@@ -4,6 +4,8 @@ import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { Container, Job, PodSpec, Volume, VolumeMount } from "../kubernetes-objects.ts";
 
 const SCRATCH_VOLUME = "scratch";
+/** GKE does not provision a smaller Hyperdisk, and does not round a claim up. */
+const MIN_SCRATCH_GIB = 4;
 
 /**
  * Completes a Job that holds a snapshot. It serves its progress, and gets either the store's scratch volume or the
@@ -25,10 +27,14 @@ function withVariables(container: Container, { minBytes, limitBytes }: JobSpace)
   };
 }
 
-/** Replaces each emptyDir with a folder of one generic ephemeral volume, whose claim Kubernetes deletes with the pod. */
+/**
+ * Mounts a folder of one generic ephemeral volume in place of each emptyDir. Kubernetes deletes its claim with the pod.
+ * The pod still lists the emptyDirs, because they keep the cluster autoscaler from removing its node.
+ */
 function withScratch(pod: PodSpec, { spec }: EtcdBackupStore, { volumeBytes }: JobSpace): PodSpec {
   if (!spec.jobs?.scratch) return pod;
-  const { storageClassName, size = `${String(volumeBytes / 2 ** 30)}Gi` } = spec.jobs.scratch;
+  const { storageClassName, size = `${String(Math.max(MIN_SCRATCH_GIB, volumeBytes / 2 ** 30))}Gi` } =
+    spec.jobs.scratch;
   const folders = new Set(pod.volumes.filter((volume) => "emptyDir" in volume).map(({ name }) => name));
   const move = (mount: VolumeMount): VolumeMount =>
     folders.has(mount.name) ? { ...mount, name: SCRATCH_VOLUME, subPath: mount.name } : mount;
@@ -49,7 +55,7 @@ function withScratch(pod: PodSpec, { spec }: EtcdBackupStore, { volumeBytes }: J
   };
   return {
     ...mapContainers(pod, (container) => ({ ...container, volumeMounts: container.volumeMounts.map(move) })),
-    volumes: [...pod.volumes.filter(({ name }) => !folders.has(name)), scratch],
+    volumes: [...pod.volumes, scratch],
   };
 }
 

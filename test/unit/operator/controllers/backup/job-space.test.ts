@@ -75,6 +75,23 @@ test("a backup gets a scratch volume with the inherited labels, and releases it 
 });
 
 test.each([
+  [{}, "4Gi"],
+  [{ size: "1Gi" }, "1Gi"],
+])("with scratch %j, the Job of a small snapshot claims %s", (scratch, size) => {
+  const [store, cluster] = [etcdBackupStore({ ...BUCKET, jobs: { scratch } }), etcdCluster()];
+  const space = fetchSpace(store, "restore", { sizeBytes: 20_000 }, cluster);
+  const job = snapshotJob(restoreJob(cluster, { store, key: "k" }, PLATFORM), store, space);
+  expect(job.spec.template.spec.volumes.at(-1)).toMatchObject(scratchOf(size));
+});
+
+test("a Job with a scratch volume has an unmounted emptyDir, for which the cluster autoscaler keeps its node", async () => {
+  await backUp({ jobs: { scratch: {} } });
+  const { volumes, containers } = onlyPod();
+  expect(volumes).toContainEqual({ name: "tmp", emptyDir: {} });
+  expect(containers.flatMap(({ volumeMounts }) => volumeMounts.map(({ name }) => name))).not.toContain("tmp");
+});
+
+test.each([
   [{ jobs: limit("4607Mi") }, /at least 4.*limit is 4607Mi: set spec.jobs.scratch.* to 8Gi$/],
   [{ jobs: limit("8Gi"), encryption: { keySecretRef: { name: "k" } } }, /at least 9/],
   [{ jobs: { scratch: { size: "4Gi" } } }, /scratch.size .* is 4Gi: remove that field/],
@@ -120,7 +137,7 @@ test("a restore of an unknown size gets a volume for the largest snapshot that f
     fetchSpace(store, "restore", {}, cluster),
   );
   const { volumes, containers } = job.spec.template.spec;
-  expect(volumes.filter((volume) => "emptyDir" in volume || "ephemeral" in volume)).toMatchObject([scratchOf("13Gi")]);
+  expect(volumes.filter((volume) => "ephemeral" in volume)).toMatchObject([scratchOf("13Gi")]);
   expect(containers[0]?.volumeMounts).toContainEqual({
     name: "scratch",
     subPath: "fetched",
