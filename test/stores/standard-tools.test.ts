@@ -24,8 +24,22 @@ test("age and zstd open a compressed and encrypted backup", async () => {
   expect(execFileSync("zstd", ["--decompress"], { input })).toEqual(await plainSnapshot());
 });
 
-test("a snapshot that zstd compressed restores without a manifest", async () => {
+test.each([
+  ["zstd", "-19"],
+  ["zstd", "--long=28"],
+  ["zstd", "--long=31"],
+  ["pzstd", "-3"],
+])("a snapshot that %s %s compressed restores without a manifest", async (program, flag) => {
   const { file, restore } = volumeBackup();
-  writeFileSync(file, execFileSync("zstd", ["-19"], { input: await plainSnapshot() }));
+  writeFileSync(file, execFileSync(program, [flag], { input: await plainSnapshot() }));
   expect(await restore()).toMatchObject({ marker: { revision: 14 } });
 });
+
+test.each(["gzip", "bzip2", "xz"])(
+  "the error for a snapshot that %s compressed names that program",
+  async (program) => {
+    const { file, restore } = volumeBackup();
+    writeFileSync(file, execFileSync(program, { input: await plainSnapshot() }));
+    await expect(restore()).rejects.toThrow(`is compressed with ${program}`);
+  },
+);

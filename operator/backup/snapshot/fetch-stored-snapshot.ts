@@ -13,7 +13,8 @@ import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { ObjectStore, StoredObject } from "../store/object-store.ts";
-import { decompressInPlace, isCompressed } from "./zstd-file.ts";
+import { detectCompression } from "./detect-compression.ts";
+import { decompressInPlace } from "./zstd-file.ts";
 
 export interface FetchStoredOptions {
   readonly store: ObjectStore;
@@ -31,6 +32,12 @@ const UNSUPPORTED_ENCRYPTION_ADVICE = {
   Armored: "is ASCII-armored, which is not supported: encrypt it with age without -a (--armor)",
   Passphrase: "is encrypted with a passphrase, which is not supported: encrypt it for the store's key with age -r",
 } as const;
+
+/** The features of an intact zstd file that the decoder refuses, by its error code. */
+const UNSUPPORTED_ZSTD_FEATURES: Readonly<Record<string, string>> = {
+  ZSTD_error_dictionary_wrong: "a dictionary",
+  ZSTD_error_frameParameter_windowTooLarge: "a window above 2 GiB",
+};
 
 /**
  * Fetches a stored snapshot, decodes it if necessary, and checks it. It first checks the stored bytes, which needs no
@@ -61,15 +68,24 @@ export async function fetchDecoded(options: FetchStoredOptions): Promise<StoredF
   const stored = await fetchDecrypted(options);
   const file = await dependencies.disk.open(path, "read");
   try {
-    if (!(await isCompressed(file))) return stored;
+    const compression = await detectCompression(file);
+    if (compression === undefined) return stored;
+    if (compression !== "zstd") throw unsupportedCompressionError(expected.name, compression);
     dependencies.beginStep?.("Decompressing", await file.size());
     return { ...stored, uncompressedBytes: await decompressInPlace(dependencies.disk, file) };
   } catch (error) {
-    if (!(error instanceof Error) || error instanceof DiskError) throw error;
+    if (!(error instanceof Error) || error instanceof DiskError || error instanceof JobError) throw error;
+    const feature = UNSUPPORTED_ZSTD_FEATURES[(error as NodeJS.ErrnoException).code ?? ""];
+    if (feature !== undefined) throw unsupportedCompressionError(expected.name, feature);
     throw corruptSnapshotError(expected.name, `it cannot be decompressed (${error.message})`, error);
   } finally {
     await file.close();
   }
+}
+
+function unsupportedCompressionError(name: string, method: string): JobError {
+  const advice = "decompress it, and store it as it is or compressed with zstd's defaults";
+  return new JobError("Foreign", `${name} is compressed with ${method}, which is not supported: ${advice}`);
 }
 
 type StoredFile = Omit<CheckedSnapshot, "summary"> & { readonly isEncrypted: boolean };

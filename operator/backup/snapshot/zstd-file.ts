@@ -4,13 +4,8 @@ import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import { CHUNK_BYTES, readChunks, replaceFile } from "./replace-file.ts";
 import { spool, writeChunks, type SpooledFile } from "./spool.ts";
 
-/** The first bytes of a frame (RFC 8878, 3.1.1). A database starts with zeros. */
-const ZSTD_MAGIC = Buffer.of(0x28, 0xb5, 0x2f, 0xfd);
-
-/** Checks whether a file is compressed with zstd, by Kvorum or by another tool. */
-export async function isCompressed(file: DiskFile): Promise<boolean> {
-  return ZSTD_MAGIC.equals(await file.read(0, ZSTD_MAGIC.length));
-}
+/** The largest window that `zstd --long` can use, 2 GiB. The decoder allocates only what a frame asks for. */
+const MAX_WINDOW_LOG = 31;
 
 /** Replaces a file with one zstd frame, which the `zstd` tool can check and decompress without Kvorum. */
 export function compressInPlace(disk: Disk, file: DiskFile): Promise<SpooledFile> {
@@ -20,7 +15,8 @@ export function compressInPlace(disk: Disk, file: DiskFile): Promise<SpooledFile
 
 /** Replaces a compressed file with its content, and returns the new size. */
 export async function decompressInPlace(disk: Disk, file: DiskFile): Promise<number> {
-  const chunks = transformed(file, createZstdDecompress({ chunkSize: CHUNK_BYTES }));
+  const params = { [constants.ZSTD_d_windowLogMax]: MAX_WINDOW_LOG };
+  const chunks = transformed(file, createZstdDecompress({ chunkSize: CHUNK_BYTES, params }));
   const written = await replaceFile(disk, file, (tempPath) => writeChunks(disk, tempPath, chunks));
   await written.file.close();
   return written.sizeBytes;

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { generateX25519Identity } from "age-encryption";
 import { expect, test } from "vitest";
 import { restoreSpaceBytes } from "../../../../../operator/types/restore/restore-space.ts";
@@ -43,6 +44,47 @@ test.each([
   writeFileSync(file, damage(readFileSync(file)));
   await expect(restore()).rejects.toMatchObject({ code: "Damaged" });
   expect(readdirSync(data)).toEqual([]);
+});
+
+/** Returns a frame without a content size, whose header has the given flags and fields in place of its own. */
+function frame(content: Buffer, ...header: readonly number[]): Buffer {
+  const bytes = zstdCompressSync(content, { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } });
+  return Buffer.concat([bytes.subarray(0, 4), Buffer.from(header), bytes.subarray(6)]);
+}
+const windowOf = (log: number): number => (log - 10) << 3;
+const skippableFrame = (variant: number): Buffer => Buffer.of(0x50 + variant, 0x2a, 0x4d, 0x18, 1, 0, 0, 0, 7);
+
+async function restoreEncoded(encode: (snapshot: Buffer) => Buffer): Promise<unknown> {
+  const { file, take, restore } = volumeBackup();
+  await take();
+  rmSync(join(file, "../manifest.json"));
+  writeFileSync(file, encode(readFileSync(file)));
+  return await restore();
+}
+
+test.each([
+  ["a window of 256 MiB", (bytes: Buffer) => frame(bytes, 0, windowOf(28))],
+  [
+    "several frames that each follow a skippable frame",
+    (bytes: Buffer) =>
+      Buffer.concat(
+        [bytes.subarray(0, 999), bytes.subarray(999)].flatMap((part) => [skippableFrame(0), zstdCompressSync(part)]),
+      ),
+  ],
+  ["the last kind of skippable frame", (bytes: Buffer) => Buffer.concat([skippableFrame(15), zstdCompressSync(bytes)])],
+])("a snapshot that is compressed with %s restores", async (_, encode) => {
+  expect(await restoreEncoded(encode)).toMatchObject({ marker: { revision: 14 } });
+});
+
+test.each([
+  ["a window above 2 GiB", (bytes: Buffer) => frame(bytes, 0, windowOf(32))],
+  ["a dictionary", (bytes: Buffer) => frame(bytes, 1, windowOf(20), 9)],
+  ["gzip", (bytes: Buffer) => gzipSync(bytes)],
+])("for a snapshot that is compressed with %s, the error names that cause", async (cause, encode) => {
+  await expect(restoreEncoded(encode)).rejects.toMatchObject({
+    code: "Foreign",
+    message: expect.stringMatching(`compressed with ${cause}.*: decompress it`) as string,
+  });
 });
 
 test("a restore checks the free space against the uncompressed size", async () => {
