@@ -19,7 +19,7 @@ env:
 jobs:
   make:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -78,12 +78,11 @@ jobs:
         with:
           name: release
           path: release
-      - uses: sigstore/cosign-installer@v4.0.0
+      - uses: sigstore/cosign-installer@v4.1.2
         with:
-          cosign-release: v3.0.4
-      # The runner has Helm.
+          cosign-release: v3.1.3
       - run: sudo apt-get update && sudo apt-get install --yes skopeo
-      - name: Sign the checksums, and push and sign the image and the chart
+      - name: Sign the checksums, and push, sign and tag the image and the chart
         working-directory: release
         env:
           REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}

@@ -53,6 +53,15 @@ export function versitygwRelease(version: string): ReleaseLayout {
   };
 }
 
+/** Returns the layout that cosign's .goreleaser.yml produces. */
+export function cosignRelease(version: string): ReleaseLayout {
+  const folder = gitHubReleaseUrl("sigstore/cosign", version);
+  return (program, architecture) => ({
+    url: `${folder}/${program}-linux-${architecture}`,
+    checksumUrl: `${folder}/cosign_checksums.txt`,
+  });
+}
+
 function gitHubReleaseUrl(repository: string, tag: string): string {
   return `https://github.com/${repository}/releases/download/${tag}`;
 }

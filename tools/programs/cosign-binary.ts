@@ -1,11 +1,13 @@
+import { cosignRelease } from "../downloads/released-file.ts";
 import { goBinary, type GoModule } from "./go-binaries.ts";
 
 /** The version of cosign that the tests use. The release workflow must install the same one. */
-export const COSIGN_VERSION = "3.0.4";
+export const COSIGN_VERSION = "3.1.3";
 
 const COSIGN: GoModule = {
   name: "cosign",
   require: [`github.com/sigstore/cosign/v3@v${COSIGN_VERSION}`],
+  releaseLayout: cosignRelease(`v${COSIGN_VERSION}`),
   conda: [`cosign=${COSIGN_VERSION}`],
   builds: [{ name: "cosign", path: "github.com/sigstore/cosign/v3/cmd/cosign" }],
 };

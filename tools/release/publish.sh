@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Signs the checksums of the release in the current folder, and pushes and signs its image and its chart.
-# It needs cosign, skopeo and Helm, and no Node, so that no npm package runs with access to the credentials.
+# Signs the checksums of the release in the current folder, and pushes, signs and tags its image and its chart.
+# It needs cosign and skopeo, and no Node, so that no npm package runs with access to the credentials.
 #
 #   publish.sh [FLAGS OF COSIGN]
 #
@@ -11,18 +11,41 @@ set -euo pipefail
 
 sha256sum --check SHA256SUMS
 
-# The three programs share one login, which ends with this script.
+# The two programs share one login, which ends with this script.
 DOCKER_CONFIG=$(mktemp -d)
 trap 'rm -rf "$DOCKER_CONFIG"' EXIT
-export DOCKER_CONFIG REGISTRY_AUTH_FILE=$DOCKER_CONFIG/config.json HELM_REGISTRY_CONFIG=$DOCKER_CONFIG/config.json
+export DOCKER_CONFIG REGISTRY_AUTH_FILE=$DOCKER_CONFIG/config.json
 cosign login "${IMAGE%%/*}" --username "$REGISTRY_USER" --password-stdin <<< "$REGISTRY_PASSWORD"
 
 # This comes first, so that nothing is pushed if signing does not work.
 cosign sign-blob --yes "$@" --bundle SHA256SUMS.sigstore.json SHA256SUMS
 
-# cosign gets the digests of the uploads, because a tag could move meanwhile.
-skopeo copy --all --preserve-digests --digestfile "$DOCKER_CONFIG/digest" "oci-archive:kvorum-$VERSION.oci.tar" "docker://$IMAGE:$VERSION"
-cosign sign --yes "$@" "$IMAGE@$(cat "$DOCKER_CONFIG/digest")"
+digest() { sha256sum | cut -d ' ' -f 1; }
 
-helm push "kvorum-$VERSION.tgz" "oci://$CHARTS" 2>&1 | tee "$DOCKER_CONFIG/pushed"
-cosign sign --yes "$@" "$CHARTS/kvorum@$(sed -n 's/^Digest: //p' "$DOCKER_CONFIG/pushed")"
+# `helm push` always sets a tag, so the chart's artifact is put together here, in the format of skopeo's `dir:`.
+chart=$DOCKER_CONFIG/chart
+mkdir "$chart"
+# Stores the standard input as a blob of the chart, and prints its descriptor with the given media type.
+add_blob() {
+  local sum
+  sum=$(tee "$chart/blob" | digest)
+  mv "$chart/blob" "$chart/$sum"
+  printf '{"mediaType":"%s","digest":"sha256:%s","size":%d}' "$1" "$sum" "$(wc -c < "$chart/$sum")"
+}
+config=$(printf '{"apiVersion":"v2","name":"kvorum","version":"%s"}' "$VERSION" | add_blob application/vnd.cncf.helm.config.v1+json)
+layer=$(add_blob application/vnd.cncf.helm.chart.content.v1.tar+gzip < "kvorum-$VERSION.tgz")
+printf '{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json","config":%s,"layers":[%s]}' \
+  "$config" "$layer" > "$chart/manifest.json"
+
+sources=("oci-archive:kvorum-$VERSION.oci.tar" "dir:$chart")
+repositories=("$IMAGE" "$CHARTS/kvorum")
+
+# Both are pushed and signed by digest before either gets its tag, so a failure leaves no unsigned tag.
+for i in "${!sources[@]}"; do
+  reference=${repositories[i]}@sha256:$(skopeo inspect --raw "${sources[i]}" | digest)
+  skopeo copy --all --preserve-digests "${sources[i]}" "docker://$reference"
+  cosign sign --yes "$@" "$reference"
+done
+for i in "${!sources[@]}"; do
+  skopeo copy --all --preserve-digests "${sources[i]}" "docker://${repositories[i]}:$VERSION"
+done
