@@ -16,7 +16,7 @@ import { Option } from "commander";
 import { suiteCommand } from "../../test/support/harness/suite-command.ts";
 import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { cacheFolder } from "../cache-folder.ts";
-import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "../programs/etcd-binaries.ts";
+import { ETCD, etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { parseSkipList, skipRegex, skipsWithoutReason, type Skipped } from "./skip-list.ts";
 import { parseSuiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
@@ -62,7 +62,9 @@ function run(suite: Suite): void {
     stdio: "inherit",
     env: {
       ...process.env,
-      ...(suite.endsWith("-3.7") ? { SUITE: suite.replace("-3.7", ""), VERSION: NEWER_ETCD } : { SUITE: suite }),
+      ...(suite.endsWith("-3.7")
+        ? { SUITE: suite.replace("-3.7", ""), VERSION: NEWER_ETCD }
+        : { SUITE: suite, VERSION: ETCD }),
       WORK: workFolder,
       LOG: log,
       ...(skip !== undefined && { SKIP: skip }),

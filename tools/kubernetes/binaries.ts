@@ -36,9 +36,7 @@ const VERSION = "k8s.io/component-base/version";
 
 /** Describes how to download or build the Kubernetes programs of one minor version. */
 export function kubernetesModule(minor: string): GoModule {
-  const release = RELEASES[minor];
-  if (release === undefined)
-    throw new Error(`Kubernetes ${minor} is not supported: KVORUM_KUBERNETES takes ${KUBERNETES_MINORS.join(", ")}`);
+  const release = kubernetesReleaseOf(minor);
   return {
     name: `kubernetes-${minor}`,
     hasOwnFolder: true,
@@ -46,11 +44,23 @@ export function kubernetesModule(minor: string): GoModule {
     staging: `k8s.io/kubernetes@${release}`,
     ldflags: `-s -w -X ${VERSION}.gitVersion=${release} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${minor.slice(2)}`,
     releaseLayout: kubernetesRelease(release),
-    ...(KUBERNETES_MINORS.indexOf(minor) <= KUBERNETES_MINORS.indexOf(NEWEST_ON_CONDA) && {
+    ...(minorNumber(minor) <= minorNumber(NEWEST_ON_CONDA) && {
       conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
     }),
     builds: PROGRAMS.map((name) => ({ name, path: `k8s.io/kubernetes/cmd/${name}` })),
   };
+}
+
+/** Returns the pinned release of a minor version, or the first release of one that is newer than the pinned ones. */
+function kubernetesReleaseOf(minor: string): string {
+  const release = minorNumber(minor) > minorNumber(NEWEST_KUBERNETES_MINOR) ? `v${minor}.0` : RELEASES[minor];
+  if (release !== undefined) return release;
+  const remedy = `KVORUM_KUBERNETES takes a minor version, ${KUBERNETES_MINORS[0] ?? ""} or newer`;
+  throw new Error(`Kubernetes ${minor} is not supported: ${remedy}`);
+}
+
+function minorNumber(minor: string): number {
+  return Number(/^1\.(\d+)$/.exec(minor)?.[1]);
 }
 
 const ADD_ONS: readonly GoModule[] = [

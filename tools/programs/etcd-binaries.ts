@@ -3,11 +3,16 @@ import { hostArchitecture, type Architecture } from "../release/architecture.ts"
 import { etcdRelease } from "../downloads/released-file.ts";
 import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
 
-/** The etcd release that Kvorum is compared with, and the release whose load generator the benchmarks use. */
-export const ETCD = "v3.6.16";
+const SETTING = process.env["KVORUM_ETCD"] ?? "";
+
+/** The etcd release whose etcdctl the Dockerfiles name. */
+export const PINNED_ETCD = "v3.6.16";
+/** The etcd release that Kvorum is compared with. */
+export const ETCD: string = selectEtcdRelease(PINNED_ETCD, SETTING);
+/** The release whose load generator the benchmarks use. */
 const BENCHMARK = "v3.6.8";
 /** The etcd release that `--compatibility=3.7` is compared with. */
-export const NEWER_ETCD = "v3.7.4";
+export const NEWER_ETCD: string = selectEtcdRelease("v3.7.4", SETTING);
 /** The last release that serves etcd's v2 API. */
 const ETCD_WITH_V2 = "v3.5.35";
 
@@ -98,4 +103,12 @@ export function etcdutl37(): string {
 /** Returns the source folder of etcd's root module, which contains the sample configuration file. */
 export function etcdSource(): string {
   return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);
+}
+
+/** Returns the release of the same minor version that a value of KVORUM_ETCD lists, or else the pinned one. */
+export function selectEtcdRelease(pinned: string, setting: string): string {
+  const releases = setting === "" ? [] : setting.split(",").map((version) => `v${version}`);
+  if (!releases.every((release) => /^v3\.[67]\.\d+$/.test(release)))
+    throw new Error(`KVORUM_ETCD=${setting} is not valid: list releases of etcd 3.6 or 3.7, such as 3.6.18,3.7.5`);
+  return releases.find((release) => release.startsWith(pinned.replace(/\d+$/, ""))) ?? pinned;
 }

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
@@ -71,7 +72,7 @@ test.each([
 });
 
 test("the version output begins with the same lines as etcd's", () => {
-  const expectedPrefix = runEtcdTool("version").stdout.replace("3.6.16", "3.7.4").replace("3.6", "3.7");
+  const expectedPrefix = runEtcdTool("version").stdout.replace(ETCD.slice(1), "3.7.4").replace("3.6", "3.7");
   expect(runKvorumTool("version").stdout.startsWith(expectedPrefix)).toBe(true);
 });
 

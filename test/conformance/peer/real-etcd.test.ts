@@ -4,6 +4,7 @@ import { must } from "../../../server/base/assert.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
 import { clientTls } from "../../../server/host/tls/tls-files.ts";
+import { ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { serverOptions } from "../../support/tls/tls-port.ts";
 import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
 import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
@@ -45,7 +46,7 @@ test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", a
   const id = memberId(urls, "etcd-cluster");
   etcd.etcdctl("put", "a", "1");
   // A new member starts serving before it has determined the cluster version and the storage version.
-  const expectedVersions = { etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" };
+  const expectedVersions = { etcdserver: ETCD.slice(1), etcdcluster: "3.6.0", storage: "3.6.0" };
   await expect.poll(() => createPeerCalls().version(urls, CALL_TIMEOUT_MS)).toEqual(expectedVersions);
   const { clusterId, members } = await createPeerCalls().members(urls, CALL_TIMEOUT_MS);
   expect(members).toEqual([{ id, name: "default", peerUrls: urls, clientUrls: [etcd.endpoint], isLearner: false }]);

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { run } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
@@ -121,5 +122,6 @@ test.each(["etcd-3.7", "source-3.7"])(
 
 test.each(["etcd-3.7", "source-3.7"])("%s prints its version in the line that Kubernetes' scripts parse", (server) => {
   const [program, ...args] = serverBinary(server).command;
-  expect(run(program, [...args, "--version"]).split("\n")[0]).toBe("etcd Version: 3.7.4");
+  const version = server === "etcd-3.7" ? NEWER_ETCD.slice(1) : "3.7.4";
+  expect(run(program, [...args, "--version"]).split("\n")[0]).toBe(`etcd Version: ${version}`);
 });

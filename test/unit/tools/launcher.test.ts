@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import { PINNED_ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import {
   directLauncher,
   LAUNCHER_ENVIRONMENT,
@@ -23,7 +23,7 @@ test.each(DOCKERFILES)(
     const nodeImages = read(file).match(/\S*\/node:\S+/g);
     expect([...new Set(nodeImages)]).toEqual([parseBaseImage(read(file))]);
     expect(parseBaseImage(read(file))).toContain(`docker.io/library/node:${NODE_VERSION}-`);
-    expect(read(file)).toContain(`/etcd:${ETCD}\n`);
+    expect(read(file)).toContain(`/etcd:${PINNED_ETCD}\n`);
   },
 );
 
