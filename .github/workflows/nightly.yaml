@@ -1,4 +1,4 @@
-# Runs each step of `npm run verify` in its own job, except those that judge time. See CONTRIBUTING.md.
+# Runs each step of `npm run verify` in jobs of its own, except those that judge time. See CONTRIBUTING.md.
 name: nightly
 run-name: nightly of ${{ inputs.ref || github.sha }}
 
@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 10
     outputs:
       commit: ${{ steps.commit.outputs.commit }}
-      steps: ${{ steps.list.outputs.steps }}
+      jobs: ${{ steps.list.outputs.jobs }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -35,18 +35,18 @@ jobs:
           package-manager-cache: false
       - id: list
         run: |
-          steps=$(node tools/verify/nightly-jobs.ts)
-          echo "steps=$steps" >> "$GITHUB_OUTPUT"
+          jobs=$(node tools/verify/nightly-jobs.ts)
+          echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
 
   verify:
-    name: ${{ matrix.step }}
+    name: ${{ matrix.name }}
     needs: plan
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        step: ${{ fromJSON(needs.plan.outputs.steps) }}
+        include: ${{ fromJSON(needs.plan.outputs.jobs) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -66,10 +66,19 @@ jobs:
       # The runner has the other programs, such as gcc, Java and cargo. The throwaway Kubernetes installs its own.
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends age skopeo spin strace zstd
       - run: npm ci
-      - name: Run the step
+      - name: Run the steps
         env:
-          STEP: ${{ matrix.step }}
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" npm run verify -- programs "$STEP"
+          STEPS: ${{ matrix.steps }}
+        run: |
+          read -ra steps <<< "$STEPS"
+          sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" npm run verify -- programs "${steps[@]}"
+      # tools/verify/save-durations.ts reads these files.
+      - if: ${{ always() }}
+        uses: actions/upload-artifact@v5
+        with:
+          name: results-${{ strategy.job-index }}-${{ github.run_attempt }}
+          path: ~/.cache/kvorum/step-results.jsonl
+          include-hidden-files: true
 
   # The run itself belongs to the commit of the workflow's branch, so the tested commit gets a status. This is a separate
   # job, so that the tested code never has a token that can write one.

@@ -1,8 +1,8 @@
-import { TIERS } from "./tiers.ts";
+import { readMeasuredSeconds } from "./measured-seconds.ts";
+import { planNightly } from "./plan-nightly.ts";
 
 /**
- * `node tools/verify/nightly-jobs.ts`: prints the steps of the nightly workflow as a JSON array. Each becomes one job.
- * It runs before `npm ci`, so it must import no package.
+ * `node tools/verify/nightly-jobs.ts`: prints the jobs of the nightly workflow as a JSON array. It runs before
+ * `npm ci`, so it must import no package.
  */
-const steps = (TIERS["verify"] ?? []).filter(({ isSetUp, notNightly }) => !isSetUp && notNightly === undefined);
-console.log(JSON.stringify(steps.map(({ name }) => name)));
+console.log(JSON.stringify(planNightly(readMeasuredSeconds())));
