@@ -326,7 +326,7 @@ export class Consensus implements Log {
       probeLeader: () => void this.#leadership.confirmation.confirm().catch(() => undefined),
       // etcd would only log the reports. A standby's count in no quorum, and their term could depose an older copy.
       sendLossReports: (reports) =>
-        this.#network.send(reports.filter(({ to }) => !this.#isEtcd(to) && !client.isStandby())),
+        this.#network.send(reports.filter(({ to }) => !this.#network.usesEtcdProtocol(to) && !client.isStandby())),
       resign: (cause) => {
         if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
       },

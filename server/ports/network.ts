@@ -62,6 +62,8 @@ export interface Network {
   reportedIndex(id: NodeId): Index;
   /** Checks whether the peer has been identified as an etcd server. */
   isEtcd(id: NodeId): boolean;
+  /** Checks whether the peer is etcd or Kvorum's first release. Neither reports its position, or reads loss reports. */
+  usesEtcdProtocol(id: NodeId): boolean;
   /** Checks whether the peer has asked for announcements on its current connection. If not, `send` drops them. */
   acceptsAnnouncements(id: NodeId): boolean;
   /** Requests the history of the member that responds at the peer's URLs. Rejects if no member of this cluster does. */

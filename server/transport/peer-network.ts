@@ -186,6 +186,10 @@ export class PeerNetwork implements Network {
     return this.dataCheck.isEtcd(id);
   }
 
+  usesEtcdProtocol(id: NodeId): boolean {
+    return this.dataCheck.usesEtcdProtocol(id);
+  }
+
   /**
    * Returns the streams that the peer has opened to this member. Messages use those streams, or POST if there are none.
    */

@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { manifestKey } from "../../operator/types/backup/backup-layout.ts";
 import { hexId } from "../../server/base/ids.ts";
-import { KV } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService, KV } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import type { ClusterMember } from "../support/members/cluster.ts";
+import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { makeLeader } from "../support/members/leadership.ts";
+import { asEtcd36, serverBinary } from "../support/members/server-binary.ts";
 import { ManualOperator } from "../support/operator/manual-operator.ts";
 import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
@@ -187,6 +189,26 @@ async function expectArchiveRebuilds(writer: string, reader: string): Promise<vo
   expect((await copy.client.call(KV.method.range, EVERY_KEY)).kvs).toEqual(kvs);
 }
 
+/** Asks the one upgraded member of three to remove another, which takes a joint change and the third member's vote. */
+async function expectJointChangeCompletes(released: string, isLedByRelease: boolean): Promise<void> {
+  const old = serverBinary(join(released, "dist/bin/etcd"));
+  const cluster = await Cluster.create({
+    binary: asEtcd36(serverBinary("kvorum")),
+    firstBinaries: [old, old],
+    size: 3,
+    flags: ["--strict-reconfig-check=false"],
+  });
+  atEnd(() => cluster.destroy());
+  await cluster.start();
+  const [removed, kept, upgraded] = cluster.members;
+  await makeLeader(cluster.members, isLedByRelease ? kept : upgraded);
+  const ID = (await removed.client.status()).header?.memberId;
+  await upgraded.client.call(ClusterService.method.memberRemove, { ID });
+  await kept.client.put("after", "the change");
+  expect((await kept.client.members()).members).toHaveLength(2);
+  expect(upgraded.lineWith('"voters-outgoing":["')).toBeDefined();
+}
+
 describe.each(RELEASES)("release $name", (release) => {
   const [released, current] = [(): string => releaseFolder(release), (): string => repositoryRoot];
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
@@ -203,6 +225,13 @@ describe.each(RELEASES)("release $name", (release) => {
       "kind: Deployment",
     );
   });
+
+  test.each([
+    ["the release", true],
+    ["the current build", false],
+  ])("a joint change completes during a rolling upgrade, while %s leads", (_, isLedByRelease) =>
+    expectJointChangeCompletes(released(), isLedByRelease),
+  );
 
   describe("data written by the release, opened by the current build", () =>
     defineDataCompatibilityTests(release, released, current, release.opensCurrentData));

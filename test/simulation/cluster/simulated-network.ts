@@ -149,6 +149,7 @@ export class SimulatedNetwork {
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
       reportedIndex: (id) => this.#reportedIndex(listener, id),
       isEtcd: (id) => listener.senders.get(id)?.isEtcd === true,
+      usesEtcdProtocol: (id) => listener.senders.get(id)?.isEtcd === true,
       acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
       fetchHistory: (id) =>
         this.#call(listener.process, listener.peerUrls, this.#urls.get(id) ?? [], HISTORY_TIMEOUT_MS, (handlers) =>
