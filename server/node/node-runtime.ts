@@ -356,6 +356,7 @@ export class NodeRuntime {
       moveLeaderFrom: (id) => this.#leaderTransfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
       canUseJoint: (mustRespond) => this.#versionMonitor.allAreKvorum(mustRespond),
       canSwap: (successor, replaced) => this.#versionMonitor.canSwap(successor, replaced),
+      canShareUrl: (replaced) => this.#versionMonitor.canShareUrl(replaced),
     });
   }
 

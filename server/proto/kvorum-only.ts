@@ -3,16 +3,19 @@ import { EntryType, type Entry, type Message } from "./raft-message.ts";
 
 /** The field that marks a member of a standby in the context of a change. Quotes within JSON strings are escaped. */
 const STANDBY_FIELD = '"isStandby":true';
+/** The field that marks the addition of a learner which has a peer URL of the voter that it replaces. */
+export const SHARED_URL_FIELD = '"sharesPeerURL":true';
 
 const decoder = new TextDecoder();
 
 /**
  * Checks whether etcd's server must never apply an entry. It panics on a ConfChangeV2. It counts the members of a standby
- * as ordinary learners, and would reject additions that the other members accept.
+ * as ordinary learners, and would reject additions that the other members accept. It also rejects a shared peer URL.
  */
 export function isKvorumOnlyEntry({ type, data }: Entry): boolean {
   if (type !== EntryType.ConfChange) return type === EntryType.ConfChangeV2;
-  return decoder.decode(decodeConfChange(data).context).includes(STANDBY_FIELD);
+  const context = decoder.decode(decodeConfChange(data).context);
+  return context.includes(STANDBY_FIELD) || context.includes(SHARED_URL_FIELD);
 }
 
 /**

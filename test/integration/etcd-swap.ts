@@ -3,20 +3,22 @@ import { keepOption, seedOption, suiteCommand } from "../support/harness/suite-c
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { swapUnderControlPlane } from "./etcd-swap/control-plane-trial.ts";
-import { returnAfterReplacement, returnIntoJointChange } from "./etcd-swap/missed-change-trials.ts";
+import { replaceAtSameUrl, returnAfterReplacement, returnIntoJointChange } from "./etcd-swap/missed-change-trials.ts";
 
 const RELEASES = { "3.6": "etcd", "3.7": "etcd-3.7" } as const;
 const TRIALS = {
   "control-plane": swapUnderControlPlane,
   "replaced-member": returnAfterReplacement,
   "needed-member": returnIntoJointChange,
+  "same-url": replaceAtSameUrl,
 };
 
 const values = suiteCommand(
   "etcd-swap",
   `Three etcd members become Kvorum on their own data directories, one at a time, and then etcd again. "control-plane" does so
 under a real kube-apiserver, after a rolling restart of etcd for comparison. In "replaced-member", a member misses a joint change
-and returns as etcd. In "needed-member", the joint change cannot complete without that member.`,
+and returns as etcd. In "needed-member", the joint change cannot complete without that member. In "same-url", a learner
+has the peer URL of the voter that it replaces.`,
 )
   .addOption(new Option("--release <versions...>", "only these releases of etcd").choices(Object.keys(RELEASES)))
   .addOption(new Option("--trial <names...>", "only these trials").choices(Object.keys(TRIALS)))

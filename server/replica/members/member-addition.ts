@@ -2,6 +2,7 @@ import { memberJson } from "../../cluster/member-json.ts";
 import type { Member } from "../../cluster/member.ts";
 import { memberId } from "../../data-dir/bootstrap/member-id.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { SHARED_URL_FIELD } from "../../proto/kvorum-only.ts";
 import { ConfChangeType, type ConfChangeSingle } from "../../proto/raft-message.ts";
 
 /** A new member, and the parts of the change that adds it. */
@@ -12,9 +13,10 @@ export interface MemberAddition {
 }
 
 /** Describes a member that joins a running cluster. Its ID depends on the time, as in etcd. */
-export function memberAddition(clock: Clock, fields: Omit<Member, "id" | "name" | "clientUrls">): MemberAddition {
+export function memberAddition(clock: Clock, fields: Omit<Member, "id" | "name" | "clientUrls">, sharesPeerUrl = false): MemberAddition {
   const id = memberId(fields.peerUrls, "", Math.floor(clock.unixMs() / 1000));
   const member = { ...fields, id, peerUrls: fields.peerUrls.toSorted(), name: "", clientUrls: [] };
   const type = member.isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
-  return { member, changes: [{ type, nodeId: id }], context: new TextEncoder().encode(memberJson(member)) };
+  const json = sharesPeerUrl ? `${memberJson(member).slice(0, -1)},${SHARED_URL_FIELD}}` : memberJson(member);
+  return { member, changes: [{ type, nodeId: id }], context: new TextEncoder().encode(json) };
 }

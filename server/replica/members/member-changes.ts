@@ -31,6 +31,12 @@ const MAX_CONTACT_WAIT_MS = 2000;
 const LEARNER_READY_FRACTION = 0.9;
 /** How often a change that Raft dropped is proposed again. */
 const RETRY_MS = 100;
+const SHARED_URL_ADVICE =
+  "of this replacement, because a member runs etcd, which rejects a learner with the peer URL of a voter: remove the " +
+  "old member, and then add the new one";
+const SWAP_ADVICE =
+  "of this replacement, because a member runs etcd or has not responded yet: repeat the call once all members run " +
+  "Kvorum, or remove the old member, and then promote the learner";
 
 export interface MemberChangesOptions {
   readonly selfId: NodeId;
@@ -53,6 +59,8 @@ export interface MemberChangesOptions {
   readonly canUseJoint: (mustRespond?: boolean) => Promise<boolean>;
   /** Checks whether enough members accept the joint change that swaps these two. */
   readonly canSwap: (successor: NodeId, replaced: NodeId) => Promise<boolean>;
+  /** Checks whether enough members accept a learner with the peer URL of this voter. */
+  readonly canShareUrl: (replaced: NodeId) => Promise<boolean>;
 }
 
 /** A requested membership change. */
@@ -100,8 +108,10 @@ export class MemberChanges {
     context: RequestContext,
     replaces?: NodeId,
   ): Promise<Member> {
-    const { replica, clock, strictReconfigCheck } = this.#options;
-    const { member, ...addition } = memberAddition(clock, { peerUrls, isLearner, replaces });
+    const { replica, clock, strictReconfigCheck, canShareUrl } = this.#options;
+    const sharesUrl = replaces !== undefined && this.#hasAnyUrl(replaces, peerUrls);
+    if (sharesUrl && !(await canShareUrl(replaces))) throw new DomainError("not-capable", { detail: SHARED_URL_ADVICE });
+    const { member, ...addition } = memberAddition(clock, { peerUrls, isLearner, replaces }, sharesUrl);
     await this.run({
       ...addition,
       requestContext: context,
@@ -166,6 +176,9 @@ export class MemberChanges {
       context: encoder.encode(promoteJson(id)),
       check: async () => {
         await this.#checkPromotable(id);
+        // Applying would reject this too, but an etcd member would accept it.
+        const { replaces, peerUrls = [] } = this.#options.replica.machine.membership.member(id) ?? {};
+        if (replaces !== undefined && this.#hasAnyUrl(replaces, peerUrls)) throw new DomainError("peer-url-exist");
         if (this.#options.strictReconfigCheck) this.#checkEnoughVotersStarted();
       },
     });
@@ -174,7 +187,7 @@ export class MemberChanges {
   /** Promotes the learner and removes the member that it replaces, in one joint change. Works only on the leader. */
   async swapMembers(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
-    if (!(await this.#options.canSwap(successor, replaced))) throw new DomainError("not-capable");
+    if (!(await this.#options.canSwap(successor, replaced))) throw new DomainError("not-capable", { detail: SWAP_ADVICE });
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
       // Only the leader knows the successor's progress, so the client must retry on the next leader.
       await this.#options.moveLeaderFrom(replaced);
@@ -313,7 +326,7 @@ export class MemberChanges {
     const replaced = changes[1]?.nodeId;
     if (!isSimple && (await (replaced === undefined ? canUseJoint(isNewVoter) : canSwap(first.nodeId, replaced))))
       return jointChange();
-    if (changes.length > 1) throw new DomainError("not-capable");
+    if (changes.length > 1) throw new DomainError("not-capable", { detail: SWAP_ADVICE });
     return { ...first, id, context };
   }
 
@@ -333,6 +346,10 @@ export class MemberChanges {
   #hasStartedQuorum(added: number): boolean {
     const voters = this.#voters();
     return voters.filter((member) => member.name !== "").length >= quorumSize(voters.length + added);
+  }
+
+  #hasAnyUrl(id: NodeId, urls: readonly string[]): boolean {
+    return this.#options.replica.machine.membership.member(id)?.peerUrls.some((url) => urls.includes(url)) === true;
   }
 
   #voters(): readonly Member[] {

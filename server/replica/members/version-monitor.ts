@@ -166,6 +166,19 @@ export class VersionMonitor {
     return [before, after].every((voters) => voters.filter(isKvorum).length > voters.length / 2);
   }
 
+  /**
+   * Checks whether a learner may have the peer URL of the voter that it replaces. An etcd never gets that entry, so only
+   * the replaced voter may be one, and only if the other voters can commit without it.
+   */
+  async canShareUrl(replaced: NodeId): Promise<boolean> {
+    const peers = this.#peers().filter(({ id, isStandby }) => id !== replaced && !isStandby);
+    const responses = await this.#fetchVersions(peers);
+    if (peers.some(({ id }) => this.#kvorumMembers.get(id) === false)) return false;
+    if (this.#kvorumMembers.get(replaced) !== false) return true;
+    const voters = this.#options.replica.machine.membership.members.filter(({ isLearner }) => !isLearner);
+    return 1 + peers.filter(({ isLearner }, index) => !isLearner && responses[index]).length > voters.length / 2;
+  }
+
   async #decideClusterVersion(): Promise<void> {
     const { replica } = this.#options;
     const versions = await this.#fetchSortedVersions();

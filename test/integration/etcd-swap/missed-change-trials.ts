@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { status } from "@grpc/grpc-js";
+import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
@@ -64,6 +66,31 @@ export async function returnIntoJointChange(verdicts: Verdicts, options: TrialOp
     await swapped.verifyAgreement(verdicts, "after the remedy");
     for (const member of [absent, leader]) await swapped.restart(member, swapped.useEtcd);
     await swapped.verifyAgreement(verdicts, "both run etcd");
+  });
+}
+
+/**
+ * Adds a learner with the peer URL of the voter that it replaces, which etcd would reject. One member misses that and
+ * returns as etcd. A second attempt then meets a running etcd, and follows the advice of its refusal.
+ */
+export async function replaceAtSameUrl(verdicts: Verdicts, options: TrialOptions): Promise<void> {
+  await underWrites(verdicts, options, async (swapped, driver) => {
+    const [absent, replaced, leader] = await swapped.restartOrder();
+    const request = { memberId: await driver.idOf(replaced), peerUrls: [replaced.peerUrl] };
+    await absent.stop();
+    await leader.client.call(Membership.method.replace, request);
+    await swapped.restart(absent, swapped.useEtcd);
+    await swapped.verifyAgreement(verdicts, `${absent.name} has missed the learner, and returned as etcd`);
+    const ID = (await driver.list()).find(({ isLearner }) => isLearner)?.ID;
+    await leader.client.call(ClusterService.method.memberRemove, { ID });
+
+    const refusal = await leader.client.call(Membership.method.replace, request).catch((error) => error);
+    verdicts.check(refusal.code === status.FAILED_PRECONDITION, `the next attempt is refused: ${refusal.details}`);
+    await swapped.verifyAgreement(verdicts, "after the refusal");
+    await replaced.kill();
+    await driver.remove(replaced);
+    await driver.promote(await driver.addLearner());
+    await swapped.verifyAgreement(verdicts, "after the remedy");
   });
 }
 

@@ -38,6 +38,14 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
     tests: SIMULATION,
   },
   {
+    name: "etcd-adds-shared-url",
+    rule: "An etcd does not apply the addition of a learner with a voter's peer URL.",
+    file: "server/proto/kvorum-only.ts",
+    find: " || context.includes(SHARED_URL_FIELD)",
+    replace: "",
+    tests: SIMULATION,
+  },
+  {
     name: "etcd-beside-standby",
     rule: "A leader ignores an etcd that returns to a cluster with a standby.",
     file: "server/consensus/safeguards/release-check.ts",

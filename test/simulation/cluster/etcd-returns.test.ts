@@ -95,3 +95,44 @@ test("a member that missed the addition of a standby is ignored as etcd until th
   await cluster.runToCompletion(members.remove(standby.id, INTERNAL_CONTEXT));
   await expectCaughtUp(away);
 });
+
+test("a replacement at the old peer URL is refused while another member runs etcd", async () => {
+  const { cluster, leader, away, other, convertAway, expectCaughtUp } = await startTrial(1);
+  convertAway();
+  away.start();
+  await cluster.advance(500);
+  other.kill();
+  const replacing = leader.node.members.replace(other.id, [other.peerUrl], INTERNAL_CONTEXT);
+  await expect(cluster.runToCompletion(replacing)).rejects.toMatchObject({
+    fault: "not-capable",
+    detail: expect.stringContaining("remove the old member, and then add the new one"),
+  });
+  expect(leader.node.members.list()).toHaveLength(3);
+  await expectCaughtUp(away);
+});
+
+test.each([
+  ["is accepted", false, "learner"],
+  ["is refused if the others are no quorum", true, "not-capable"],
+])("a replacement of the only etcd at its peer URL %s", async (_, isOtherDown, expected) => {
+  const { cluster, leader, away, other, convertAway } = await startTrial(1);
+  convertAway();
+  away.start();
+  await cluster.advance(5000);
+  if (isOtherDown) other.kill();
+  const outcome = leader.node.members.replace(away.id, [away.peerUrl], INTERNAL_CONTEXT).then(
+    ({ phase }) => phase,
+    ({ fault }) => fault,
+  );
+  expect(await cluster.runToCompletion(outcome)).toBe(expected);
+});
+
+test("an etcd that missed a replacement at the old peer URL gets a snapshot in its place", async () => {
+  const { cluster, logs, leader, away, other, convertAway, expectCaughtUp } = await startTrial(2);
+  convertAway();
+  const { members } = leader.node;
+  await cluster.runToCompletion(members.replace(other.id, [other.peerUrl], INTERNAL_CONTEXT));
+  away.start();
+  await expectCaughtUp(away);
+  expect(logs.filter((message) => message.startsWith("a member runs etcd"))).not.toEqual([]);
+});

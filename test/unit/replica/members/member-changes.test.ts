@@ -13,9 +13,9 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
 
 /**
  * The state of a member. A `fresh` voter has only just connected, and an `unstarted` one has no name yet. All kinds but
- * `learner` are voters.
+ * `learner` and `successor` are voters. A `successor` replaces member 2, and has its peer URL.
  */
-type MemberKind = "healthy" | "fresh" | "down" | "unstarted" | "learner";
+type MemberKind = "healthy" | "fresh" | "down" | "unstarted" | "learner" | "successor";
 
 type ChangesLog = MemberChangesOptions["log"];
 
@@ -31,10 +31,11 @@ function createMemberChanges(
   const { machine } = new TestMachine();
   kinds.forEach((kind, position) => {
     const id = BigInt(position + 1);
-    const isLearner = kind === "learner";
+    const replaces = kind === "successor" ? 2n : undefined;
+    const isLearner = kind === "learner" || kind === "successor";
     const name = kind === "unstarted" ? "" : `m${String(id)}`;
-    const peerUrls = [`http://${String(id)}:2380`];
-    const context = memberJson({ id, name, peerUrls, clientUrls: [], isLearner, replaces: undefined });
+    const peerUrls = [`http://${String(replaces ?? id)}:2380`];
+    const context = memberJson({ id, name, peerUrls, clientUrls: [], isLearner, replaces });
     const type = isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
     const change = { id: 0n, type, nodeId: id, context: new TextEncoder().encode(context) };
     machine.applyConfChange({ index: position + 1, term: 1 }, change);
@@ -72,6 +73,7 @@ function createMemberChanges(
     moveLeaderFrom: () => Promise.resolve(),
     canUseJoint: () => Promise.resolve(true),
     canSwap: () => Promise.resolve(true),
+    canShareUrl: () => Promise.resolve(true),
   });
 }
 
@@ -185,6 +187,7 @@ describe("the strict reconfiguration check matches etcd's", () => {
       "learner-not-ready",
     ],
     ["rejects a voter", ["healthy", "healthy"], [100, 100], 2n, "member-not-learner"],
+    ["rejects a learner with a voter's peer URL", ["healthy", "healthy", "successor"], [9, 9, 9], 3n, "peer-url-exist"],
     ["rejects an unknown member", ["healthy"], [100], 9n, "member-not-found"],
   ])("promotion: %s", async (_, kinds, match, id, expected) => {
     await expect(createMemberChanges(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
