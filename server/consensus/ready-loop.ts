@@ -3,7 +3,7 @@ import { NO_NODE, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogClient } from "../ports/log.ts";
 import type { Network } from "../ports/network.ts";
-import { MessageType, type HardState, type Message, type Snapshot } from "../proto/raft-message.ts";
+import { EntryType, MessageType, type HardState, type Message, type Snapshot } from "../proto/raft-message.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "../raft/local-target.ts";
 import type { RawNode } from "../raft/raw-node.ts";
@@ -263,6 +263,7 @@ export class ReadyLoop {
     if (lastIndex > raft.stableIndex) this.#unsyncedCommit = { index: lastIndex, synced: this.#lastAppend };
     client.onCommitted({
       entries: message.entries,
+      commitSynced: message.entries.some(({ type }) => type === EntryType.ConfChangeV2) ? this.#syncWal() : undefined,
       done: () => {
         if (this.#isStopped) return;
         log.pack(Math.min(lastIndex, raft.stableIndex));
@@ -270,6 +271,15 @@ export class ReadyLoop {
         this.#deliverResponses(message);
       },
     });
+  }
+
+  /** Syncs the appends so far. They include the commit index of every entry that Raft has delivered. */
+  #syncWal(): Promise<void> {
+    const { wal, diskStallDetector, onFailure } = this.#options;
+    const written = wal.append({ entries: [], sync: true });
+    const synced = diskStallDetector?.watch(written) ?? written;
+    synced.catch(onFailure);
+    return synced;
   }
 
   #deliverResponses(storageMessage: Message): void {

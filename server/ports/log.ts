@@ -117,6 +117,11 @@ export interface Log {
 /** Committed entries to apply, and the callback to call once they are applied. */
 export interface ApplyBatch {
   readonly entries: readonly Entry[];
+  /**
+   * Set if the entries include a joint change, which must not be applied before this resolves. The WAL has then synced
+   * the commit index, so the way back to etcd can apply every joint change that the member has applied.
+   */
+  readonly commitSynced?: Promise<void> | undefined;
   readonly done: () => void;
 }
 

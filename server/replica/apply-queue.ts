@@ -144,6 +144,7 @@ export class ApplyQueue {
       for (const entry of batch.entries) {
         if (entry.index > applied.value) {
           if ((entry.data?.length ?? 0) > LARGE_ENTRY_BYTES) await nextIteration(clock);
+          if (entry.type === EntryType.ConfChangeV2) await batch.commitSynced;
           const pending = this.#apply(entry);
           if (pending !== undefined) await pending;
           applied.advanceTo(entry.index);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
 import { EtcdChecker } from "./etcd-checker.ts";
-import type { SimulatedMember } from "./simulated-member.ts";
+import type { MemberWorld, SimulatedMember } from "./simulated-member.ts";
 import { SmallCluster } from "./small-cluster.ts";
 
 const put = { put: { key: Buffer.from("k"), value: Buffer.alloc(1) } };
@@ -135,4 +135,30 @@ test("an etcd that missed a replacement at the old peer URL gets a snapshot in i
   away.start();
   await expectCaughtUp(away);
   expect(logs.filter((message) => message.startsWith("a member runs etcd"))).not.toEqual([]);
+});
+
+test("a member that loses power as it applies a joint change has recorded the commit", async () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const commits: number[] = [];
+    let victim: SimulatedMember | undefined;
+    let appliedIndex: unknown;
+    const onLog: MemberWorld["onLog"] = (member, message, fields) => {
+      if (message === "restarting local member") commits.push(fields["commit-index"] as number);
+      if (member !== victim || message !== "applied a configuration change through raft") return;
+      if (appliedIndex !== undefined || member.node.members.list().length > 2) return;
+      appliedIndex = fields["index"];
+      member.cutPower();
+    };
+    const cluster = new SmallCluster(3, seededRandom(seed), {}, { strictReconfigCheck: false }, { onLog });
+    await cluster.start();
+    await cluster.advance(5000);
+    const leader = cluster.members.find(({ node }) => node.leadership.isLeader);
+    const [follower, removed] = cluster.members.filter((member) => member !== leader);
+    victim = seed % 2 === 0 ? leader : follower;
+    leader.node.members.remove(removed.id, INTERNAL_CONTEXT).catch(() => undefined);
+    await cluster.advanceUntil(() => appliedIndex !== undefined);
+    victim.start();
+    await cluster.advanceUntil(() => commits.length > 0);
+    expect(commits).toEqual([appliedIndex]);
+  }
 });
