@@ -25,6 +25,14 @@ export interface ChurnOptions {
   readonly times: WriteTimes;
 }
 
+/** A write that failed. */
+export interface FailedWrite {
+  readonly key: string;
+  readonly error: string;
+  readonly startedAt: Date;
+  readonly tookMs: number;
+}
+
 /**
  * Runs writers that create, update and delete their own ConfigMaps and Secrets, and records every response. A quorum
  * read determines the outcome of a write that got no response. At the end, every object is read once more.
@@ -32,11 +40,12 @@ export interface ChurnOptions {
 export class ObjectChurn {
   /** The resourceVersions of all acknowledged creations and updates. */
   readonly acknowledgedVersions: string[] = [];
+  /** The writes that `unanswered` counts, in the order in which they failed. */
+  readonly failedWrites: FailedWrite[] = [];
   readonly #options: ChurnOptions;
   readonly #model = new ObjectModel();
   readonly #violations: string[] = [];
   #isStopped = false;
-  #unanswered = 0;
   #running: Promise<unknown> = Promise.resolve();
   #writes = 0;
 
@@ -50,7 +59,7 @@ export class ObjectChurn {
   }
 
   get unanswered(): number {
-    return this.#unanswered;
+    return this.failedWrites.length;
   }
 
   start(): void {
@@ -107,7 +116,8 @@ export class ObjectChurn {
     } catch (error) {
       const failure = asFailure(error);
       if (failure.isUncertain) {
-        this.#unanswered++;
+        const tookMs = performance.now() - startMs;
+        this.failedWrites.push({ key, error: failure.message, startedAt: new Date(Date.now() - tookMs), tookMs });
         this.#model.recordUnanswered(key, desired);
       } else if (failure.status === NOT_FOUND || failure.status === CONFLICT) {
         // This failure is a violation, because the object has no other writer and its state was known.

@@ -99,7 +99,9 @@ async function runPhase(verdicts: Verdicts, { swapped, run, name, change, ids }:
   times.takeLongestMs();
   const round = scaling.round(RUN.replicas);
   round.catch(() => undefined);
-  for (const member of await swapped.restartOrder()) {
+  const order = await swapped.restartOrder();
+  verdicts.report(`${name}: the order is ${order.map((member) => member.name).join(", ")}, with the leader last`);
+  for (const member of order) {
     restartsMs.push(await swapped.restart(member, change));
     await sleep(SETTLE_MS);
     const step = `${name}, ${member.name}`;
@@ -118,6 +120,8 @@ async function runPhase(verdicts: Verdicts, { swapped, run, name, change, ids }:
       `the slowest took ${times.takeLongestMs().toFixed(0)} ms, and the restarts took ` +
       `${restartsMs.map((ms) => (ms / 1000).toFixed(1)).join(", ")} s`,
   );
+  for (const write of churn.failedWrites.slice(before.failed))
+    verdicts.report(`${name}: ${swapped.timeline.describe(write)}`);
 }
 
 /** Only Kvorum has the service `kvorum.v1.Membership`, which refuses a switchover without a standby. */

@@ -7,6 +7,7 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { Cluster, type ClusterMember, type ClusterOptions } from "../../support/members/cluster.ts";
 import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { StepTimeline } from "./step-timeline.ts";
 
 /** The settings of one trial. */
 export interface TrialOptions {
@@ -18,6 +19,7 @@ export interface TrialOptions {
 /** Three members that begin as etcd, and change their server on the same data directory and flags. */
 export class SwappedCluster {
   readonly cluster: Cluster;
+  readonly timeline = new StepTimeline();
   readonly #etcd: ServerBinary;
   readonly #kvorum = serverBinary("kvorum");
 
@@ -70,16 +72,21 @@ export class SwappedCluster {
   /** Stops a member, changes it, and starts it again. Returns the time from the signal until it is ready. */
   async restart(member: ClusterMember, change?: (member: ClusterMember) => Promise<void> | void): Promise<number> {
     const startMs = performance.now();
+    this.timeline.begin(`${member.name} stops`);
     await member.stop();
+    this.timeline.begin(`${member.name} is down`);
     await change?.(member);
+    this.timeline.begin(`${member.name} starts`);
     member.start();
     await member.ready();
+    this.timeline.begin(`${member.name} is ready`);
     return performance.now() - startMs;
   }
 
   /** Checks that all members have the same hash and the same member list. Returns that list. */
   async verifyAgreement(verdicts: Verdicts, step: string): Promise<string> {
     const { members } = this.cluster;
+    this.timeline.begin("the members are compared");
     // Hashes are comparable only if no compaction came between the calls.
     const agreement = await waitUntil("the members are hashed between two compactions", async () => {
       const found = await hashAgreement(members);
