@@ -38,6 +38,11 @@ export function dataFolder(root: string, walFolder: string | undefined): DataFol
   return { root, member, wal: walFolder || join(member, "wal"), snapshots: join(member, "snap") };
 }
 
+/** Returns the path of the lock that a member holds in its data directory, and in the folder of its WAL. */
+export function lockPath(folder: string): string {
+  return join(folder, "lock");
+}
+
 /** Returns the folder that a restore builds. Once complete, it is renamed to the member folder. */
 export function restoringFolder(root: string): string {
   return join(root, "member.restoring");

@@ -59,14 +59,14 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     };
     const verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
     verifier.registerMetrics(metrics);
-    const node = await startMember({ config, logger, peerServer, peerTls, verifier, onFatal: onMemberExit });
-    const stopFollowingVersion = await followClusterVersion(node, resolveDataFolder(config), logger);
+    const onVersion = await followClusterVersion(resolveDataFolder(config), logger);
+    const node = await startMember({ config, logger, peerServer, peerTls, verifier, onVersion, onFatal: onMemberExit });
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
       await clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
       verifier.stop();
-      await stopFollowingVersion();
+      await onVersion(node.machine);
       await node.stop();
       peerServer.stop();
       await policy?.audit.flush();

@@ -14,7 +14,7 @@ import { watchFolders } from "../host/disk/folder-watch.ts";
 import { diskWithReserve, ReservedSpace, releaseReservedSpace } from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, type DataFolder } from "../data-dir/data-folder.ts";
+import { dataFolder, lockPath, type DataFolder } from "../data-dir/data-folder.ts";
 import { hasStoredMembership } from "../data-dir/safeguards/inspect-data.ts";
 import type { Node } from "../node/node.ts";
 import type { NodeDependencies } from "../node/node-options.ts";
@@ -50,6 +50,7 @@ export interface MemberOptions {
   readonly onFatal: (error: unknown) => void;
   /** It is started with the member. The caller stops it before the member. */
   readonly verifier: DataVerifier;
+  readonly onVersion?: NodeDependencies["onVersion"];
   /** The hooks of an operator-managed member. Without them, the flags alone determine how the member starts. */
   readonly supervision?: Supervision;
 }
@@ -75,6 +76,7 @@ export async function startMember({
   peerTls,
   onFatal: exit,
   verifier,
+  onVersion,
   supervision,
 }: MemberOptions): Promise<Node> {
   const onFatal = (error: unknown): void => exit(verifier.beforeExit(error));
@@ -114,6 +116,7 @@ export async function startMember({
       clientClock: nodeClock,
       logger,
       onFatal,
+      onVersion,
       knownDamage: verifier,
       random: cryptoRandom,
       sameUrls,
@@ -168,7 +171,7 @@ export function resolveDataFolder({ dataDir, walDir }: Config): DataFolder {
  * so on a full disk this releases the space that the previous process reserved.
  */
 export async function lockFolder(folder: string, logger: Logger): Promise<DiskLock> {
-  const acquire = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
+  const acquire = (): Promise<DiskLock> => nodeDisk.lock(lockPath(folder));
   const releaseReserve = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
   const lock = await acquire().catch(async (error: unknown) => {
     // A full-disk error can occur only after the lock was acquired, so no other process is using the reserved space.

@@ -18,6 +18,7 @@ import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
 import type { OpenStore, Recovered } from "../data-dir/recovered.ts";
 import type { RetentionSpace } from "../consensus/log-retention.ts";
 import type { KnownDamage } from "../ports/known-damage.ts";
+import type { VersionMonitorOptions } from "../replica/members/version-monitor.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;
@@ -136,6 +137,7 @@ export interface NodeDependencies {
   readonly collectDropped?: ((bytes: number) => void) | undefined;
   /** If it is omitted, the member knows of no damage. */
   readonly knownDamage?: KnownDamage | undefined;
+  readonly onVersion?: VersionMonitorOptions["onVersion"];
   /** Exits the process after a disk failure or a bug. It must not return to the caller. */
   readonly onFatal: (error: unknown) => void;
   /**

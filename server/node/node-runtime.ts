@@ -97,7 +97,7 @@ export class NodeRuntime {
     const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
     this.#effects = this.#makeEffects();
-    this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log });
+    this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log, onVersion: dependencies.onVersion });
     const leaseOptions = this.#leaseOptions();
     this.#leases = new LeaseRequests(leaseOptions);
     this.#leaseExpiry = new LeaseExpiry(leaseOptions);

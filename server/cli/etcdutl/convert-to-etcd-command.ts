@@ -1,12 +1,12 @@
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import type { Command } from "commander";
 import { COMPATIBILITIES } from "../../base/compatibility.ts";
 import { formatMinorVersion } from "../../base/minor-version.ts";
 import { convertToEtcd, type ReturnedMember } from "../../data-dir/conversion/convert-to-etcd.ts";
 import { isCompatibilityName } from "../../data-dir/conversion/data-release.ts";
-import { finishInterruptedConversion } from "../../data-dir/conversion/finish-conversion.ts";
 import { isEtcdDataDir } from "../../data-dir/conversion/inspect-etcd-data.ts";
-import { dataFolder, isPrepared, type DataFolder } from "../../data-dir/data-folder.ts";
+import { withConversionLock } from "../../data-dir/conversion/with-conversion-lock.ts";
+import { dataFolder, isPrepared, lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
 import { hasConversionMarker } from "../../data-dir/safeguards/etcd-guard.ts";
 import { freeBytes } from "../../host/disk/free-space.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
@@ -49,34 +49,18 @@ async function convert(folder: DataFolder, waitMs: number): Promise<ReturnedMemb
   const checks = [isPrepared, hasConversionMarker, isEtcdDataDir].map((check) => check(nodeDisk, folder));
   if (!(await Promise.all(checks)).includes(true))
     throw new CommandError(`${folder.root} is not a member's data directory: check --data-dir`);
-  const lockWait = { waitMs, advice: "stop the member first" };
-  const locks: DiskLock[] = [await acquireLock(folder.root, lockWait)];
-  try {
-    await finishInterruptedConversion(nodeDisk, folder);
+  const lock = async (path: string): Promise<DiskLock> => {
+    const held = await acquireLock(path, { waitMs, advice: "stop the member first" });
+    return { release: () => returnFiles(folder).finally(() => held.release()) };
+  };
+  const options = { disk: nodeDisk, folder, openStore: openDiskStore, freeBytes, logger: toolLogger };
+  return withConversionLock({ ...options, lock }, async () => {
     if (await isEtcdDataDir(nodeDisk, folder)) return undefined;
     // A member on a copy of the data directory may be writing this WAL.
-    if (folder.wal !== folder.root && (await nodeDisk.exists(join(folder.wal, "lock"))))
-      locks.push(await acquireLock(folder.wal, lockWait));
-    const onProgress = conversionProgress(toolLogger);
-    return await convertToEtcd({
-      disk: nodeDisk,
-      folder,
-      openStore: openDiskStore,
-      freeBytes,
-      logger: toolLogger,
-      onProgress,
-    });
-  } finally {
-    if (await isEtcdDataDir(nodeDisk, folder)) await removeLocks(folder);
-    await returnFiles(folder);
-    for (const lock of locks) await lock.release();
-  }
-}
-
-/** etcd warns of each file that it does not know. A WAL with Kvorum's marker file belongs to another directory. */
-async function removeLocks({ root, wal }: DataFolder): Promise<void> {
-  if (!(await nodeDisk.exists(join(wal, "kvorum.json")))) await nodeDisk.remove(join(wal, "lock"));
-  await nodeDisk.remove(join(root, "lock"));
+    const hasWalLock = folder.wal !== folder.root && (await nodeDisk.exists(lockPath(folder.wal)));
+    const walLock = hasWalLock ? await lock(folder.wal) : undefined;
+    return convertToEtcd({ ...options, onProgress: conversionProgress(toolLogger) }).finally(() => walLock?.release());
+  });
 }
 
 function describeResult({ root }: DataFolder, member: ReturnedMember | undefined): string {

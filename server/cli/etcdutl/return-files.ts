@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { lchown, lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
+import { lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
 import { conversionMarkerPath } from "../../data-dir/safeguards/etcd-guard.ts";
 
 /**
@@ -14,7 +14,7 @@ export async function returnFiles({ root, member, wal }: DataFolder): Promise<vo
   const { uid, gid } = await lstat(existsSync(join(member, "format")) ? join(member, "format") : member);
   if (uid === 0) return;
   // The lock is a LevelDB too.
-  const folders = [member, join(root, "lock")].filter((folder) => existsSync(folder));
+  const folders = [member, lockPath(root)].filter((folder) => existsSync(folder));
   const entries = await Promise.all(folders.map((folder) => readdir(folder, { recursive: true, withFileTypes: true })));
   const paths = [...folders, ...entries.flat().map(({ parentPath, name }) => join(parentPath, name))];
   for (const path of [...paths, conversionMarkerPath({ root }), ...(await walFiles(wal))]) {
@@ -31,7 +31,7 @@ export async function returnFiles({ root, member, wal }: DataFolder): Promise<vo
 
 /** Returns the segments and the lock's files. A separate WAL directory may be a mount point with other content. */
 async function walFiles(wal: string): Promise<readonly string[]> {
-  return [...(await pathsIn(wal)).filter((path) => /\.(wal|tmp)$/.test(path)), ...(await pathsIn(join(wal, "lock")))];
+  return [...(await pathsIn(wal)).filter((path) => /\.(wal|tmp)$/.test(path)), ...(await pathsIn(lockPath(wal)))];
 }
 
 async function pathsIn(folder: string): Promise<readonly string[]> {

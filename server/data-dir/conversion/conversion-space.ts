@@ -1,9 +1,11 @@
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
-import { DataFolderError } from "../data-folder.ts";
+import type { ShortLog } from "../../wal/log-tail.ts";
+import { DataFolderError, type DataFolder } from "../data-folder.ts";
+import { logBytes } from "./continued-log.ts";
 
 const MIB = 1024 * 1024;
 /** Space for LevelDB's logs and compactions, and for the member's first writes. */
-export const SPACE_MARGIN_BYTES = 64 * MIB;
+const SPACE_MARGIN_BYTES = 64 * MIB;
 /** LevelDB's own bytes for a row, its pointer to a value file, and its part of the saved index without the key. */
 const ROW_BYTES = 64;
 /** The saved index repeats each key. A key is assumed to take no more than this, and never more than its record. */
@@ -16,6 +18,28 @@ export interface SpaceNeed {
   readonly freeBytes: number;
 }
 
+/** The size of the store or database that a conversion writes. */
+export interface StagedSize {
+  readonly maxBytes: number;
+  /** Returns a closer estimate. It reads all the data, so it is called only if `maxBytes` does not fit. */
+  readonly measure?: () => Promise<number>;
+}
+
+/** Throws unless the WAL's folder and the data directory have the space for a conversion. Returns the latter's need. */
+export async function checkSpace(
+  { folder, freeBytes }: { readonly folder: DataFolder; readonly freeBytes: (folder: string) => Promise<number> },
+  log: ShortLog,
+  { maxBytes, measure }: StagedSize,
+): Promise<SpaceNeed> {
+  const walBytes = logBytes(log);
+  requireSpace({ folder: folder.wal, neededBytes: walBytes, freeBytes: await freeBytes(folder.wal) });
+  const [otherBytes, free] = [walBytes + SPACE_MARGIN_BYTES, await freeBytes(folder.member)];
+  const dataBytes = measure && maxBytes + otherBytes > free ? await measure() : maxBytes;
+  const need = { folder: folder.root, neededBytes: dataBytes + otherBytes, freeBytes: free };
+  requireSpace(need);
+  return need;
+}
+
 /** Returns an estimate from above of the space that rows take in a store. */
 export function storeBytes(rows: readonly SnapshotRow[]): number {
   return rows.reduce(
@@ -24,8 +48,7 @@ export function storeBytes(rows: readonly SnapshotRow[]): number {
   );
 }
 
-/** Throws unless a folder has the space. */
-export function checkSpace({ folder, neededBytes, freeBytes }: SpaceNeed): void {
+function requireSpace({ folder, neededBytes, freeBytes }: SpaceNeed): void {
   if (neededBytes <= freeBytes) return;
   throw new DataFolderError(
     `the conversion needs ${formatSpace(neededBytes)} of free space in ${folder}, which has ` +

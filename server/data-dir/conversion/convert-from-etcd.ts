@@ -11,10 +11,10 @@ import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import type { OpenStore } from "../recovered.ts";
 import { etcdDatabasePath } from "../safeguards/etcd-guard.ts";
 import { newLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
-import { logBytes, stageLog } from "./continued-log.ts";
+import { stageLog } from "./continued-log.ts";
 import { writeConversionMarker, type Conversion } from "./conversion-marker.ts";
 import { discardUncommitted, removeStagedStore, stagedPaths } from "./staged-files.ts";
-import { checkSpace, SPACE_MARGIN_BYTES, storeBytes } from "./conversion-space.ts";
+import { checkSpace } from "./conversion-space.ts";
 import { compatibilityFor } from "./data-release.ts";
 import { cannotConvert, explainEtcdDamage } from "./etcd-data-error.ts";
 import { readFingerprint } from "./etcd-database.ts";
@@ -129,18 +129,11 @@ async function openStagedStore(
   return { store: await open(), isResumed: false };
 }
 
-/** Measures the rows only if the file's size leaves a doubt, because that reads the whole database. */
 async function checkFreeSpace(options: FromEtcdOptions, data: EtcdData): Promise<void> {
-  const { disk, folder, dataMemoryBytes } = options;
-  const walBytes = logBytes(data.log);
-  checkSpace({ folder: folder.wal, neededBytes: walBytes, freeBytes: await options.freeBytes(folder.wal) });
-  const freeBytes = await options.freeBytes(folder.member);
-  let neededBytes = SPACE_MARGIN_BYTES + walBytes;
-  if (neededBytes + MAX_GROWTH * data.database.sizeBytes <= freeBytes) return;
-  const onRows: EtcdImport["onRows"] = (rows) => {
-    neededBytes += storeBytes(rows);
-    options.onProgress(0, data.database.sizeBytes);
-  };
-  await verifyEtcdDatabase({ disk, data, dataMemoryBytes, onRows });
-  checkSpace({ folder: folder.root, neededBytes, freeBytes });
+  const { disk, dataMemoryBytes, onProgress } = options;
+  const { sizeBytes } = data.database;
+  await checkSpace(options, data.log, {
+    maxBytes: MAX_GROWTH * sizeBytes,
+    measure: () => verifyEtcdDatabase({ disk, data, dataMemoryBytes, onRows: () => onProgress(0, sizeBytes) }),
+  });
 }

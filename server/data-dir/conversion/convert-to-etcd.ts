@@ -25,10 +25,10 @@ import { hasDivergenceMarker } from "../safeguards/divergence-marker.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
 import { removalMarkerPath } from "../safeguards/removal-marker.ts";
 import { loadStore } from "../store/load-store.ts";
-import { continuedLog, logBytes, stageLog } from "./continued-log.ts";
+import { continuedLog, stageLog } from "./continued-log.ts";
 import { writeConversionMarker, type Conversion } from "./conversion-marker.ts";
 import { discardUncommitted, stagedPaths } from "./staged-files.ts";
-import { checkSpace, SPACE_MARGIN_BYTES } from "./conversion-space.ts";
+import { checkSpace } from "./conversion-space.ts";
 import { compatibilityFor, dataRelease } from "./data-release.ts";
 import { findEtcdObstacle } from "./etcd-obstacles.ts";
 import { finishConversion } from "./finish-conversion.ts";
@@ -164,7 +164,7 @@ async function applyMembershipChanges(store: Store, machine: StateMachine, log: 
 
 /** Writes the store as a bbolt database, and the `.snap` file from which etcd 3.6 takes the members. */
 async function stageDatabase(options: ToEtcdOptions, store: Store, log: ShortLog): Promise<void> {
-  const { disk, folder, freeBytes, logger } = options;
+  const { disk, folder, logger } = options;
   const path = stagedPaths(folder).database;
   await disk.remove(path);
   const v2Store = new V2Store();
@@ -172,9 +172,7 @@ async function stageDatabase(options: ToEtcdOptions, store: Store, log: ShortLog
   try {
     const layout = await layOutDatabase(BUCKETS, loadInto(v2Store, scanRows(scan)));
     const totalBytes = databaseBytes(layout);
-    checkSpace({ folder: folder.wal, neededBytes: logBytes(log), freeBytes: await freeBytes(folder.wal) });
-    const neededBytes = totalBytes + logBytes(log) + SPACE_MARGIN_BYTES;
-    checkSpace({ folder: folder.root, neededBytes, freeBytes: await freeBytes(folder.member) });
+    await checkSpace(options, log, { maxBytes: totalBytes });
     logger.info("writing etcd's database", { "database-size-bytes": totalBytes, "applied-index": log.snapshot.index });
     const chunks = databaseChunks(layout, BUCKETS, scanRows(scan));
     await writeChunks(disk, path, chunks, (bytes) => options.onProgress(bytes, totalBytes));

@@ -16,6 +16,7 @@ import { importDatabase, positionRows, type AddedRow } from "../store/import-dat
 import { ImportLoader } from "../store/import-loader.ts";
 import { saveFirstIndex } from "../store/index-pages.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../store/saved-index.ts";
+import { storeBytes } from "./conversion-space.ts";
 import type { EtcdData } from "./inspect-etcd-data.ts";
 
 /** The bytes of rows that are counted at a time. */
@@ -28,7 +29,7 @@ export interface EtcdImport {
   readonly data: EtcdData;
   readonly dataMemoryBytes: number | undefined;
   /** Called with each batch of rows that has been read. */
-  readonly onRows: (rows: readonly SnapshotRow[]) => void;
+  readonly onRows?: (rows: readonly SnapshotRow[]) => void;
 }
 
 /**
@@ -48,11 +49,13 @@ export async function importEtcdDatabase(source: EtcdImport, store: Store): Prom
   if (loader.machine.mvcc.records >= MIN_RECORDS_TO_SAVE_INDEX) await saveFirstIndex(store, loader.machine);
 }
 
-/** Reads etcd's database as an import does, and throws what an import would. It writes nothing. */
-export async function verifyEtcdDatabase(source: EtcdImport): Promise<void> {
+/** Reads etcd's database as an import does, and throws what an import would. Returns the space that its store needs. */
+export async function verifyEtcdDatabase(source: EtcdImport): Promise<number> {
   const loader = newLoader(source);
-  for await (const _ of loadedRows(source, loader));
+  let bytes = 0;
+  for await (const rows of loadedRows(source, loader)) bytes += storeBytes(rows);
   finishLoading(source, loader);
+  return bytes;
 }
 
 function newLoader({ dataMemoryBytes }: EtcdImport): ImportLoader {
@@ -65,7 +68,7 @@ async function* loadedRows({ disk, data, onRows }: EtcdImport, loader: ImportLoa
     for await (const batch of readDatabase(file)) {
       const rows = batch.filter(({ bucket }) => COPIED_BUCKETS.has(bucket));
       for (const { bucket, key, value } of rows) loader.loadRow(bucketKey(bucket as Bucket, key), value);
-      onRows(rows);
+      onRows?.(rows);
       yield rows;
     }
   } finally {

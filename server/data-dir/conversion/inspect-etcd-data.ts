@@ -65,8 +65,13 @@ export async function inspectEtcdData(source: EtcdSource): Promise<EtcdData> {
   }
 }
 
-/** Returns the mode that keeps the version of the data. There is none for etcd 3.5. */
-export function keptMode({ release }: EtcdData): string | undefined {
+/**
+ * Returns the mode that keeps the version of the data. There is none for etcd 3.5. It normally reads only the WAL's
+ * segments after the database, so a directory that passes may still be refused by `inspectEtcdData`.
+ */
+export async function readKeptMode(source: EtcdSource): Promise<string | undefined> {
+  // After a failure, the full inspection finds the cause and the remedy.
+  const release = (await readRelease(source).catch(() => undefined)) ?? (await inspectEtcdData(source)).release;
   const name = formatMinorVersion(release);
   return isCompatibilityName(name) ? name : undefined;
 }
@@ -78,6 +83,14 @@ export function checkMode(folder: DataFolder, { release }: EtcdData, { release: 
     ? `start without --compatibility, or first downgrade the cluster ("etcdctl downgrade")`
     : `taking it over is an upgrade, so start with --compatibility=${compatibilityFor(release)}`;
   throw cannotConvert(folder, `it belongs to etcd ${formatMinorVersion(release)}: ${remedy}`);
+}
+
+/** Returns undefined if the WAL has a snapshot beyond `db`, in which case another file may be the database. */
+async function readRelease({ disk, folder }: EtcdSource): Promise<MinorVersion | undefined> {
+  const database = await readEtcdDatabase(disk, etcdDatabasePath(folder));
+  const { index } = database.applied;
+  const tail = await readLogTail(disk, folder.wal, index);
+  return tail.lastIndex > index + tail.entries.length ? undefined : supportedRelease(folder, database, tail);
 }
 
 async function readEtcdData(source: EtcdSource): Promise<EtcdData> {

@@ -65,6 +65,11 @@ export async function writeStoreIdentity(disk: Disk, folder: string, identity: S
   await writeDurableFile(disk, join(folder, MARKER_FILE), formatMarkerFile(identity, { bornAt, walFolder }));
 }
 
+/** Checks whether a WAL has a marker file, without reading it. */
+export function hasLogIdentity(disk: Disk, folder: string): Promise<boolean> {
+  return disk.exists(join(folder, MARKER_FILE));
+}
+
 /** Reads the marker file of a WAL. Returns undefined if there is none, as with a WAL from an earlier release. */
 export async function readLogIdentity(disk: Disk, folder: string): Promise<LogIdentity | undefined> {
   return readMarkerFile(disk, folder, parseLogIdentity);

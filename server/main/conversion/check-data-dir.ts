@@ -5,9 +5,8 @@ import { hexId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { formatMinorVersion } from "../../base/minor-version.ts";
 import type { Config } from "../../config/config.ts";
-import { logBytes } from "../../data-dir/conversion/continued-log.ts";
 import { readConversionMarker } from "../../data-dir/conversion/conversion-marker.ts";
-import { checkSpace, formatSpace, SPACE_MARGIN_BYTES, storeBytes } from "../../data-dir/conversion/conversion-space.ts";
+import { checkSpace, formatSpace } from "../../data-dir/conversion/conversion-space.ts";
 import { explainEtcdDamage } from "../../data-dir/conversion/etcd-data-error.ts";
 import { checkStagedLog } from "../../data-dir/conversion/finish-conversion.ts";
 import { verifyEtcdDatabase } from "../../data-dir/conversion/import-etcd-database.ts";
@@ -71,22 +70,17 @@ async function* checkEtcdData(config: Config, folder: DataFolder): AsyncGenerato
   yield measuredBytes === undefined
     ? "records: not verified, because etcd changed them meanwhile; the space is estimated from the file's size"
     : "records: verified";
-  const neededBytes = (measuredBytes ?? data.database.sizeBytes) + logBytes(log) + SPACE_MARGIN_BYTES;
-  const need = { folder: folder.root, neededBytes, freeBytes: await freeBytes(folder.member) };
-  yield `space needed: ${formatSpace(neededBytes)}`;
+  const need = await checkSpace({ folder, freeBytes }, log, { maxBytes: measuredBytes ?? data.database.sizeBytes });
+  yield `space needed: ${formatSpace(need.neededBytes)}`;
   yield `space free: ${formatSpace(need.freeBytes)}`;
-  checkSpace(need);
-  checkSpace({ folder: folder.wal, neededBytes: logBytes(log), freeBytes: await freeBytes(folder.wal) });
 }
 
 /** Returns the space that the rows take in a store, or undefined if a running etcd has changed them during the read. */
 async function measureRows(config: Config, folder: DataFolder, data: EtcdData): Promise<number | undefined> {
   const hasChanged = await watchEtcdDatabase(folder);
   const { dataMemoryBytes } = nodeConfig(config);
-  let bytes = 0;
   try {
-    await verifyEtcdDatabase({ disk: nodeDisk, data, dataMemoryBytes, onRows: (rows) => (bytes += storeBytes(rows)) });
-    return bytes;
+    return await verifyEtcdDatabase({ disk: nodeDisk, data, dataMemoryBytes });
   } catch (error) {
     // An index that does not fit in memory is no effect of etcd's writes.
     if (!(error instanceof ExplainedError) && (await hasChanged())) return undefined;

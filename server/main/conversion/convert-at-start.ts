@@ -3,9 +3,9 @@ import { must } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
 import { convertFromEtcd } from "../../data-dir/conversion/convert-from-etcd.ts";
 import { cannotConvert } from "../../data-dir/conversion/etcd-data-error.ts";
-import { finishInterruptedConversion } from "../../data-dir/conversion/finish-conversion.ts";
 import { isEtcdDataDir } from "../../data-dir/conversion/inspect-etcd-data.ts";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
+import { withConversionLock } from "../../data-dir/conversion/with-conversion-lock.ts";
+import { lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
 import { hasConversionMarker } from "../../data-dir/safeguards/etcd-guard.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
 import { lockEtcdSegment, type SegmentLock } from "../../host/disk/etcd-segment-lock.ts";
@@ -31,15 +31,9 @@ export async function needsConversion(config: Config): Promise<boolean> {
 /** Finishes an interrupted conversion, and converts the data directory if it is then etcd's. */
 export async function convertAtStart(config: Config, logger: Logger): Promise<void> {
   const folder = resolveDataFolder(config);
-  const lock = await lockFolder(folder.root, logger);
-  try {
-    await finishInterruptedConversion(nodeDisk, folder);
+  await withConversionLock({ disk: nodeDisk, folder, lock: (path) => lockFolder(path, logger) }, async () => {
     if (await needsConversion(config)) await convert(config, folder, logger);
-  } finally {
-    // A directory that stays etcd's keeps nothing of Kvorum's.
-    if (await isEtcdDataDir(nodeDisk, folder)) await nodeDisk.remove(join(folder.root, "lock"));
-    await lock.release();
-  }
+  });
 }
 
 async function convert(config: Config, folder: DataFolder, logger: Logger): Promise<void> {
@@ -68,7 +62,7 @@ async function convert(config: Config, folder: DataFolder, logger: Logger): Prom
 async function lockEtcdWal(folder: DataFolder): Promise<SegmentLock | undefined> {
   if (!(await walExists(nodeDisk, folder.wal))) return undefined;
   const path = join(folder.wal, must((await existingSegments(nodeDisk, folder.wal)).at(-1)).file);
-  return lockEtcdSegment(path, join(folder.root, "lock", "etcd")).catch((cause: unknown) => {
+  return lockEtcdSegment(path, join(lockPath(folder.root), "etcd")).catch((cause: unknown) => {
     if (!(cause instanceof DiskError && cause.code === LOCK_HELD)) throw cause;
     throw cannotConvert(folder, `etcd is running and has locked ${path}: stop etcd first`, { cause });
   });

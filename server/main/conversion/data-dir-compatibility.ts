@@ -1,6 +1,6 @@
 import type { Config } from "../../config/config.ts";
 import { readConversionMarker } from "../../data-dir/conversion/conversion-marker.ts";
-import { inspectEtcdData, isEtcdDataDir, keptMode } from "../../data-dir/conversion/inspect-etcd-data.ts";
+import { isEtcdDataDir, readKeptMode } from "../../data-dir/conversion/inspect-etcd-data.ts";
 import { readKeptCompatibility } from "../../data-dir/conversion/kept-compatibility.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { resolveDataFolder } from "../start-member.ts";
@@ -8,7 +8,7 @@ import { readBesideEtcd } from "./read-beside-etcd.ts";
 
 /**
  * Returns the value of --compatibility that keeps the cluster's version, if the data directory is etcd's or was converted
- * from it. It changes nothing, and throws if etcd's data cannot be converted.
+ * from it. It changes nothing, and throws if the version of etcd's data is unreadable or unsupported.
  */
 export async function dataDirCompatibility(config: Config): Promise<string | undefined> {
   const folder = resolveDataFolder(config);
@@ -17,5 +17,5 @@ export async function dataDirCompatibility(config: Config): Promise<string | und
   if (!(await isEtcdDataDir(nodeDisk, folder))) return readKeptCompatibility(nodeDisk, folder);
   if (!config.convertsEtcdData) return undefined;
   const source = { disk: nodeDisk, folder, dropsV2Data: config.dropsV2Data };
-  return keptMode(await readBesideEtcd(folder, () => inspectEtcdData(source)));
+  return readBesideEtcd(folder, () => readKeptMode(source));
 }

@@ -1,40 +1,33 @@
+import type { StateMachine } from "../../apply/state-machine.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { compatibilityFor, dataRelease } from "../../data-dir/conversion/data-release.ts";
 import { readKeptCompatibility, writeKeptCompatibility } from "../../data-dir/conversion/kept-compatibility.ts";
 import type { DataFolder } from "../../data-dir/data-folder.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import type { Node } from "../../node/node.ts";
 import type { Logger } from "../../ports/logger.ts";
 
-const CHECK_INTERVAL_MS = 1000;
-
 /**
- * Keeps the recorded mode of a converted member equal to its cluster's version, through upgrades and downgrades. Call the
- * result before the member stops.
+ * Returns a function that keeps the recorded mode of a converted member equal to its cluster's version, through upgrades
+ * and downgrades. Call it when the version may have changed, and await it before the member stops. It never rejects.
  */
 export async function followClusterVersion(
-  node: Pick<Node, "machine">,
   folder: DataFolder,
   logger: Logger,
-): Promise<() => Promise<void>> {
+): Promise<(machine: StateMachine) => Promise<void>> {
   let recorded = await readKeptCompatibility(nodeDisk, folder);
   if (recorded === undefined) return async () => undefined;
-  const record = async (): Promise<void> => {
-    const release = dataRelease(node.machine);
+  const record = async (machine: StateMachine): Promise<void> => {
+    const release = dataRelease(machine);
     // Until the member has applied a version, the record is all that is known.
     if (!release || compatibilityFor(release) === recorded) return;
     await writeKeptCompatibility(nodeDisk, folder, compatibilityFor(release));
     recorded = compatibilityFor(release);
   };
   let lastUpdate = Promise.resolve();
-  const update = (): Promise<void> =>
-    (lastUpdate = lastUpdate.then(record).catch((error: unknown) => {
-      logger.warn("failed to record the cluster's version", { error: messageOf(error) });
-    }));
-  const timer = nodeClock.every(CHECK_INTERVAL_MS, () => void update());
-  return () => {
-    timer.cancel();
-    return update();
-  };
+  return (machine) =>
+    (lastUpdate = lastUpdate
+      .then(() => record(machine))
+      .catch((error: unknown) => {
+        logger.warn("failed to record the cluster's version", { error: messageOf(error) });
+      }));
 }

@@ -1,3 +1,4 @@
+import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -27,6 +28,8 @@ export interface VersionMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
+  /** Called when a cluster version is applied, and at each poll, because a snapshot can bring one too. It must not reject. */
+  readonly onVersion?: ((machine: StateMachine) => Promise<void>) | undefined;
 }
 
 /**
@@ -105,6 +108,7 @@ export class VersionMonitor {
     const { membership, storageVersion } = replica.machine;
     const { clusterVersion, downgrade } = membership;
     const step = storageVersion.updateToClusterVersion(clusterVersion, () => requiredVersion);
+    void this.#options.onVersion?.(replica.machine);
     if (step.kind === "same") return;
     const versions = { "cluster-version": clusterVersion, "storage-version": step.from };
     if (step.kind === "refused") {

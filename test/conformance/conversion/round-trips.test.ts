@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chownSync, cpSync, readdirSync, statSync } from "node:fs";
+import { chownSync, cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
@@ -101,6 +101,8 @@ test("a converted member keeps its cluster's version across restarts, and follow
   ] as const) {
     const kvorum = await startServer(KVORUM, dataDir, flags);
     await expect.poll(() => versionsOf(kvorum)).toBe(versions);
+    const recorded = (): unknown => JSON.parse(readFileSync(join(dataDir, "member/compatibility.json"), "utf8")).release;
+    await expect.poll(recorded).toBe(versions.slice(-3));
     await kvorum.stop();
   }
   expect(convertBack(dataDir)).toContain("Start etcd 3.7 on it");

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { bucketKey, META } from "../../../../server/backend/buckets.ts";
 import { confStateJson } from "../../../../server/backend/conf-state-json.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
-import { inspectEtcdData, keptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
+import { readKeptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
 import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
 import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
 import { receivedDatabaseName } from "../../../../server/snapshot/snap-file.ts";
@@ -80,7 +80,7 @@ describe("etcd was killed", () => {
   test("before it applied an upgrade: the mode is the new one", async () => {
     const upgrade = requestEntry(7, 2, { clusterVersionSet: { ver: "3.7.0" } });
     const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6, { entries: [upgrade] }]);
-    expect(keptMode(await inspectEtcdData({ disk: host.disk, folder: host.folder, dropsV2Data: false }))).toBe("3.7");
+    expect(await readKeptMode({ disk: host.disk, folder: host.folder, dropsV2Data: false })).toBe("3.7");
   });
 });
 
