@@ -5,6 +5,7 @@ import { formatMinorVersion } from "../../base/minor-version.ts";
 import { convertToEtcd, type ReturnedMember } from "../../data-dir/conversion/convert-to-etcd.ts";
 import { isCompatibilityName } from "../../data-dir/conversion/data-release.ts";
 import { isEtcdDataDir } from "../../data-dir/conversion/inspect-etcd-data.ts";
+import { discardUncommitted } from "../../data-dir/conversion/staged-files.ts";
 import { withConversionLock } from "../../data-dir/conversion/with-conversion-lock.ts";
 import { dataFolder, isPrepared, lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
 import { hasConversionMarker } from "../../data-dir/safeguards/etcd-guard.ts";
@@ -55,7 +56,11 @@ async function convert(folder: DataFolder, waitMs: number): Promise<ReturnedMemb
   };
   const options = { disk: nodeDisk, folder, openStore: openDiskStore, freeBytes, logger: toolLogger };
   return withConversionLock({ ...options, lock }, async () => {
-    if (await isEtcdDataDir(nodeDisk, folder)) return undefined;
+    if (await isEtcdDataDir(nodeDisk, folder)) {
+      // A start of Kvorum may have been killed before it committed its conversion.
+      await discardUncommitted(nodeDisk, folder);
+      return undefined;
+    }
     // A member on a copy of the data directory may be writing this WAL.
     const hasWalLock = folder.wal !== folder.root && (await nodeDisk.exists(lockPath(folder.wal)));
     const walLock = hasWalLock ? await lock(folder.wal) : undefined;

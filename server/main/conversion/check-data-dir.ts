@@ -62,11 +62,12 @@ async function checkFlagFiles(config: Config, logger: Logger): Promise<void> {
 
 async function* checkEtcdData(config: Config, folder: DataFolder): AsyncGenerator<string> {
   const source = { disk: nodeDisk, folder, dropsV2Data: config.dropsV2Data };
+  const hasChanged = await watchEtcdDatabase(folder);
   const data = await readBesideEtcd(folder, () => inspectEtcdData(source));
   const { identity, release, log } = data;
   yield `data: etcd ${formatMinorVersion(release)}, member ${hexId(identity.selfId)} of cluster ${hexId(identity.clusterId)}`;
   checkMode(folder, data, config.compatibility);
-  const measuredBytes = await measureRows(config, folder, data);
+  const measuredBytes = await measureRows(config, folder, data, hasChanged);
   yield measuredBytes === undefined
     ? "records: not verified, because etcd changed them meanwhile; the space is estimated from the file's size"
     : "records: verified";
@@ -76,8 +77,7 @@ async function* checkEtcdData(config: Config, folder: DataFolder): AsyncGenerato
 }
 
 /** Returns the space that the rows take in a store, or undefined if a running etcd has changed them during the read. */
-async function measureRows(config: Config, folder: DataFolder, data: EtcdData): Promise<number | undefined> {
-  const hasChanged = await watchEtcdDatabase(folder);
+async function measureRows(config: Config, folder: DataFolder, data: EtcdData, hasChanged: () => Promise<boolean>): Promise<number | undefined> {
   const { dataMemoryBytes } = nodeConfig(config);
   try {
     return await verifyEtcdDatabase({ disk: nodeDisk, data, dataMemoryBytes });

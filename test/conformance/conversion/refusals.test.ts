@@ -1,9 +1,13 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
+import { loadMemberConfig } from "../../../server/cli/load-member-config.ts";
+import { stagedPaths } from "../../../server/data-dir/conversion/staged-files.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { surveyWal } from "../../../server/data-dir/wal-survey.ts";
 import { lockEtcdSegment } from "../../../server/host/disk/etcd-segment-lock.ts";
+import { checkDataDir } from "../../../server/main/conversion/check-data-dir.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
@@ -11,6 +15,7 @@ import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ANY_PORTS, folderContents } from "../../support/members/refused-start.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { convertBack, etcdOf, KVORUM, stateOf, versionsOf, writeSample } from "./converted-member.ts";
 
@@ -104,6 +109,31 @@ test("the check accepts the directory of a running etcd and prints the space, bu
   expect([start.status, start.stderr]).toEqual([1, expect.stringMatching(/etcd is running.*stop etcd first/)]);
   expect(readdirSync(dataDir, { recursive: true })).toEqual(names);
   expect(await stateOf(etcd)).toEqual(state);
+});
+
+test("the check reports records as not verified if etcd rewrites them during the read", async () => {
+  const [dataDir, later] = [copyOfStoppedEtcd(), copyOfStoppedEtcd()];
+  await (await startServer([etcdOf("3.7")], later)).stop();
+  // A page that etcd has reused looks like this damage.
+  damage(join(later, DATABASE), "\n\vetcd/leased");
+  const loaded = await loadMemberConfig({ args: ["--data-dir", dataDir], env: {}, readFile: () => "" });
+  assert(loaded.kind === "run");
+  const lines: string[] = [];
+  for await (const line of checkDataDir(loaded.config, silentLogger)) {
+    lines.push(line);
+    if (line.startsWith("data: ")) cpSync(join(later, DATABASE), join(dataDir, DATABASE));
+  }
+  expect(lines.join("\n")).toMatch(/records: not verified.*\nspace needed: 65 MiB\n.*\naccepted$/s);
+});
+
+test("the way back frees the space of a conversion to Kvorum that was killed before its commit", () => {
+  const dataDir = copyOfStoppedEtcd();
+  const before = snapshotOf(dataDir);
+  const { store, source, segment } = stagedPaths(dataFolder(dataDir, undefined));
+  mkdirSync(store);
+  for (const path of [source, segment]) writeFileSync(path, "staged");
+  expect(convertBack(dataDir)).toContain("Nothing is left to convert");
+  expect(snapshotOf(dataDir)).toEqual(before);
 });
 
 test("the check creates nothing for a new member, and the way back refuses a running one", async () => {
