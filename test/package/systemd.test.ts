@@ -43,6 +43,8 @@ test("the page's commands move a unit of the real systemd to Kvorum and back", {
   const [check, replace] = pageCommands(PAGE, "Move a systemd unit to Kvorum");
   expect(await follow(check)).toMatch(/accepted$/);
   await follow(replace);
+  // A repetition must not overwrite the saved etcd.
+  await follow(replace);
   expect(await observe()).toEqual({ isKvorum: true, state: "active", members, keys: ["a"] });
   await run("etcdctl put b 2");
 

@@ -148,6 +148,7 @@ const verify: readonly Step[] = [
   { name: "mixed-clusters", command: suite("mixed-clusters") },
   { name: "etcd-swap", command: suite("etcd-swap") },
   { name: "kubeadm", command: suite("kubeadm") },
+  { name: "kubeadm-patches", command: testFiles("test/package/kubeadm-patches") },
   { name: "systemd", command: testFiles("test/package/systemd") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
