@@ -19,9 +19,18 @@ export async function withConversionLock<T>(
   } finally {
     if (await isEtcdDataDir(disk, folder)) {
       // A WAL with Kvorum's marker file belongs to another directory.
-      if (!(await hasLogIdentity(disk, folder.wal))) await disk.remove(lockPath(folder.wal));
-      await disk.remove(lockPath(folder.root));
+      if (!(await hasLogIdentity(disk, folder.wal))) await removeLock(disk, folder.wal);
+      await removeLock(disk, folder.root);
     }
     await held.release();
   }
+}
+
+/** Renames the lock first, because a waiting process creates a new one as soon as a file of the old one is gone. */
+async function removeLock(disk: Disk, folder: string): Promise<void> {
+  const [path, renamed] = [lockPath(folder), `${lockPath(folder)}.tmp`];
+  await disk.remove(renamed);
+  if (!(await disk.exists(path))) return;
+  await disk.rename(path, renamed);
+  await disk.remove(renamed);
 }
