@@ -20,6 +20,8 @@ interface V2Source {
   readonly dropsV2Data: boolean;
 }
 
+/** The end of the texts with which etcd 3.6 refuses the same data. */
+const STAGE = "for stage --v2-deprecation=write-only";
 const V2_ADVICE =
   'delete that data, and run etcd 3.5 with "--snapshot-count=1" until it has saved a snapshot. To drop the data ' +
   "instead, start with --v2-deprecation=write-only-skip-check";
@@ -44,8 +46,10 @@ export async function checkV2Data(
   await readWal(disk, folder.wal, (item) => {
     if (item.kind !== "entry" || item.entry.index <= (marker?.index ?? 0)) return;
     const { entry } = item;
-    if (!dropsV2Data && isV2Request(entry))
-      throw cannotConvert(folder, `entry ${String(entry.index)} of its WAL is a request of the v2 API: ${V2_ADVICE}`);
+    if (!dropsV2Data && isV2Request(entry)) {
+      const finding = `entry ${String(entry.index)} is a request of the v2 API`;
+      throw cannotConvert(folder, `detected disallowed v2 WAL ${STAGE}: ${finding}: ${V2_ADVICE}`);
+    }
     const added = entry.index <= stored.index ? addedMember(entry) : undefined;
     if (added) (added.isPromote ? promoted : known).add(added.id);
   });
@@ -66,7 +70,9 @@ async function checkSnapFile({ disk, folder }: V2Source, marker: WalMarker): Pro
   const file = await disk.open(path, "read");
   try {
     const { data } = decodeSnapFile(await file.read(0, await file.size()));
-    if (data && hasV2Content(data)) throw cannotConvert(folder, `${path} holds data of the v2 API: ${V2_ADVICE}`);
+    if (!data || !hasV2Content(data)) return;
+    const finding = `${path} holds data of the v2 API`;
+    throw cannotConvert(folder, `detected disallowed custom content in v2store ${STAGE}: ${finding}: ${V2_ADVICE}`);
   } finally {
     await file.close();
   }
