@@ -52,7 +52,12 @@ async function convert(folder: DataFolder, waitMs: number): Promise<ReturnedMemb
     throw new CommandError(`${folder.root} is not a member's data directory: check --data-dir`);
   const lock = async (path: string): Promise<DiskLock> => {
     const held = await acquireLock(path, { waitMs, advice: "stop the member first" });
-    return { release: () => returnFiles(folder).finally(() => held.release()) };
+    return {
+      async release() {
+        await returnFiles(folder);
+        await held.release();
+      },
+    };
   };
   const options = { disk: nodeDisk, folder, openStore: openDiskStore, freeBytes, logger: toolLogger };
   return withConversionLock({ ...options, lock }, async () => {
@@ -64,7 +69,11 @@ async function convert(folder: DataFolder, waitMs: number): Promise<ReturnedMemb
     // A member on a copy of the data directory may be writing this WAL.
     const hasWalLock = folder.wal !== folder.root && (await nodeDisk.exists(lockPath(folder.wal)));
     const walLock = hasWalLock ? await lock(folder.wal) : undefined;
-    return convertToEtcd({ ...options, onProgress: conversionProgress(toolLogger) }).finally(() => walLock?.release());
+    try {
+      return await convertToEtcd({ ...options, onProgress: conversionProgress(toolLogger) });
+    } finally {
+      await walLock?.release();
+    }
   });
 }
 

@@ -3,7 +3,14 @@ import type { Store } from "../../backend/store.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { DataFormat, dataFolder, lockPath, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import {
+  DataFormat,
+  dataFolder,
+  lockPath,
+  newestStoreFolder,
+  readFormat,
+  type DataFolder,
+} from "../../data-dir/data-folder.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { pause } from "../../ports/pause.ts";

@@ -9,7 +9,11 @@ import { isEtcdDataDir } from "./inspect-etcd-data.ts";
  * end keeps no lock of Kvorum's, because etcd warns of each file that it does not know.
  */
 export async function withConversionLock<T>(
-  { disk, folder, lock }: { readonly disk: Disk; readonly folder: DataFolder; readonly lock: (folder: string) => Promise<DiskLock> },
+  {
+    disk,
+    folder,
+    lock,
+  }: { readonly disk: Disk; readonly folder: DataFolder; readonly lock: (folder: string) => Promise<DiskLock> },
   convert: () => Promise<T>,
 ): Promise<T> {
   const held = await lock(folder.root);

@@ -77,7 +77,12 @@ async function* checkEtcdData(config: Config, folder: DataFolder): AsyncGenerato
 }
 
 /** Returns the space that the rows take in a store, or undefined if a running etcd has changed them during the read. */
-async function measureRows(config: Config, folder: DataFolder, data: EtcdData, hasChanged: () => Promise<boolean>): Promise<number | undefined> {
+async function measureRows(
+  config: Config,
+  folder: DataFolder,
+  data: EtcdData,
+  hasChanged: () => Promise<boolean>,
+): Promise<number | undefined> {
   const { dataMemoryBytes } = nodeConfig(config);
   try {
     return await verifyEtcdDatabase({ disk: nodeDisk, data, dataMemoryBytes });

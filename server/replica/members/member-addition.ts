@@ -13,7 +13,11 @@ export interface MemberAddition {
 }
 
 /** Describes a member that joins a running cluster. Its ID depends on the time, as in etcd. */
-export function memberAddition(clock: Clock, fields: Omit<Member, "id" | "name" | "clientUrls">, sharesPeerUrl = false): MemberAddition {
+export function memberAddition(
+  clock: Clock,
+  fields: Omit<Member, "id" | "name" | "clientUrls">,
+  sharesPeerUrl = false,
+): MemberAddition {
   const id = memberId(fields.peerUrls, "", Math.floor(clock.unixMs() / 1000));
   const member = { ...fields, id, peerUrls: fields.peerUrls.toSorted(), name: "", clientUrls: [] };
   const type = member.isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;

@@ -110,7 +110,8 @@ export class MemberChanges {
   ): Promise<Member> {
     const { replica, clock, strictReconfigCheck, canShareUrl } = this.#options;
     const sharesUrl = replaces !== undefined && this.#hasAnyUrl(replaces, peerUrls);
-    if (sharesUrl && !(await canShareUrl(replaces))) throw new DomainError("not-capable", { detail: SHARED_URL_ADVICE });
+    if (sharesUrl && !(await canShareUrl(replaces)))
+      throw new DomainError("not-capable", { detail: SHARED_URL_ADVICE });
     const { member, ...addition } = memberAddition(clock, { peerUrls, isLearner, replaces }, sharesUrl);
     await this.run({
       ...addition,
@@ -187,7 +188,8 @@ export class MemberChanges {
   /** Promotes the learner and removes the member that it replaces, in one joint change. Works only on the leader. */
   async swapMembers(successor: NodeId, replaced: NodeId, context: RequestContext): Promise<void> {
     await this.#checkPromotable(successor);
-    if (!(await this.#options.canSwap(successor, replaced))) throw new DomainError("not-capable", { detail: SWAP_ADVICE });
+    if (!(await this.#options.canSwap(successor, replaced)))
+      throw new DomainError("not-capable", { detail: SWAP_ADVICE });
     if (replaced === this.#options.selfId && this.#voters().length > 1) {
       // Only the leader knows the successor's progress, so the client must retry on the next leader.
       await this.#options.moveLeaderFrom(replaced);

@@ -101,7 +101,8 @@ test("a converted member keeps its cluster's version across restarts, and follow
   ] as const) {
     const kvorum = await startServer(KVORUM, dataDir, flags);
     await expect.poll(() => versionsOf(kvorum)).toBe(versions);
-    const recorded = (): unknown => JSON.parse(readFileSync(join(dataDir, "member/compatibility.json"), "utf8")).release;
+    const recorded = (): unknown =>
+      JSON.parse(readFileSync(join(dataDir, "member/compatibility.json"), "utf8")).release;
     await expect.poll(recorded).toBe(versions.slice(-3));
     await kvorum.stop();
   }

@@ -24,7 +24,7 @@ test("removing the lock spares the one that a waiting process takes meanwhile", 
     rmdirSync(path);
   };
   await withConversionLock({ disk: { ...nodeDisk, remove }, folder, lock: () => takeLock("first") }, async () => {});
-  expect(readdirSync(folder.root, { recursive: true }).toSorted()).toEqual([
+  expect(readdirSync(folder.root, { recursive: true, encoding: "utf8" }).toSorted()).toEqual([
     "lock",
     "lock/second",
     "member",
