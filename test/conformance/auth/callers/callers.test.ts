@@ -25,7 +25,7 @@ const NEW_IN_3_7: DeliberateDifference = {
 
 const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
   {
-    request: /^\/kvorum\.|^GET \/kvorum\//,
+    request: /^\/kvorum\.|^(GET|POST) \/kvorum\//,
     reason: "What begins with /kvorum is our own.",
   },
   {
