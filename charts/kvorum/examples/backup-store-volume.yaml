@@ -7,7 +7,7 @@ spec:
   accessModes: [ReadWriteOnce]
   resources:
     requests:
-      storage: 1Gi
+      storage: 4Gi
 ---
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdBackupStore

@@ -6,7 +6,7 @@ metadata:
 spec:
   replicas: 3
   storage:
-    size: 1Gi
+    size: 4Gi
   server:
     autoCompaction: { retention: 1h }
   resources:

@@ -1,4 +1,4 @@
-# Three members with 1 GiB each, spread across nodes if possible. Clients use the certificate in the Secret
+# Three members with 4 GiB each, spread across nodes if possible. Clients use the certificate in the Secret
 # example-connection.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster
@@ -7,7 +7,7 @@ metadata:
 spec:
   replicas: 3
   storage:
-    size: 1Gi
+    size: 4Gi
   server:
     autoCompaction: { retention: 1h }
   resources:

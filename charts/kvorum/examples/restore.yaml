@@ -11,7 +11,7 @@ spec:
   template:
     replicas: 3
     storage:
-      size: 1Gi
+      size: 4Gi
     server:
       autoCompaction: { retention: 1h }
     resources:
