@@ -13,6 +13,12 @@ const SEARCHES = [
   ["task", "cluster is full", "docs/runbooks/no-space.md"],
   ["task", "lost region", "docs/operator/lost-region.md"],
   ["task", "move a kubeadm cluster", "docs/server/replace-etcd.md"],
+  ["task", "etcd is out of space", "docs/runbooks/no-space.md"],
+  ["task", "our region is down", "docs/operator/lost-region.md"],
+  ["task", "switch kubeadm from etcd to kvorum", "docs/server/replace-etcd.md"],
+  ["task", "failover", "docs/runbooks/partner-unreachable.md"],
+  ["task", "undo accidental delete", "docs/operator/point-in-time.md"],
+  ["error", "database space exceeded", "docs/runbooks/no-space.md"],
 ] as const;
 
 /** Types each search as a reader would, and opens the result. */

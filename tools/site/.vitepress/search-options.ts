@@ -14,7 +14,8 @@ export const SEARCH_OPTIONS: DefaultTheme.LocalSearchOptions = {
           /[._-]/.test(name) ? [name, ...name.split(/[._-]/)] : [name],
         ),
       // A result ranks higher for each word of the query that it has, so filler words must not count.
-      processTerm: (term) => (/^(?:an?|the|is|are|my|i|do|how|to|of|in)$/i.test(term) ? undefined : term.toLowerCase()),
+      processTerm: (term) =>
+        /^(?:an?|the|is|are|my|our|i|we|do|how|to|from|of|in)$/i.test(term) ? undefined : term.toLowerCase(),
     },
     searchOptions: {
       // The parts of a name are common words, so a name that is found as a whole must outweigh them.
@@ -24,8 +25,9 @@ export const SEARCH_OPTIONS: DefaultTheme.LocalSearchOptions = {
         if (/[._-]/.test(term) && /\/(?:reference\/|flags\.|monitoring\.)/.test(String(id))) return 4;
         return /\/(?:internals|repository)\//.test(String(id)) ? 0.5 : 1;
       },
-      prefix: (term) => term.length > 2,
-      fuzzy: (term) => (term.length > 4 && !/[._-]/.test(term) ? 1 : false),
+      // Hundreds of metrics and variables begin with "etcd" or "kvorum", and "kvorum" is one letter from "quorum".
+      prefix: (term) => term.length > 2 && !/^(?:etcd|kvorum)$/.test(term),
+      fuzzy: (term) => (term.length > 4 && !/[._-]|^kvorum$/.test(term) ? 1 : false),
     },
   },
 };
