@@ -19,7 +19,7 @@ import type {
   TxnRequest,
   TxnResponse,
 } from "../proto/gen/rpc_pb.js";
-import { mapDeferred, resolveDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
+import { mapDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";

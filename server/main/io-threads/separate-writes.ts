@@ -1,3 +1,4 @@
+/* oxlint-disable no-underscore-dangle -- these are the names of a stream's methods */
 import type { Writable } from "node:stream";
 
 /** From this mean size on, copying the chunks costs more than a system call for each. */
