@@ -3,7 +3,7 @@ import { after, type RunningTimer } from "./after.ts";
 /** How long a deadline may wait for its timer. Most calls end sooner, and never need one. */
 const ARM_DELAY_MS = 50;
 
-let unarmed: Deadline[] = [];
+const unarmed: Deadline[] = [];
 
 /**
  * A timer that is cheap if it is canceled soon. Node keeps a list and a heap entry for each distinct delay, and the
@@ -27,12 +27,13 @@ export class Deadline implements RunningTimer {
   }
 
   #arm(): void {
-    if (this.#run) this.#timer = after(this.#dueMs - performance.now(), this.#run, { keepsAlive: false });
+    if (!this.#run) return;
+    // Node warns of a negative delay.
+    const delayMs = Math.max(0, this.#dueMs - performance.now());
+    this.#timer = after(delayMs, this.#run, { keepsAlive: false });
   }
 
   static #armAll(this: void): void {
-    const deadlines = unarmed;
-    unarmed = [];
-    for (const deadline of deadlines) deadline.#arm();
+    for (const deadline of unarmed.splice(0)) deadline.#arm();
   }
 }
