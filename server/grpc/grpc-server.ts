@@ -48,6 +48,11 @@ export class GrpcServer {
     this.#tlsLimits = { ...this.#limits, maxConcurrentStreams, minPingIntervalMs: 0 };
   }
 
+  /** Returns a copy of the open connections, oldest first. */
+  get connections(): readonly GrpcConnection[] {
+    return [...this.#connections];
+  }
+
   /** Serves HTTP/2 on a connection whose first bytes have not been consumed. */
   serve(socket: Socket): void {
     if (this.#isStopping || socket.destroyed) {

@@ -25,10 +25,8 @@ import { resolveDataFolder, startMember } from "./start-member.ts";
 import { setUpTls } from "./listeners/tls.ts";
 import { createTracer } from "./create-tracer.ts";
 import { onShutdownSignal } from "./signals.ts";
+import { stopServing } from "./stop-serving.ts";
 import { DataVerifier } from "./verification/data-verifier.ts";
-
-/** The grace period for running calls after a shutdown signal. It equals etcd's request timeout. */
-const STOP_GRACE_MS = 7000;
 
 /** Runs a member until the process receives a shutdown signal. */
 export async function serve(config: Config, logger: Logger): Promise<void> {
@@ -64,7 +62,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
-      await clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
+      await stopServing(node, clientPort);
       verifier.stop();
       await onVersion(node.machine);
       await node.stop();

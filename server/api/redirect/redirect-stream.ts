@@ -1,6 +1,5 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { ImpairmentCause } from "../../base/impairment-cause.ts";
-import type { Timer } from "../../ports/clock.ts";
 import { pause } from "../../ports/pause.ts";
 import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
@@ -44,7 +43,6 @@ class MovableStream extends InterruptibleStream {
   #prepare: MovePreparation | undefined;
   #hasResponded = false;
   #isMoving = false;
-  #stopTimer: Timer | undefined;
 
   constructor(redirector: Redirector, rule: StreamRule, call: StreamCall<unknown, unknown>) {
     super(call);
@@ -53,9 +51,8 @@ class MovableStream extends InterruptibleStream {
   }
 
   override async run(handle: StreamHandler<unknown, unknown>): Promise<void> {
-    const { node, electionTimeoutMs, holdMs, endlessStreams } = this.#redirector;
+    const { node, electionTimeoutMs, holdMs } = this.#redirector;
     if (this.#mustStop) throw new DomainError("stopped");
-    if (this.#rule.isFinite !== true) endlessStreams.add(this);
     const stopListening = node.impairment.onChange(this.#check);
     // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
     const graceMs = this.#rule.hasHistory ? electionTimeoutMs / 4 : holdMs;
@@ -65,8 +62,6 @@ class MovableStream extends InterruptibleStream {
     } finally {
       stopListening();
       timer?.cancel();
-      this.#stopTimer?.cancel();
-      endlessStreams.delete(this);
     }
   }
 
@@ -91,11 +86,7 @@ class MovableStream extends InterruptibleStream {
   }
 
   readonly #check = (): void => {
-    if (this.#mustStop) {
-      const { node, stopDelayMs } = this.#redirector;
-      if (stopDelayMs === 0) return void this.#stop();
-      this.#stopTimer ??= node.clock.after(stopDelayMs, () => void this.#stop());
-    }
+    if (this.#mustStop) return void this.#stop();
     if (this.#mustMove && !this.#isMoving) void this.#move();
   };
 

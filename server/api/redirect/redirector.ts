@@ -11,12 +11,6 @@ const GO_CLIENT_ATTEMPTS = 100;
 const PROMPT_DRAIN_ELECTION_TIMEOUTS = 3;
 /** The longest time, in election timeouts, for which a refused client keeps its connection. */
 const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
-/** A stopping member with streams on no more connections than this ends them at once. */
-const PROMPT_STOP_CONNECTIONS = 50;
-/** The time that the other members get for the handshake of each further connection. */
-const STOP_DELAY_MS_PER_CONNECTION = 10;
-/** It leaves the streams a second of the stop's grace period to end in. */
-const MAX_STOP_DELAY_MS = 6000;
 
 /** The parts of a node that are needed to send its clients away. */
 export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine" | "logins">;
@@ -27,9 +21,6 @@ export class Redirector {
   readonly electionTimeoutMs: number;
   /** How long a new call waits for its refusal. A client's attempts then outlast a request's timeout, and do not spin. */
   readonly holdMs: number;
-  /** The open streams that a stop would end. */
-  readonly endlessStreams = new Set<CallContext>();
-  #stopDelayMs: number | undefined;
   /** The time after which each refused connection is drained. */
   readonly #drainTimes = new WeakMap<CallOrigin, number>();
 
@@ -37,21 +28,6 @@ export class Redirector {
     this.node = node;
     this.electionTimeoutMs = node.config.tickMs * node.config.electionTicks;
     this.holdMs = requestTimeoutMs(node.config) / GO_CLIENT_ATTEMPTS;
-  }
-
-  /**
-   * How long a stopping member keeps serving its streams. Clients connect elsewhere as soon as the stop begins, but hundreds
-   * of handshakes take seconds, and a lease whose renewals paused for that long would be lost.
-   */
-  get stopDelayMs(): number {
-    return (this.#stopDelayMs ??= this.#computeStopDelayMs());
-  }
-
-  #computeStopDelayMs(): number {
-    const connections = new Set(Array.from(this.endlessStreams, ({ origin }) => origin)).size;
-    // The clients of a sole member have nowhere to go.
-    if (connections <= PROMPT_STOP_CONNECTIONS || this.node.machine.membership.members.length === 1) return 0;
-    return Math.min((connections - PROMPT_STOP_CONNECTIONS) * STOP_DELAY_MS_PER_CONNECTION, MAX_STOP_DELAY_MS);
   }
 
   /** Checks whether the call would wait for a login that another member has served. */

@@ -9,6 +9,7 @@ import { computeMaxConnections } from "../../config/features/max-connections.ts"
 import { openFilesMax } from "../../host/open-files-max.ts";
 import { isTlsUrl, type ServerUrl } from "../../config/values/server-url.ts";
 import { ConnectionLimiter } from "../../grpc/connection-limiter.ts";
+import type { GrpcConnection } from "../../grpc/grpc-connection.ts";
 import type { GrpcServerOptions } from "../../grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
 import type { HttpResponder } from "../../grpc/guarded-requests.ts";
@@ -112,6 +113,10 @@ export class ClientPort {
     return this.#plaintextConnections;
   }
 
+  get grpcConnections(): readonly GrpcConnection[] {
+    return this.#grpc?.connections ?? [];
+  }
+
   get ioThreads(): readonly IoThread[] {
     return this.#ioThreads;
   }
@@ -201,16 +206,17 @@ export class ClientPort {
     await grpc?.stop(graceMs);
   }
 
-  /**
-   * Gives running calls a grace period to finish, then closes every connection. Calls `onDraining` once the clients have
-   * been told to start no more calls here.
-   */
-  async stop(graceMs: number, onDraining?: () => void): Promise<void> {
+  /** Stops accepting connections. Existing connections are served as before. */
+  stopAccepting(): void {
+    if (this.#isStopped) return;
     this.#isStopped = true;
     for (const listener of this.#listeners) listener.stopAccepting();
-    const stopped = this.stopGrpc(graceMs);
-    onDraining?.();
-    await stopped;
+  }
+
+  /** Drains the gRPC connections, gives running calls a grace period to finish, and then closes every connection. */
+  async stop(graceMs: number): Promise<void> {
+    this.stopAccepting();
+    await this.stopGrpc(graceMs);
     for (const listener of this.#listeners) listener.destroyConnections();
   }
 

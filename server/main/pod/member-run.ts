@@ -44,6 +44,7 @@ import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
 import { lockFolder, resolveDataFolder, startMember, type MemberOptions } from "../start-member.ts";
+import { stopServing } from "../stop-serving.ts";
 import { DataVerifier } from "../verification/data-verifier.ts";
 import { takeReasonToHold } from "../verification/reason-to-hold.ts";
 
@@ -59,11 +60,7 @@ const GRANTED_RETRY_MS = 30_000;
  * peers, and giving up loses no data.
  */
 const STARTED_RETRY_MS = 300_000;
-/**
- * The grace periods for running calls: at shutdown (etcd's request timeout), and after the cluster has removed the
- * member.
- */
-const STOP_GRACE_MS = 7000;
+/** The grace period for running calls after the cluster has removed the member. */
 const REMOVED_GRACE_MS = 1000;
 /**
  * If a starting member finds no leader for this long, it serves clients anyway, like a running member that has lost its
@@ -210,7 +207,7 @@ export class MemberRun {
       await Promise.all([node.transferLeadershipAway(), this.#options.presence.waitForExit()]);
       // The member may have won an election in the meantime.
       await node.transferLeadershipAway();
-      await this.#options.clientPort.stop(STOP_GRACE_MS, () => node.impairment.beginStop());
+      await stopServing(node, this.#options.clientPort);
       this.verifier.stop();
       await node.stop();
     } else this.verifier.stop();

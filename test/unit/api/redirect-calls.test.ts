@@ -21,7 +21,7 @@ const connect = () => ({
   },
 });
 
-function setUp(members = 3) {
+function setUp() {
   const clock = new ManualClock();
   const [impairment, leadership] = [new Impairment(clock, silentLogger), new TestLeadership()];
   leadership.update(1n, false, clock.nowMs);
@@ -31,7 +31,7 @@ function setUp(members = 3) {
     impairment,
     leadership,
     config,
-    machine: { membership: { members: { length: members } } },
+    machine: { membership: { members: { length: 3 } } },
     logins: { isPending: (token) => token === "new" },
   };
   const wrappedMethods = new Map();
@@ -178,29 +178,6 @@ test("a stopping member ends the endless streams of every client, and lets a sna
     "open",
   ]);
 });
-
-test.each([
-  { members: 3, connections: 50, streamsEach: 4, delayMs: 0 },
-  { members: 3, connections: 51, streamsEach: 1, delayMs: 10 },
-  { members: 3, connections: 400, streamsEach: 2, delayMs: 3500 },
-  { members: 3, connections: 700, streamsEach: 1, delayMs: 6000 },
-  { members: 1, connections: 700, streamsEach: 1, delayMs: 0 },
-])(
-  "a stopping member of $members serves the streams of $connections connections for $delayMs ms, while they reconnect",
-  async ({ members, connections, streamsEach, delayMs }) => {
-    const { impairment, start, advance } = setUp(members);
-    const request = {};
-    const calls = Array.from({ length: connections }, connect).flatMap((origin) =>
-      Array.from({ length: streamsEach }, () => start(KEEP_ALIVE, "bidi_streaming", GO, request, origin)),
-    );
-    const outcomes = () => new Set(calls.map(({ outcome }) => outcome));
-    impairment.beginStop();
-    if (delayMs > 0) await advance(delayMs - 1);
-    expect(outcomes()).toEqual(new Set(["open"]));
-    await advance(Math.min(delayMs, 1));
-    expect(outcomes()).toEqual(new Set(["etcdserver: server stopped"]));
-  },
-);
 
 test("during an election, only a stream that may have been sent here and its login are accepted although they require a leader", async () => {
   const { clock, leadership, start, advance } = setUp();
