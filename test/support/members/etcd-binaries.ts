@@ -1,8 +1,8 @@
 import { execFileSync, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { must } from "../../../server/base/assert.ts";
+import { cacheFolder } from "../../../tools/cache-folder.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { atEnd } from "../harness/lifetime.ts";
 
@@ -17,7 +17,7 @@ const START_TIMEOUT_MS = 120_000;
  * Returns the path of a real etcd binary, from $KVORUM_ETCD_BIN or the cache. Throws a clear error if it is missing.
  */
 export function etcdBinary(name: "etcd" | "etcdctl" | "etcdutl"): string {
-  const folder = process.env["KVORUM_ETCD_BIN"] ?? join(homedir(), ".cache/kvorum/bin");
+  const folder = process.env["KVORUM_ETCD_BIN"] ?? join(cacheFolder(), "bin");
   const path = join(folder, name);
   try {
     accessSync(path, constants.X_OK);
