@@ -43,11 +43,16 @@ function resultNames({ name, parts }: Step): readonly string[] {
   return ids.toSorted().map((id) => `${name}/${id}`);
 }
 
+/** Returns how long a scenario should take. Until a variant is measured, it counts as the scenario's ordinary run. */
+export function expectedSeconds(name: string, measured: MeasuredSeconds): number {
+  return measured[name] ?? measured[`scenarios/${basename(name)}`] ?? UNMEASURED_SCENARIO_SECONDS;
+}
+
 /** Puts each scenario into the first group that has time for it. */
 function splitByDuration(names: readonly string[], measured: MeasuredSeconds): readonly (readonly string[])[] {
   const groups: { readonly names: string[]; seconds: number }[] = [];
   for (const name of names) {
-    const seconds = measured[name] ?? UNMEASURED_SCENARIO_SECONDS;
+    const seconds = expectedSeconds(name, measured);
     const group = groups.find((candidate) => candidate.seconds + seconds <= MAX_JOB_SECONDS);
     if (group) {
       group.names.push(name);

@@ -6,6 +6,7 @@ import { parse } from "yaml";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { readMeasuredSeconds, withOutcomes } from "../../../tools/verify/measured-seconds.ts";
 import {
+  expectedSeconds,
   MAX_JOB_SECONDS,
   nightlyResultNames,
   planNightly,
@@ -62,11 +63,20 @@ test.each(["scenarios", "scenarios-plain"])(
 );
 
 test("no nightly job is expected to take more than half of its time limit", () => {
-  const secondsOf = (name: string): number => measured[name] ?? (name.includes("/") ? UNMEASURED_SCENARIO_SECONDS : 0);
+  const secondsOf = (name: string): number =>
+    name.includes("/") ? expectedSeconds(name, measured) : (measured[name] ?? 0);
   const seconds = planNightly(measured).map(({ steps }) =>
     steps.split(" ").reduce((sum, name) => sum + secondsOf(name), 0),
   );
   expect(2 * Math.max(...seconds)).toBeLessThanOrEqual(workflowJobs("nightly").verify["timeout-minutes"] * 60);
+});
+
+test.each([
+  [{ "scenarios-plain/create": 5, "scenarios/create": 7 }, 5],
+  [{ "scenarios/create": 7 }, 7],
+  [{ "scenarios/scale": 7 }, UNMEASURED_SCENARIO_SECONDS],
+])("with the durations %j, a scenario without TLS counts as %i s", (durations, seconds) => {
+  expect(expectedSeconds("scenarios-plain/create", durations)).toBe(seconds);
 });
 
 test("measured scenarios share a job if they fit, and one that fills a job runs alone", () => {
