@@ -1,4 +1,4 @@
-import { FOLLOWS_REDIRECTS } from "../../server/client/calls.ts";
+import { FOLLOWS_REDIRECTS, LINGERS } from "../../server/client/calls.ts";
 import type { ClientOptions } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
 import { maintenanceClient } from "./maintenance-client.ts";
@@ -66,7 +66,10 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
     async *watch(startRevision, signal) {
       // With these headers, a member without a leader cancels the watch instead of leaving it idle. A damaged member
       // also closes the connection, so that the next watch can reach another one through the Service.
-      const stream = client.watch.watch({ metadata: { hasleader: "true", ...FOLLOWS_REDIRECTS } });
+      // A stopping member keeps the watch briefly. If all members stop, no new watch could get their last writes.
+      const stream = client.watch.watch({
+        metadata: { hasleader: "true", ...FOLLOWS_REDIRECTS, ...LINGERS },
+      });
       const cancel = (): void => stream.cancel();
       signal.addEventListener("abort", cancel);
       try {

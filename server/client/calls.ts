@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
-import { REDIRECT_MARK } from "../rpc/redirect-mark.ts";
+import { LINGER_MARK, REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
 import { iterateResponses, toRpcError } from "./iterate-responses.ts";
@@ -121,6 +121,8 @@ async function connect(channel: Channel, deadline: number): Promise<void> {
 
 /** The metadata of a stream whose caller tries another member if an impaired one refuses it. */
 export const FOLLOWS_REDIRECTS: Readonly<Record<string, string>> = { [REDIRECT_MARK]: "true" };
+/** The metadata of a stream that must see the last write of a cluster that stops. */
+export const LINGERS: Readonly<Record<string, string>> = { [LINGER_MARK]: "true" };
 
 /** Returns the deadline for one attempt. The remaining time is divided so that every endpoint can be tried. */
 function nextAttemptDeadline(deadline: number, endpointCount: number): number {

@@ -1,6 +1,8 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { ImpairmentCause } from "../../base/impairment-cause.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { pause } from "../../ports/pause.ts";
+import { LINGER_MARK } from "../../rpc/redirect-mark.ts";
 import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
 import { followsRedirects } from "./follows-redirects.ts";
@@ -43,6 +45,7 @@ class MovableStream extends InterruptibleStream {
   #prepare: MovePreparation | undefined;
   #hasResponded = false;
   #isMoving = false;
+  #lingerTimer: Timer | undefined;
 
   constructor(redirector: Redirector, rule: StreamRule, call: StreamCall<unknown, unknown>) {
     super(call);
@@ -62,6 +65,7 @@ class MovableStream extends InterruptibleStream {
     } finally {
       stopListening();
       timer?.cancel();
+      this.#lingerTimer?.cancel();
     }
   }
 
@@ -86,7 +90,11 @@ class MovableStream extends InterruptibleStream {
   }
 
   readonly #check = (): void => {
-    if (this.#mustStop) return void this.#stop();
+    if (this.#mustStop) {
+      if (this.metadata(LINGER_MARK) !== "true") return void this.#stop();
+      const { node, lingerMs } = this.#redirector;
+      this.#lingerTimer ??= node.clock.after(lingerMs, () => void this.#stop());
+    }
     if (this.#mustMove && !this.#isMoving) void this.#move();
   };
 

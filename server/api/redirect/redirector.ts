@@ -11,6 +11,10 @@ const GO_CLIENT_ATTEMPTS = 100;
 const PROMPT_DRAIN_ELECTION_TIMEOUTS = 3;
 /** The longest time, in election timeouts, for which a refused client keeps its connection. */
 const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
+/** The members of a cluster that is shut down as a whole usually stop within this time of each other. */
+const LINGER_MS = 3000;
+/** A sole member only has to finish the writes that are under way, and its cluster is down until it has restarted. */
+const SOLE_MEMBER_LINGER_MS = 250;
 
 /** The parts of a node that are needed to send its clients away. */
 export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine" | "logins">;
@@ -28,6 +32,11 @@ export class Redirector {
     this.node = node;
     this.electionTimeoutMs = node.config.tickMs * node.config.electionTicks;
     this.holdMs = requestTimeoutMs(node.config) / GO_CLIENT_ATTEMPTS;
+  }
+
+  /** How long a stopping member serves a stream that must see the cluster's last write. */
+  get lingerMs(): number {
+    return this.node.machine.membership.members.length === 1 ? SOLE_MEMBER_LINGER_MS : LINGER_MS;
   }
 
   /** Checks whether the call would wait for a login that another member has served. */

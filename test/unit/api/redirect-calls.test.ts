@@ -21,7 +21,7 @@ const connect = () => ({
   },
 });
 
-function setUp() {
+function setUp(members = 3) {
   const clock = new ManualClock();
   const [impairment, leadership] = [new Impairment(clock, silentLogger), new TestLeadership()];
   leadership.update(1n, false, clock.nowMs);
@@ -31,7 +31,7 @@ function setUp() {
     impairment,
     leadership,
     config,
-    machine: { membership: { members: { length: 3 } } },
+    machine: { membership: { members: { length: members } } },
     logins: { isPending: (token) => token === "new" },
   };
   const wrappedMethods = new Map();
@@ -178,6 +178,22 @@ test("a stopping member ends the endless streams of every client, and lets a sna
     "open",
   ]);
 });
+
+test.each([
+  { members: 3, lingerMs: 3000 },
+  { members: 1, lingerMs: 250 },
+])(
+  "a stopping member of $members serves a stream that asks for it $lingerMs ms longer",
+  async ({ members, lingerMs }) => {
+    const { impairment, start, advance } = setUp(members);
+    const call = start(WATCH, "bidi_streaming", { "kvorum-linger": "true" });
+    impairment.beginStop();
+    await advance(lingerMs - 1);
+    expect(call.outcome).toBe("open");
+    await advance(1);
+    expect(call.outcome).toBe("etcdserver: server stopped");
+  },
+);
 
 test("during an election, only a stream that may have been sent here and its login are accepted although they require a leader", async () => {
   const { clock, leadership, start, advance } = setUp();
