@@ -93,6 +93,9 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
 }
 
 async function injectSidecars(test: TestCase): Promise<void> {
+  const served = await test.kubectl("api-resources", "--api-group=admissionregistration.k8s.io", "--output=name");
+  if (!served.includes("mutatingadmissionpolicies."))
+    throw new Error("this Kubernetes has no MutatingAdmissionPolicy: set KVORUM_KUBERNETES to 1.36 or newer");
   const commonFields = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY_NAME } };
   const matchConstraints = {
     namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": test.namespace } },
