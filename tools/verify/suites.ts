@@ -43,6 +43,7 @@ export const SUITES = {
   "shared-control-planes": "test/integration/shared-control-planes.ts",
   site: "test/site/run.ts",
   sim: "tools/verify/sim.ts",
+  soak: "test/integration/soak.ts",
   standstills: "test/integration/process-pauses.ts",
   workflows: "tools/verify/lint-workflows.ts",
 } as const;

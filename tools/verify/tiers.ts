@@ -151,6 +151,7 @@ const verify: readonly Step[] = [
   { name: "kubeadm-patches", command: testFiles("test/package/kubeadm-patches") },
   { name: "systemd", command: testFiles("test/package/systemd") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
+  { name: "soak", command: suite("soak") },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
   { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },
   { name: "etcd-e2e-3.7", command: suite("conformance", "--suite", "e2e-3.7") },
