@@ -1,6 +1,6 @@
 import { Agent, request as requestHttp, type ClientRequest } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps, type RequestOptions } from "node:https";
-import { createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
+import { createSecureContext, type DetailedPeerCertificate, type SecureContext, type TLSSocket } from "node:tls";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 
 /**
@@ -74,10 +74,16 @@ export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls, inspectSer
   });
 };
 
+/**
+ * Returns the server's certificate and its issuers. Node adds an issuer from the trusted CAs if the server has omitted
+ * it. `getPeerX509Certificate` would not, but it leaks every issuer.
+ */
 function presentedChain(socket: TLSSocket): readonly Uint8Array[] {
-  const chain: Uint8Array[] = [];
-  for (let next = socket.getPeerX509Certificate(); next; next = next.issuerCertificate) chain.push(next.raw);
-  return chain;
+  const chain = new Set<Uint8Array>();
+  // Despite the types, a chain ends without an issuer, or with a root that is its own issuer.
+  let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
+  for (; next?.raw && !chain.has(next.raw); next = next.issuerCertificate) chain.add(next.raw);
+  return [...chain];
 }
 
 function createRequest(url: string, options: RequestOptions, tls: PeerRequestOptions["tls"]): ClientRequest {

@@ -68,6 +68,11 @@ test("a member stores no client-chosen keys or IDs in a plain Map or Set, where 
   expect(found).toEqual([]);
 });
 
+test("only the code that knows a client's chain to be a lone leaf calls getPeerX509Certificate, which leaks the issuers", () => {
+  const callers = sourceFiles.filter((path) => /\.getPeerX509Certificate\b/.test(readFileSync(path, "utf8")));
+  expect(callers).toEqual(["server/host/tls/screen-certificates.ts"]);
+});
+
 test("unit and simulation tests need only Node: no /proc, no /dev/full and no other program", () => {
   const linuxOnly = /["'`]\/(proc\/|dev\/full)|reusePort: true \}\)/;
   const program = /(?<![.\w])(spawn|spawnSync|execFile|execFileSync|execSync)\(\s*["'`]|\(\s*"(curl|openssl|git|go)",/;

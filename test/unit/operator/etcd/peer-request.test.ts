@@ -1,9 +1,12 @@
+import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
 import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
+import { createCompanyCA } from "../../../support/operator/provided-secrets.ts";
+import { issueCertificate } from "../../../../server/host/x509/issue-certificate.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 function readKeyPair({ certFile, keyFile }: CertificateFiles) {
@@ -31,4 +34,18 @@ test("a request to a mutual TLS port succeeds only with a client certificate and
   expect(await tryRequest(withPeerTls(peerRequest, { ...tls, serverName: "y-client" }))).toBe("fails");
   expect(await tryRequest(withPeerTls(peerRequest, { ca, serverName: "x-client" }))).toBe("fails");
   expect(await tryRequest(peerRequest)).toBe("fails");
+});
+
+test.each([1, 2, 3])("reports a server's chain of %i certificates, leaf first", async (length) => {
+  const { root, signer } = await createCompanyCA("company");
+  const validity = { notBefore: new Date(0), notAfter: new Date(Date.now() + 3_600_000) };
+  const leaf = await issueCertificate({ subject: "CN=a", hosts: ["a"], isCA: false, issuer: signer, ...validity });
+  const sent = [leaf.certificate, signer.certificate, root].slice(0, length);
+  const server = createServer({ cert: sent.join(""), key: leaf.key }, (_, response) => response.end());
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void server.close());
+  const chains: (readonly Uint8Array[])[] = [];
+  const url = `https://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+  await peerRequest(url, { timeoutMs: 60_000, inspectServer: (chain) => chains.push(chain) });
+  expect(chains).toEqual([sent.map((pem) => new X509Certificate(pem).raw)]);
 });
