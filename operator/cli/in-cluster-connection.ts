@@ -22,7 +22,7 @@ export async function inClusterConnection(
   return {
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
     namespace: (await readServiceAccountFile(folder, "namespace")).trim(),
-    credentials: cacheCredentials(() => readCredentials(folder)),
+    ...cacheCredentials(() => readCredentials(folder)),
   };
 }
 
@@ -45,10 +45,13 @@ async function readCredentials(folder: string): Promise<Credentials> {
   return { headers: { Authorization: `Bearer ${token.trim()}` }, tls: { ca } };
 }
 
-/** Caches the credentials for `RELOAD_INTERVAL_MS`. If a reload fails, the previous credentials stay in use. */
-function cacheCredentials(load: () => Promise<Credentials>): () => Promise<Credentials> {
+/**
+ * Caches the credentials for `RELOAD_INTERVAL_MS`, or until the API server refuses them, as client-go does. If a reload
+ * fails, the previous credentials stay in use.
+ */
+function cacheCredentials(load: () => Promise<Credentials>): Omit<Connection, "server" | "namespace"> {
   let cached: { readonly credentials: Promise<Credentials>; readonly loadedAtMs: number } | undefined;
-  return async () => {
+  const getCredentials = async (): Promise<Credentials> => {
     const nowMs = performance.now();
     if (cached && nowMs - cached.loadedAtMs < RELOAD_INTERVAL_MS) return cached.credentials;
     const previous = cached?.credentials;
@@ -60,6 +63,10 @@ function cacheCredentials(load: () => Promise<Credentials>): () => Promise<Crede
     cached = { credentials, loadedAtMs: nowMs };
     return credentials;
   };
+  const onUnauthorized = (): void => {
+    cached &&= { ...cached, loadedAtMs: -Infinity };
+  };
+  return { credentials: getCredentials, onUnauthorized };
 }
 
 async function readServiceAccountFile(folder: string, file: string): Promise<string> {

@@ -121,7 +121,7 @@ export class ApiCaller {
     this.#checkMayWrite(call);
     const encoding = VERB_ENCODINGS[call.verb];
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
-    return openExchange({
+    const response = await openExchange({
       method: encoding.method,
       url: this.#url(call),
       headers: {
@@ -138,6 +138,8 @@ export class ApiCaller {
       agent: this.#agents.agentFor(credentials, purpose),
       signal,
     });
+    if (response.statusCode === 401) this.#options.connection.onUnauthorized?.();
+    return response;
   }
 
   #url({ kind, target, query = {} }: ApiCall): URL {

@@ -24,6 +24,8 @@ export interface Connection {
   /** The namespace of the operator itself, or of the kubeconfig's context. */
   readonly namespace: string | undefined;
   credentials(): Promise<Credentials>;
+  /** Called when the API server has refused the credentials, so that cached ones are not used again. */
+  onUnauthorized?(): void;
 }
 
 /** Thrown when the configuration does not allow a connection to the API server. The message is meant for the user. */

@@ -1,8 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { inClusterConnection } from "../../../../operator/cli/in-cluster-connection.ts";
+import { podKind } from "../../../../operator/kube/kinds.ts";
+import { KubeClient } from "../../../../operator/kube/kube-client.ts";
+import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
 
 let folder: string;
 beforeEach(() => {
@@ -51,6 +54,21 @@ test("rereads the token every minute, and keeps the old one if the read fails", 
   rmSync(join(folder, "token"));
   now.mockReturnValue(120_000);
   expect(await token()).toBe("Bearer two");
+});
+
+test("rereads the token at once after the API server has refused it", async () => {
+  const harness = await KubeHarness.start();
+  onTestFinished(() => harness.stop());
+  const connection = { ...(await inClusterConnection(inPod, folder))!, server: harness.kube.url };
+  const client = new KubeClient({ connection, clock: harness.clock, random: Math.random, userAgent: "test" });
+  onTestFinished(() => client.close());
+  await connection.credentials();
+  writeFileSync(join(folder, "token"), "two");
+  harness.kube.fail(({ headers }) =>
+    headers.authorization === "Bearer two" ? undefined : { kind: "status", code: 401 },
+  );
+  await expect(client.list(podKind, {})).rejects.toMatchObject({ fault: { kind: "Unauthorized" } });
+  expect(await client.list(podKind, {})).toMatchObject({ items: [] });
 });
 
 test("a missing token produces an error that names the fix", async () => {
