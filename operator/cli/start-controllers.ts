@@ -42,7 +42,7 @@ export async function startControllers(components: OperatorComponents): Promise<
       informers,
       applier: new Applier(client),
       events,
-      members: new EndpointClients(),
+      members: new EndpointClients(clock),
       requestPeer: peerRequest,
       podVersions: new PodVersionCache(),
       signer,

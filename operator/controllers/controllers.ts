@@ -38,7 +38,9 @@ export class Controllers {
 
   constructor(dependencies: ControllerDependencies, settings: ControllerSettings) {
     this.#dependencies = dependencies;
-    const { informers } = dependencies;
+    const { informers, applier, podVersions } = dependencies;
+    informers.onDelete((object, kind) => applier.forget(kind, object));
+    informers.pods.onDelete(({ metadata }) => podVersions.forget(metadata.uid ?? ""));
     const cluster = new EtcdClusterController(dependencies);
     const clusters = createQueue("etcdcluster", dependencies, settings, (key) => cluster.reconcile(key));
     informers.clusters.onChange((key) => clusters.add(key));

@@ -1,5 +1,5 @@
 import type { Clock } from "../kube/clock.ts";
-import { Informer } from "../kube/informer.ts";
+import { Informer, type DeletionHandler } from "../kube/informer.ts";
 import type { KubeClient } from "../kube/kube-client.ts";
 import type { KubeError } from "../kube/kube-error.ts";
 import {
@@ -70,7 +70,7 @@ export class Informers {
   /** Secrets with user-provided certificates, labeled in the same way. */
   readonly providedCertificates;
   readonly jobs;
-  readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "synced" | "hasSynced">[];
+  readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "onDelete" | "synced" | "hasSynced">[];
 
   constructor(settings: InformerSettings) {
     const watchAll = <T extends KubeObject>(kind: ResourceKind<T>, indexes: Indexes<T> = {}): Informer<T> =>
@@ -125,6 +125,11 @@ export class Informers {
 
   stop(): void {
     for (const informer of this.#all) informer.stop();
+  }
+
+  /** Registers a handler for the deleted objects of every kind. */
+  onDelete(handler: DeletionHandler): void {
+    for (const informer of this.#all) informer.onDelete(handler);
   }
 
   get hasSynced(): boolean {

@@ -21,4 +21,8 @@ export class PodVersionCache {
     const [oldest] = this.#versions.keys();
     if (oldest !== undefined) this.#versions.delete(oldest);
   }
+
+  forget(podUid: string): void {
+    this.#versions.delete(podUid);
+  }
 }

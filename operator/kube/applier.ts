@@ -83,6 +83,11 @@ export class Applier {
     return object;
   }
 
+  /** Drops the record of an object that was deleted. */
+  forget(kind: ResourceKind, deleted: KubeObject): void {
+    this.#applied.delete(appliedKey(kind, deleted));
+  }
+
   #record(key: string, applied: AppliedDigests): void {
     this.#applied.delete(key);
     this.#applied.set(key, applied);

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "./clock.ts";
+import { ExpiringCache } from "./expiring-cache.ts";
 import { eventKind } from "./kinds.ts";
 import type { KubeClient } from "./kube-client.ts";
 import { KubeError, isFault } from "./kube-error.ts";
@@ -12,6 +13,8 @@ const SERIES_WINDOW_MS = 6 * 60_000;
 const SERIES_WRITE_INTERVAL_MS = 60_000;
 /** The rate limit for each object: a burst that covers a whole membership change, then one event every ten seconds. */
 const OBJECT_RATE_LIMIT = { burst: 60, perSecond: 0.1 } as const;
+/** The time after which an unused rate limiter is full again, and so no different from a new one. */
+const REFILL_MS = (1000 * OBJECT_RATE_LIMIT.burst) / OBJECT_RATE_LIMIT.perSecond;
 /** The maximum number of queued events. Further events are dropped. */
 const MAX_QUEUED_EVENTS = 200;
 /** The maximum number of series, and of rate limiters, that are cached. The oldest are evicted first. */
@@ -53,7 +56,6 @@ interface Series {
   readonly name: string;
   count: number;
   writtenCount: number;
-  lastMs: number;
   timer: Timer | undefined;
 }
 
@@ -63,8 +65,8 @@ interface Series {
  */
 export class EventRecorder {
   readonly #options: RecorderOptions;
-  readonly #series = new Map<string, Series>();
-  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #series = new ExpiringCache<Series>(SERIES_WINDOW_MS, MAX_CACHE_ENTRIES);
+  readonly #buckets = new ExpiringCache<TokenBucket>(REFILL_MS, MAX_CACHE_ENTRIES);
   #queuedCount = 0;
   #sequence = 0;
   #sending: Promise<void> = Promise.resolve();
@@ -74,17 +76,20 @@ export class EventRecorder {
   }
 
   /** Queues an event for writing. */
-  emit(notice: EventNotice): void {
+  emit(event: EventNotice): void {
+    const notice = { ...event, regarding: identityOf(event.regarding) };
     const nowMs = this.#options.clock.monotonicMs();
     const key = seriesKey(notice);
-    const existing = this.#series.get(key);
-    if (existing && nowMs - existing.lastMs < SERIES_WINDOW_MS) return this.#repeat(existing, nowMs);
-    existing?.timer?.cancel();
+    const existing = this.#series.get(key, nowMs);
+    if (existing) {
+      this.#series.set(key, existing, nowMs);
+      return this.#repeat(existing);
+    }
     if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.rateLimitGroup ?? ""}`, nowMs).tryTake(nowMs)) {
       return this.#options.onDropped(notice, "too many events for one object");
     }
     const name = this.#eventName(notice.regarding.metadata.name);
-    setBounded(this.#series, key, { notice, name, count: 1, writtenCount: 1, lastMs: nowMs, timer: undefined });
+    this.#series.set(key, { notice, name, count: 1, writtenCount: 1, timer: undefined }, nowMs);
     this.#send(notice, () =>
       this.#options.client.create(eventKind, this.#buildEvent(notice, name), { attemptsMax: 3 }),
     );
@@ -100,9 +105,8 @@ export class EventRecorder {
     await this.#sending;
   }
 
-  #repeat(series: Series, nowMs: number): void {
+  #repeat(series: Series): void {
     series.count++;
-    series.lastMs = nowMs;
     if (series.timer) return;
     this.#writeSeries(series);
     series.timer = this.#options.clock.after(SERIES_WRITE_INTERVAL_MS, () => {
@@ -122,7 +126,7 @@ export class EventRecorder {
         await client.mergePatch(eventKind, key, patch, { attemptsMax: 3 });
       } catch (error) {
         // The API server keeps events for an hour. The next occurrence starts a new series.
-        if (isFault(error, "NotFound")) this.#series.delete(seriesKey(notice));
+        if (isFault(error, "NotFound")) this.#series.forget(seriesKey(notice));
         else throw error;
       }
     });
@@ -166,8 +170,8 @@ export class EventRecorder {
   }
 
   #bucket(key: string, nowMs: number): TokenBucket {
-    const bucket = this.#buckets.get(key) ?? new TokenBucket(OBJECT_RATE_LIMIT, nowMs);
-    setBounded(this.#buckets, key, bucket);
+    const bucket = this.#buckets.get(key, nowMs) ?? new TokenBucket(OBJECT_RATE_LIMIT, nowMs);
+    this.#buckets.set(key, bucket, nowMs);
     return bucket;
   }
 
@@ -185,11 +189,7 @@ function namespaceOf({ metadata }: KubeObject): string {
   return metadata.namespace ?? "default";
 }
 
-/** Inserts an entry as the newest, and evicts the oldest if the map exceeds its limit. */
-function setBounded<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  map.delete(key);
-  map.set(key, value);
-  if (map.size <= MAX_CACHE_ENTRIES) return;
-  const [oldest] = map.keys();
-  if (oldest !== undefined) map.delete(oldest);
+/** Returns the fields of an object that an event names. A series outlives that version, and must not keep all of it. */
+function identityOf({ apiVersion, kind, metadata: { name, namespace, uid, resourceVersion } }: KubeObject): KubeObject {
+  return { apiVersion, kind, metadata: { name, namespace, uid, resourceVersion } } as KubeObject;
 }

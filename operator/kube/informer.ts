@@ -26,12 +26,16 @@ export interface InformerOptions<T extends KubeObject> {
 /** A handler of changes. It receives a key instead of an object, and reads the latest state from the cache. */
 export type KeyHandler = (key: string) => void;
 
+/** A handler of deletions. It receives the last version of the object. */
+export type DeletionHandler = (object: KubeObject, kind: ResourceKind) => void;
+
 /** Caches the objects of one kind, keeps them current with a watch, and notifies handlers of the keys that change. */
 export class Informer<T extends KubeObject> {
   readonly #options: InformerOptions<T>;
   readonly #cache: ObjectCache<T>;
   readonly #handlers: KeyHandler[] = [];
   readonly #indexHandlers: { readonly valuesOf: IndexFunction<T>; readonly handler: KeyHandler }[] = [];
+  readonly #deletionHandlers: DeletionHandler[] = [];
   readonly #reflectors: readonly Reflector<T>[];
   readonly #unsyncedReflectors: Set<number>;
   readonly #synced = Promise.withResolvers<void>();
@@ -82,9 +86,14 @@ export class Informer<T extends KubeObject> {
     this.#indexHandlers.push({ valuesOf, handler });
   }
 
+  /** Registers a handler for each object that leaves the cache, or that another one of the same name replaces. */
+  onDelete(handler: DeletionHandler): void {
+    this.#deletionHandlers.push(handler);
+  }
+
   /** Caches an object that the API server has just returned, so that the operator reads its own writes at once. */
   remember(object: T): void {
-    this.#cache.put(withOwnFieldsOnly(object));
+    this.#cache.remember(withOwnFieldsOnly(object));
   }
 
   /** Starts watching. An exception in a handler crashes the process. */
@@ -131,6 +140,8 @@ export class Informer<T extends KubeObject> {
   #notify(before: T | undefined, after: T | undefined): void {
     const object = after ?? before;
     if (!object) return;
+    if (before && (!after || after.metadata.uid !== before.metadata.uid))
+      for (const handler of this.#deletionHandlers) handler(before, this.#options.kind);
     for (const handler of this.#handlers) handler(keyOf(object));
     for (const { valuesOf, handler } of this.#indexHandlers) {
       const values = new Set([...(before ? valuesOf(before) : []), ...(after ? valuesOf(after) : [])]);

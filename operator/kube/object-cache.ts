@@ -3,6 +3,9 @@ import type { KubeObject } from "./kube-object.ts";
 import { keyOf } from "./object-key.ts";
 import { isOlder } from "./resource-version.ts";
 
+/** The number of recent deletions that are remembered. Only a response that is still on its way can contradict one. */
+const MAX_DELETIONS = 100;
+
 /** Returns the values under which an index stores an object. */
 export type IndexFunction<T> = (object: T) => readonly string[];
 
@@ -19,6 +22,8 @@ export type ChangeListener<T> = (before: T | undefined, after: T | undefined) =>
  */
 export class ObjectCache<T extends KubeObject> {
   readonly #objects = new Map<string, T>();
+  /** The resource versions of the most recent deletions by key, oldest first. */
+  readonly #deletions = new Map<string, string | undefined>();
   readonly #indexes: ReadonlyMap<
     string,
     { readonly valuesOf: IndexFunction<T>; readonly keys: Map<string, Set<string>> }
@@ -62,8 +67,24 @@ export class ObjectCache<T extends KubeObject> {
     this.#set(keyOf(object), before, object);
   }
 
+  /**
+   * Stores an object from a response, unless the watch has reported its deletion first. No later event would remove such
+   * an object.
+   */
+  remember(object: T): void {
+    const deletedVersion = this.#deletions.get(keyOf(object));
+    const { resourceVersion } = object.metadata;
+    const isDeleted =
+      deletedVersion !== undefined && (resourceVersion === deletedVersion || isOlder(resourceVersion, deletedVersion));
+    if (!isDeleted) this.put(object);
+  }
+
   /** Removes a deleted object, unless a newer one with the same name is cached. */
   remove(object: T): void {
+    this.#deletions.delete(keyOf(object));
+    this.#deletions.set(keyOf(object), object.metadata.resourceVersion);
+    const [oldest = ""] = this.#deletions.keys();
+    if (this.#deletions.size > MAX_DELETIONS) this.#deletions.delete(oldest);
     const before = this.#objects.get(keyOf(object));
     if (!before || isOlder(object.metadata.resourceVersion, before.metadata.resourceVersion)) return;
     this.#set(keyOf(object), before, undefined);
@@ -75,6 +96,7 @@ export class ObjectCache<T extends KubeObject> {
    * back to an earlier state.
    */
   replace(list: ObjectList<T>, namespace: string | undefined, wasRolledBack: boolean): void {
+    if (wasRolledBack) this.#deletions.clear();
     const isNewerThanList = ({ metadata }: T): boolean =>
       !wasRolledBack && isOlder(list.resourceVersion, metadata.resourceVersion);
     const listed = new Map(list.items.map((object) => [keyOf(object), object]));

@@ -20,7 +20,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { executeStep } from "./steps/execute-step.ts";
 import { AUTH_CACHE_TTL_MS, type AuthState } from "./observe/observe-auth.ts";
 import { observeCluster, type Observed } from "./observe/observe-cluster.ts";
-import { ExpiringCache } from "../expiring-cache.ts";
+import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { IdentityProber } from "./identity-prober.ts";
 import { RefusalTracker } from "./refusal-tracker.ts";
 import { stepRefusal, type RefusalDetails } from "../step-refusal.ts";
@@ -45,6 +45,8 @@ const STATS_REFRESH_MS = 60_000;
  */
 export class EtcdClusterController {
   readonly #dependencies: ControllerDependencies;
+  /** The UID under which the trackers below know each cluster, by its key. */
+  readonly #uids = new Map<string, string>();
   /** When each cluster's database sizes and Raft indexes were last refreshed in its status, by cluster UID. */
   readonly #statsRefreshedMs = new Map<string, number>();
   readonly #steps = new StepTracker();
@@ -65,12 +67,15 @@ export class EtcdClusterController {
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const { informers, clusterMetrics } = this.#dependencies;
     const cached = informers.clusters.get(key);
+    // A deleted cluster may never be seen without its finalizer, and another one may take its name at once.
+    if (this.#uids.get(key) !== cached?.metadata.uid) this.#forget(key);
     if (!cached) {
       const { namespace, name } = parseKey(key);
       clusterMetrics.forget(namespace, name);
       return undefined;
     }
-    if (isReleased(cached)) return this.#forget(cached);
+    if (isReleased(cached)) return this.#forget(key);
+    this.#uids.set(key, cached.metadata.uid);
     const trackers = {
       refusals: this.#refusals,
       unresponsive: this.#unresponsive,
@@ -87,7 +92,10 @@ export class EtcdClusterController {
     return this.#execute(written, observed, decision);
   }
 
-  #forget({ metadata: { uid } }: EtcdCluster): undefined {
+  #forget(key: string): undefined {
+    const uid = this.#uids.get(key);
+    if (uid === undefined) return undefined;
+    this.#uids.delete(key);
     this.#statsRefreshedMs.delete(uid);
     this.#steps.forget(uid);
     this.#refusals.forget(uid);

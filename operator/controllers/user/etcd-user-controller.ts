@@ -16,7 +16,7 @@ import type { AccountChange } from "../../types/user/user-account.ts";
 import type { UserReason } from "../../types/user/user-reason.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
-import { ExpiringCache } from "../expiring-cache.ts";
+import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { writeStatus } from "../write-status.ts";
 import { changeUser, observeAccount, setPassword } from "./user-account.ts";
 import { observeUser } from "./user-observation.ts";

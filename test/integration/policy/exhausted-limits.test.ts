@@ -8,6 +8,7 @@ import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
 import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { secretText } from "../../../operator/certificates/secret-data.ts";
 import { changeFeed } from "../../../operator/etcd/change-feed.ts";
+import { systemClock } from "../../../operator/kube/clock.ts";
 import { EndpointClients } from "../../../operator/etcd/endpoint-clients.ts";
 import { clientAccess } from "../../../operator/plugin/members/client-access.ts";
 import { etcdClient } from "../../../operator/plugin/members/etcd-client.ts";
@@ -70,7 +71,7 @@ test.for([
   "the operator, a backup, the archiver, top and undo work while a tenant's limits are exhausted, %s",
   async ([, hasTls]) => {
     const { member, options, tls, tenant } = await startMember(hasTls);
-    const clients = new EndpointClients();
+    const clients = new EndpointClients(systemClock);
     atEnd(() => clients.close());
     const operator = (tls ? clients.withTls({ ...tls, version: "1" }) : clients).clientFor(member.clientUrl);
     const header = (await tenant.kv.put({ key: LOST, value: VALUE })).header!;

@@ -8,7 +8,7 @@ import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
-import type { ExpiringCache } from "../../expiring-cache.ts";
+import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
 

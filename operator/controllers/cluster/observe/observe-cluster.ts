@@ -47,7 +47,7 @@ import { observeRecovery } from "./observe-recovery.ts";
 import { observeInPlaceRestore } from "./observe-in-place-restore.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
 import { podCreationProblem } from "./pod-creation-problem.ts";
-import type { ExpiringCache } from "../../expiring-cache.ts";
+import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import type { ProgressTracker } from "../progress-tracker.ts";
 import type { RefusalTracker } from "../refusal-tracker.ts";

@@ -1,5 +1,6 @@
-import { expect, onTestFinished, test } from "vitest";
-import { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { EndpointClients, MAX_IDLE_MS } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { EtcdFailureKind } from "../../../../operator/etcd/etcd-failure.ts";
 import {
   addLearner,
@@ -224,7 +225,7 @@ test.each(["", "xyz", "0x12", "12345678901234567"])(
 );
 
 test("reuses the client for the same endpoints, and creates a new one for a different certificate", () => {
-  const clients = new EndpointClients();
+  const clients = new EndpointClients(new ManualClock());
   onTestFinished(() => clients.close());
   const singleEndpoint = clients.clientFor("10.0.0.1:2379");
   const twoEndpoints = clients.clientFor("10.0.0.1:2379", "10.0.0.2:2379");
@@ -237,7 +238,7 @@ test("reuses the client for the same endpoints, and creates a new one for a diff
 });
 
 test("evicts the least recently used client when there are more than 512", () => {
-  const clients = new EndpointClients();
+  const clients = new EndpointClients(new ManualClock());
   onTestFinished(() => clients.close());
   const first = clients.clientFor("10.0.0.1:1");
   const second = clients.clientFor("10.0.0.1:2");
@@ -245,4 +246,17 @@ test("evicts the least recently used client when there are more than 512", () =>
   for (let port = 3; port <= 513; port++) clients.clientFor(`10.0.0.1:${String(port)}`);
   expect(clients.clientFor("10.0.0.1:1")).toBe(first);
   expect(clients.clientFor("10.0.0.1:2")).not.toBe(second);
+});
+
+test("closes the client of a pod that is gone without any further request, and keeps one that is in use", () => {
+  const clock = new ManualClock();
+  const clients = new EndpointClients(clock);
+  onTestFinished(() => clients.close());
+  const [gone, used] = ["10.0.0.1:1", "10.0.0.2:1"].map((endpoint) => vi.spyOn(clients.clientFor(endpoint), "close"));
+  clock.advance(MAX_IDLE_MS - 1);
+  clients.clientFor("10.0.0.2:1");
+  expect(gone).not.toHaveBeenCalled();
+  clock.advance(MAX_IDLE_MS / 2);
+  expect(gone).toHaveBeenCalledOnce();
+  expect(used).not.toHaveBeenCalled();
 });

@@ -20,6 +20,22 @@ beforeEach(() => {
 });
 
 describe("the cache", () => {
+  test("a response that arrives after the object's deletion does not bring it back", () => {
+    cache.remove(object("p", 3));
+    cache.remember(object("p", 2));
+    cache.remember(object("p", 3));
+    expect(cache.size).toBe(0);
+    cache.remember(object("p", 4));
+    expect(cache.size).toBe(1);
+  });
+
+  test("a deletion does not hide an object after the API server was rolled back", () => {
+    cache.remove(object("p", 30));
+    cache.replace({ items: [], resourceVersion: "10" }, undefined, true);
+    cache.remember(object("p", 11));
+    expect(cache.size).toBe(1);
+  });
+
   test("finds objects by key and by index, and reports changes", () => {
     cache.put(object("p", 1));
     cache.put(object("q", 2, "y"));
