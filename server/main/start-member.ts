@@ -1,3 +1,4 @@
+import { ExplainedError } from "../base/explained-error.ts";
 import { join, resolve } from "node:path";
 import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
@@ -120,7 +121,7 @@ export async function startMember({
       knownDamage: verifier,
       random: cryptoRandom,
       sameUrls,
-      openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable }),
+      openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable, logger, ...storeOverrides() }),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeParticipating: supervision?.beforeParticipating,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may
@@ -141,6 +142,16 @@ export async function startMember({
   reservedSpace.reserve();
   await watchFolders([folder.member, folder.wal], logger);
   return node;
+}
+
+/** Tests set this variable, so that the store reopens its database several times in minutes. */
+function storeOverrides(): { readonly reopenBytes?: number } {
+  const text = process.env["KVORUM_STORE_REOPEN_BYTES"];
+  if (!text) return {};
+  if (/^[1-9]\d*$/.test(text)) return { reopenBytes: Number(text) };
+  throw new ExplainedError(
+    `KVORUM_STORE_REOPEN_BYTES is ${JSON.stringify(text)}: set it to a number of bytes, or unset it`,
+  );
 }
 
 /** Completes the configuration of a new member through discovery. A member with stored data needs none. */

@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { openFilesIn } from "../support/processes/open-files.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
+import { memberStoreOptions } from "../support/storage/member-store-options.ts";
 
 // The store holds its files open only if the disk has enough free space, which the test machine may not have.
 vi.mock("../../server/host/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
@@ -20,7 +21,7 @@ test("a store closes all its files while it reopens after a full disk, and keeps
     return Promise.resolve();
   };
   const reservedSpace = { ensureReserved: () => Promise.resolve(true), release, reserve: () => {} };
-  const store = await openLeveldownStore(folder, { reservedSpace: reservedSpace as never, onUnreadable: () => {} });
+  const store = await openLeveldownStore(folder, memberStoreOptions({ reservedSpace: reservedSpace as never }));
   const row = { key: Buffer.from("a"), value: Buffer.from("1") };
   await store.write([row], { sync: true });
   // LevelDB memory-maps its tables and then closes them, so any open table file is kept open by the store itself.

@@ -1,6 +1,7 @@
-import { link, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { link, readdir, readFile, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
+import { replaceFile } from "../disk/replace-file.ts";
 
 /**
  * The file in a store's folder that lists the damage that a running member has found in tables. LevelDB may compact a
@@ -34,8 +35,7 @@ export async function writeDamagedRows(folder: string, list: readonly DamagedRow
   const saved = list.map(({ damage: { file, reason }, first, last }): SavedDamage => {
     return { table: basename(file), reason, first: hex(first), last: hex(last) };
   });
-  await writeFile(`${path}.new`, JSON.stringify(saved), { flush: true });
-  await rename(`${path}.new`, path);
+  await replaceFile(path, JSON.stringify(saved));
 }
 
 /** Checks whether a table is still the file that was kept. If it has been replaced, LevelDB may have the old one open. */

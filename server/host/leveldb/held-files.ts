@@ -50,6 +50,12 @@ export class HeldFiles {
     ));
   }
 
+  /** Closes all files and opens them again. Call it if a new file may have the name of one that is held. */
+  renew(): Promise<void> {
+    this.#refreshing = this.#refreshing.then(() => this.#hold([]));
+    return this.refresh();
+  }
+
   /** Closes all files and stops refreshing. */
   stop(): Promise<void> {
     this.#isStopped = true;

@@ -14,6 +14,10 @@ export class LeveldbCursor {
     return this.#position >= this.#bytes.length;
   }
 
+  get position(): number {
+    return this.#position;
+  }
+
   varint(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 128) {
@@ -26,5 +30,10 @@ export class LeveldbCursor {
   /** Returns a view of the next bytes. By default, a varint before them gives their number. */
   bytes(length = this.varint()): Uint8Array {
     return this.#bytes.subarray(this.#position, (this.#position += length));
+  }
+
+  /** Moves past the bytes that `bytes` would return. */
+  skip(length = this.varint()): void {
+    this.#position += length;
   }
 }

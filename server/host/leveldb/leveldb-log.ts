@@ -6,8 +6,8 @@ import { nodeDisk } from "../disk/node-disk.ts";
 export const LOG_BLOCK_BYTES = 32 * 1024;
 /** The size of a fragment's header: checksum, length and type. */
 const HEADER_BYTES = 7;
-/** Fragment types: a complete record, and the first and the last fragment of a longer one. */
-const [FULL, FIRST, LAST] = [1, 2, 4];
+/** Fragment types: a complete record, and the first, a middle and the last fragment of a longer one. */
+const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4];
 /** The constant that LevelDB adds to a rotated CRC before storing it (kMaskDelta). */
 const MASK_DELTA = 0xa282ead8;
 
@@ -67,13 +67,40 @@ export class LogInspector {
         break;
       }
       if (this.#damageOffset === undefined) {
-        this.#fragments.push(bytes.subarray(offset + HEADER_BYTES, end));
-        if (type === FULL || type === LAST) records.push(concatBytes(this.#fragments.splice(0)));
+        const fragment = bytes.subarray(offset + HEADER_BYTES, end);
+        if (type === FULL) records.push(fragment);
+        else this.#fragments.push(fragment);
+        if (type === LAST) records.push(concatBytes(this.#fragments.splice(0)));
       } else if (type <= FIRST) this.#hasGap = true;
       offset = end;
     }
     return records;
   }
+}
+
+/** Encodes a record for a log that has `offset` bytes so far. */
+export function encodeLogRecord(record: Uint8Array, offset = 0): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let space = LOG_BLOCK_BYTES - (offset % LOG_BLOCK_BYTES);
+  if (space < HEADER_BYTES) {
+    parts.push(new Uint8Array(space));
+    space = LOG_BLOCK_BYTES;
+  }
+  for (let from = 0, isFirst = true; isFirst || from < record.length; isFirst = false, space = LOG_BLOCK_BYTES) {
+    const fragment = record.subarray(from, (from += space - HEADER_BYTES));
+    const isLast = from >= record.length;
+    const type = isFirst ? (isLast ? FULL : FIRST) : isLast ? LAST : MIDDLE;
+    const header = new DataView(new ArrayBuffer(HEADER_BYTES));
+    header.setUint32(0, mask(crc32c(fragment, crc32c(Uint8Array.of(type)))), true);
+    header.setUint16(4, fragment.length, true);
+    header.setUint8(6, type);
+    parts.push(new Uint8Array(header.buffer), fragment);
+  }
+  return concatBytes(parts);
+}
+
+function mask(crc: number): number {
+  return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }
 
 /** Returns the CRC-32C that a checksum in one of LevelDB's files stands for. */

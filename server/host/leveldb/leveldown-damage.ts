@@ -11,20 +11,31 @@ import { blockEntries, readTable, type DamagedBlock } from "./leveldb-table.ts";
 import { isDamageError } from "./leveldown-database.ts";
 
 /**
- * Checks a store's files before LevelDB opens them, and rejects the damage that LevelDB would not report. LevelDB would
- * serve a table's wrong bytes, skip a part of a log, and create a new database if the CURRENT file is missing. The
- * newest tables are read first, until they add up to `maxTableBytes`.
- *
- * Damage that a running member has recorded is returned instead, unless it has been repaired. Its table is kept, so
- * LevelDB cannot make it worse. That excludes damage to the order of keys, at which LevelDB would abort the process.
+ * Checks the files from which LevelDB recovers, and rejects the damage that LevelDB would not report. It would skip a part
+ * of a log, and create a new database if the CURRENT file is missing. Returns undefined if the folder has no database.
  */
-export async function checkStoreFiles(folder: string, maxTableBytes: number): Promise<readonly DamagedRows[]> {
+export async function checkManifestAndLogs(folder: string): Promise<Manifest | undefined> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);
-  if (!names.some((name) => /^(CURRENT|\d+\.(ldb|log|val))$/.test(name))) return [];
+  if (!names.some((name) => /^(CURRENT|\d+\.(ldb|log|val))$/.test(name))) return undefined;
   const manifest = await readManifest(folder);
   for (const log of liveLogs(folder, names, manifest)) {
     for await (const { damage } of verifyLog(log)) if (damage) throw new DamageError("open", damage);
   }
+  return manifest;
+}
+
+/**
+ * Checks a store's tables before LevelDB opens them, because LevelDB would serve their wrong bytes. The newest tables are
+ * read first, until they add up to `maxTableBytes`.
+ *
+ * Damage that a running member has recorded is returned instead, unless it has been repaired. Its table is kept, so
+ * LevelDB cannot make it worse. That excludes damage to the order of keys, at which LevelDB would abort the process.
+ */
+export async function checkTables(
+  folder: string,
+  manifest: Manifest,
+  maxTableBytes: number,
+): Promise<readonly DamagedRows[]> {
   const recorded = await readDamagedRows(folder);
   const damaged: DamagedRows[] = [];
   for (const [file, rows] of Map.groupBy(recorded, ({ damage }) => damage.file)) {

@@ -15,6 +15,7 @@ export interface DatabaseOptions {
   readonly blockRestartInterval?: number;
   readonly maxOpenFiles?: number;
   readonly compression?: boolean;
+  readonly createIfMissing?: boolean;
 }
 
 /**

@@ -1,46 +1,31 @@
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
-import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import type { RowStore, ScanOptions, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
-import { DamageError, unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
+import { unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
 import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { fileSize } from "../disk/file-size.ts";
 import { freeBytes } from "../disk/free-space.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
-import { HeldFiles } from "./held-files.ts";
+import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
 import { savePreviousValues } from "./save-previous-values.ts";
-import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, callLeveldown } from "./leveldown-database.ts";
-import { checkStoreFiles, withRecoveryAdvice } from "./leveldown-damage.ts";
+import { withRecoveryAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
-import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
-import { openFilesMax } from "../open-files-max.ts";
+import { prepareFiles } from "./prepare-files.ts";
+import { RoutineReopener } from "./routine-reopener.ts";
+import { storeOptions } from "./store-options.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 import { LeveldownVerifier } from "./leveldown-verifier.ts";
 
-/**
- * The maximum number of reads in libuv's thread pool at a time. In addition, the store runs at most one write, one
- * compaction and one call from `HeldFiles`. If the pool has MAX_CONCURRENT_READS + 3 threads in addition to those that
- * sync the WAL, a WAL sync therefore never queues behind the store.
- */
-export const MAX_CONCURRENT_READS = 2;
-
 /** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
-/**
- * The amount of a batch that is copied to LevelDB in one event-loop iteration: about 2000 rows, or fewer if they are
- * large.
- */
-const SLICE_BYTES = 4 * 1024 * 1024;
-const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
-/** Sorts after every key, because all keys begin with a bucket name in ASCII. */
-const LAST_KEY = Buffer.alloc(16, 0xff);
 
 /**
  * A scan is aborted if its history (the undo log of rows that were replaced since it opened) grows beyond this size.
@@ -49,7 +34,6 @@ const LAST_KEY = Buffer.alloc(16, 0xff);
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 /** A member verifies this many bytes of tables before it starts, and leaves the rest to the background. */
 export const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
-const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 
 /** Options that only a running member needs. Command-line tools omit them. */
 export interface MemberStoreOptions {
@@ -57,6 +41,9 @@ export interface MemberStoreOptions {
   readonly reservedSpace: ReservedSpace;
   /** Called when a read fails. Unless `isUnreadable` accepts the error, the store cannot be used after that. */
   readonly onUnreadable: (error: unknown) => void;
+  readonly logger: Logger;
+  /** Replaces the growth of LevelDB's MANIFEST and LOG at which the store reopens the database. */
+  readonly reopenBytes?: number | undefined;
 }
 
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
@@ -65,8 +52,11 @@ export async function openLeveldownStore(
   memberOptions?: MemberStoreOptions,
   maxCheckedBytes = memberOptions ? MAX_START_CHECK_BYTES : Infinity,
 ): Promise<RowStore> {
-  const damaged = await checkStoreFiles(folder, maxCheckedBytes);
-  if (damaged[0] && !memberOptions) throw new DamageError("open", damaged[0].damage);
+  const damaged = await prepareFiles(folder, {
+    maxCheckedBytes,
+    acceptsRecordedDamage: memberOptions !== undefined,
+    logger: memberOptions?.logger,
+  });
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
@@ -88,22 +78,16 @@ export async function openLeveldownStore(
  *
  * After a background failure, even a briefly full disk, LevelDB rejects all writes and leaves its half-written files
  * behind. Reopening removes them, so the store reopens the database once before it treats a full disk as a failure.
+ * A member's store also reopens it from time to time (`routine-reopener`).
  */
 class LeveldownStore implements RowStore {
   readonly #folder: string;
   readonly #memberOptions: MemberStoreOptions | undefined;
-  readonly #readSemaphore = new Semaphore(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
   readonly #verifier: LeveldownVerifier;
-  #heldFiles: HeldFiles | undefined;
-  #database: LevelDown;
-  /**
-   * The batch that is reused for all writes of up to `SLICE_BYTES`. A larger write gets its own batch, because the
-   * reused batch would keep the memory forever.
-   */
-  #smallBatch: LeveldownBatch;
-  #reopening: Promise<void> | undefined;
+  readonly #handle: DatabaseHandle;
+  readonly #reopener: RoutineReopener | undefined;
   /** The write in progress. The promise never rejects. */
   #pendingWrite: Promise<void> | undefined;
   /** Resolves when all snapshots that are older than the last write have been released. */
@@ -111,7 +95,7 @@ class LeveldownStore implements RowStore {
   #lastWrite: Promise<void> = Promise.resolve();
   #hasUnsyncedWrites = false;
   #isClosed = false;
-  /** The error that last caused the database to be reopened. */
+  /** The full disk that last caused the database to be reopened. */
   #lastFailure: unknown;
 
   constructor(
@@ -121,38 +105,42 @@ class LeveldownStore implements RowStore {
     damaged: readonly DamagedRows[],
   ) {
     this.#folder = folder;
-    this.#database = database;
-    this.#smallBatch = new LeveldownBatch(database);
     this.#memberOptions = memberOptions;
+    this.#handle = new DatabaseHandle(folder, database, {
+      reservedSpace: memberOptions?.reservedSpace,
+      releaseSnapshots: () => this.#releaseSnapshots(),
+    });
     this.#verifier = new LeveldownVerifier(folder, damaged, () =>
-      this.#read(async () => {
+      this.#handle.read(async () => {
         if (this.#isClosed) throw storeClosedError("verify", folder);
-        return this.#database.getProperty("leveldb.sstables");
+        return this.#handle.database.getProperty("leveldb.sstables");
       }),
     );
-    this.#holdFiles();
-  }
-
-  #holdFiles(): void {
-    if (!this.#memberOptions) return;
-    this.#heldFiles = new HeldFiles(this.#folder, {
-      ...HELD_FILES_OPTIONS,
-      maxFiles: openFilesMax() * HELD_FILES_SHARE,
-    });
+    this.#reopener =
+      memberOptions &&
+      new RoutineReopener({
+        folder,
+        handle: this.#handle,
+        store: this,
+        enqueue: (task) => this.#enqueueWrite(task),
+        logger: memberOptions.logger,
+        onFailure: memberOptions.onUnreadable,
+        maxGrowthBytes: memberOptions.reopenBytes,
+      });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
     const damageError = this.#verifier.lookupError(keys);
     if (damageError) this.#reportUnreadable(damageError);
-    const values = await this.#read(() => this.#lookUp(keys));
+    const values = await this.#handle.read(() => this.#lookUp(keys));
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
     return values.map((value) => value && plainBytes(value));
   }
 
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Buffer | undefined)[]> {
     const lookup = callLeveldown<(Buffer | undefined)[]>("read", this.#folder, (done) =>
-      this.#database.getMany(keys as Buffer[], done as never),
+      this.#handle.database.getMany(keys as Buffer[], done as never),
     );
     this.#lookups.add(lookup);
     try {
@@ -161,18 +149,6 @@ class LeveldownStore implements RowStore {
       return this.#reportUnreadable(error);
     } finally {
       this.#lookups.delete(lookup);
-    }
-  }
-
-  /**
-   * Runs a read under the semaphore. While the database is being reopened, the read waits without holding the
-   * semaphore.
-   */
-  async #read<T>(read: () => Promise<T>): Promise<T> {
-    for (;;) {
-      await this.#reopening;
-      const result = await this.#readSemaphore.run(async () => (this.#reopening ? undefined : { value: await read() }));
-      if (result) return result.value;
     }
   }
 
@@ -193,6 +169,7 @@ class LeveldownStore implements RowStore {
       try {
         if (this.#scans.size > 0) await this.#saveScanHistories(operations);
         await this.#writeNow(operations, options.sync);
+        this.#reopener?.noteWrite(operations);
       } finally {
         this.#snapshotsReleased = this.#releaseSnapshots();
         this.#pendingWrite = undefined;
@@ -204,7 +181,7 @@ class LeveldownStore implements RowStore {
   async #saveScanHistories(operations: readonly StoreOperation[]): Promise<void> {
     const scans = [...this.#scans].filter((scan) => !scan.isAborted);
     const histories = scans.map(({ history }) => history);
-    const isSaved = await savePreviousValues(this.#database, this.#folder, histories, operations)
+    const isSaved = await savePreviousValues(this.#handle.database, this.#folder, histories, operations)
       .catch((error: unknown) => this.#reportUnreadable(error))
       .then(() => true, unlessUnreadable);
     for (const scan of scans) if (!isSaved || scan.history.bytes > MAX_HISTORY_BYTES) scan.abort();
@@ -226,38 +203,19 @@ class LeveldownStore implements RowStore {
   async #writeNow(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
     if (sync && this.#hasUnsyncedWrites) await this.#flushWriteBuffer();
     try {
-      await this.#writeBatch(operations, sync);
+      await this.#handle.write(operations, sync);
     } catch (error) {
       // A synced write can be retried, because all earlier writes are in LevelDB's log. Reopening discards a partially
       // written batch, which is then written again.
       if (!sync) throw error;
       await this.#recoverFromFullDisk(error);
-      await this.#writeBatch(operations, sync);
+      await this.#handle.write(operations, sync);
     }
     if (!sync) this.#hasUnsyncedWrites = true;
   }
 
-  /** Writes one atomic batch. Rows are copied to LevelDB on the event loop, so a large batch yields between slices. */
-  async #writeBatch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    const isLarge = operations.reduce((bytes, operation) => bytes + operationCost(operation), 0) > SLICE_BYTES;
-    const batch = isLarge ? new LeveldownBatch(this.#database) : this.#smallBatch;
-    let bytes = 0;
-    for (const operation of operations) {
-      batch.add(operation);
-      bytes += operationCost(operation);
-      if (bytes <= SLICE_BYTES) continue;
-      bytes = 0;
-      await nextIteration();
-    }
-    return callLeveldown("write", this.#folder, (done) => batch.write(sync, done));
-  }
-
-  /**
-   * Flushes the write buffer to a synced table file. It does so by compacting an empty range, which has no other
-   * effect.
-   */
   async #flushWriteBuffer(): Promise<void> {
-    await callLeveldown("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
+    await this.#handle.flush();
     this.#hasUnsyncedWrites = false;
   }
 
@@ -270,11 +228,11 @@ class LeveldownStore implements RowStore {
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
         const damageError = this.#verifier.scanError(bounds.gte, bounds.lt ?? LAST_KEY);
         if (damageError) this.#reportUnreadable(damageError);
-        return this.#database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
+        return this.#handle.database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
       nextDamage: (from) => (options?.readsUpToDamage === true ? this.#verifier.nextDamage(from) : undefined),
       pendingWrite: this.#pendingWrite,
-      read: (read) => this.#read(read),
+      read: (read) => this.#handle.read(read),
       onClosed: (closed) => this.#scans.delete(closed),
       onUnreadable: (error) => this.#reportUnreadable(error),
     });
@@ -293,28 +251,34 @@ class LeveldownStore implements RowStore {
   async compact(range: StoreRange): Promise<void> {
     // LevelDB would give the damaged rows valid checksums, or fail all later writes.
     if (this.#verifier.hasDamage) return;
-    await this.#reopening;
+    const compact = (): Promise<void> => this.#compactNow(range);
+    await (this.#reopener?.postponeDuring(compact) ?? compact());
+  }
+
+  async #compactNow(range: StoreRange): Promise<void> {
     await this.#snapshotsReleased;
     // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.
     // The reserve holds no inodes, and a file system that is short of them reports no free bytes.
     const reservedSpace = this.#memberOptions?.reservedSpace;
     if (reservedSpace && (!(await reservedSpace.ensureReserved()) || (await freeBytes(this.#folder)) === 0))
       throw new DiskError("compact", this.#folder, noSpaceError());
-    if (this.#isClosed) throw storeClosedError("compact", this.#folder);
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
-    const databaseBefore = this.#database;
-    await callLeveldown("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
+    const failureBefore = this.#lastFailure;
+    await this.#handle.whenOpen(async (database) => {
+      if (this.#isClosed) throw storeClosedError("compact", this.#folder);
+      await callLeveldown("compact", this.#folder, (done) => database.compactRange(asBuffer(range.from), to, done));
+    });
     // If this fails, the files are just deleted a little later.
     if (this.#scans.size > 0) this.#freeFilesAfterScans().catch(() => {});
-    await this.#heldFiles?.refresh();
+    await this.#handle.refreshHeldFiles();
     // LevelDB does not report a failed compaction, but the next write fails. Deleting a nonexistent key therefore
     // reveals the failure.
     let failure: unknown;
     await this.#enqueueWrite(async () => {
       // If the database was reopened, a concurrent write has already hit the failure.
-      if (this.#database !== databaseBefore) failure = this.#lastFailure;
+      if (this.#lastFailure !== failureBefore) failure = this.#lastFailure;
       try {
-        await this.#writeBatch([{ key: LAST_KEY, value: undefined }], false);
+        await this.#handle.write([{ key: LAST_KEY, value: undefined }], false);
       } catch (error) {
         failure = error;
         await this.#recoverFromFullDisk(error);
@@ -343,25 +307,7 @@ class LeveldownStore implements RowStore {
   async #recoverFromFullDisk(cause: unknown): Promise<void> {
     if (!(cause instanceof DiskError) || !cause.isFull) throw withRecoveryAdvice(cause, this.#folder);
     this.#lastFailure = cause;
-    const reopening = this.#reopen();
-    this.#reopening = reopening;
-    // Readers wait for this promise and receive its failure.
-    reopening.catch(() => {});
-    await reopening;
-    this.#reopening = undefined;
-  }
-
-  async #reopen(): Promise<void> {
-    await this.#releaseSnapshots();
-    await callLeveldown("close", this.#folder, (done) => this.#database.close(done));
-    // Reopening deletes half-written files, needs their space and reuses their names, so they must not be held open.
-    await this.#heldFiles?.stop();
-    await this.#memberOptions?.reservedSpace.release();
-    this.#database = await openDatabase(this.#folder, storeOptions());
-    this.#smallBatch = new LeveldownBatch(this.#database);
-    // The store's own half-written files may have filled the disk, so there may be space for the reserve again.
-    this.#memberOptions?.reservedSpace.reserve();
-    this.#holdFiles();
+    await this.#handle.reopen("disk-full");
   }
 
   async sizeOnDisk(): Promise<number> {
@@ -384,23 +330,8 @@ class LeveldownStore implements RowStore {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    await this.#reopener?.stop();
     await this.#lastWrite.catch(() => {});
-    await this.#releaseSnapshots();
-    await this.#heldFiles?.stop();
-    await callLeveldown("close", this.#folder, (done) => this.#database.close(done));
+    await this.#handle.close();
   }
-}
-
-/** Returns a file's size, or 0 if it is gone. LevelDB can delete files at any time. */
-async function fileSize(file: string): Promise<number> {
-  const stats = await fs.stat(file).catch(() => undefined);
-  return stats?.size ?? 0;
-}
-
-/**
- * Returns the size that an operation counts toward `SLICE_BYTES`. The minimum size limits the number of rows in a
- * slice.
- */
-function operationCost({ key, value }: StoreOperation): number {
-  return Math.max(MIN_ROW_BYTES, key.length + (value?.length ?? 0));
 }

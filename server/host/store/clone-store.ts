@@ -5,12 +5,13 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { FileTable } from "../../value-files/file-table.ts";
 import { valueFilePath } from "../../value-files/value-file-options.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { readManifest } from "../leveldb/leveldb-manifest.ts";
+import { replaceFile } from "../disk/replace-file.ts";
+import { encodeManifest, readManifest } from "../leveldb/leveldb-manifest.ts";
 import { MAX_START_CHECK_BYTES, openLeveldownStore } from "../leveldb/leveldown-store.ts";
 import { withValueFiles } from "./open-store.ts";
 
-/** The small files that an open store changes in place. */
-const CHANGING_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.log|damaged-rows\.json)$/;
+/** The small files that an open store changes in place, apart from the manifest. */
+const CHANGING_FILE = /^(CURRENT|\d+\.log|damaged-rows\.json)$/;
 
 /**
  * Opens a copy of a closed store in the new folder `to`. The two share the files that never change, as hard links, so
@@ -20,8 +21,10 @@ const CHANGING_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.log|damaged-rows\.json)$/;
 export async function cloneStore(from: string, to: string): Promise<Store> {
   await nodeDisk.makeFolder(to);
   for (const name of await nodeDisk.list(from)) if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
+  const manifest = await readManifest(from);
+  await replaceFile(join(to, basename(manifest.path)), encodeManifest(manifest));
   // LevelDB may reuse the name of a table that the manifest does not list, and would overwrite that file.
-  for (const { path } of (await readManifest(from)).tables) if (await nodeDisk.exists(path)) await share(path, to);
+  for (const { path } of manifest.tables) if (await nodeDisk.exists(path)) await share(path, to);
   const rows = await openLeveldownStore(to, undefined, MAX_START_CHECK_BYTES);
   try {
     const { files } = await FileTable.load(rows);

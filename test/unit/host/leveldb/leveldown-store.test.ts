@@ -12,11 +12,11 @@ import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { damageOf, isUnreadable } from "../../../../server/ports/damage-error.ts";
 import { withRecoveryAdvice } from "../../../../server/host/leveldb/leveldown-damage.ts";
 import { filesEndingWith, flipBit, overwrite } from "../../../support/storage/damaged-files.ts";
+import { memberStoreOptions } from "../../../support/storage/member-store-options.ts";
 import { rewriteTables } from "../../../support/storage/rewrite-tables.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };
-const RESERVE = { ensureReserved: async () => true, release: async () => {}, reserve: () => {} } as never;
 const put = (key: string, value: string) => ({ key: text(key), value: text(value) });
 
 test("returns values in the order of the requested keys, and undefined for missing keys", async () => {
@@ -225,7 +225,7 @@ describe("a damaged database", () => {
     await store.close();
     await rewriteTables(folder);
     await expect(openLeveldownStore(folder)).rejects.toThrow("does not match its checksum");
-    const member = await openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable: () => {} });
+    const member = await openLeveldownStore(folder, memberStoreOptions());
     await expect(member.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
     expect(await member.getMany([text("k20")])).toEqual([text("overlaps")]);
     await member.close();
@@ -249,7 +249,7 @@ describe("a damaged database", () => {
 
   test("a table that is replaced stays damaged until a start, which also finds further damage in it", async () => {
     const { folder } = await storeWithLog();
-    const open = () => openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable: () => {} });
+    const open = () => openLeveldownStore(folder, memberStoreOptions());
     const store = await open();
     const verify = () => Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
     const table = must(filesEndingWith(folder, ".ldb")[0]);
@@ -303,7 +303,7 @@ describe("a damaged database", () => {
 
 async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
   const folder = join(tempFolder(), "db");
-  const store = await openLeveldownStore(folder, { reservedSpace: RESERVE, onUnreadable });
+  const store = await openLeveldownStore(folder, memberStoreOptions({ onUnreadable }));
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
   return store;
 }

@@ -10,6 +10,7 @@ import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-st
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { filesEndingWith, findText, overwrite } from "../../../support/storage/damaged-files.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
+import { memberStoreOptions } from "../../../support/storage/member-store-options.ts";
 import { rewriteTables } from "../../../support/storage/rewrite-tables.ts";
 
 const key = (revision: number) => bucketKey("key", encodeRevision(revision, 0, false));
@@ -44,9 +45,7 @@ async function salvageAfterRewrite(original: string, offset: number, mask: numbe
   await store.write(compaction, { sync: true });
   await store.close();
   // LevelDB would abort this process at keys that are out of order, so a member must refuse those.
-  const member = await openLeveldownStore(folder, { reservedSpace: {} as never, onUnreadable: () => {} }).catch(
-    () => {},
-  );
+  const member = await openLeveldownStore(folder, memberStoreOptions()).catch(() => {});
   await member?.close();
   if (member) await rewriteTables(folder);
   const copy = new MemoryStore();

@@ -1,0 +1,74 @@
+import { join } from "node:path";
+import type { DamagedRows } from "../../backend/damaged-rows.ts";
+import { DamageError } from "../../ports/damage-error.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { borrowProcessLock } from "../disk/borrowed-lock.ts";
+import { fileSize } from "../disk/file-size.ts";
+import { nodeDisk } from "../disk/node-disk.ts";
+import { replaceFile } from "../disk/replace-file.ts";
+import { encodeManifest, manifestPath, type Manifest } from "./leveldb-manifest.ts";
+import { checkManifestAndLogs, checkTables } from "./leveldown-damage.ts";
+
+/** A larger MANIFEST is rewritten, and a larger LOG is deleted. A running member keeps both files below this size. */
+export const MAX_UNTRIMMED_BYTES = 2 * 1024 * 1024;
+/** The folder through which the rewriting holds the database's lock. */
+const LOCK_FOLDER = "rewrite-lock";
+
+export interface PrepareOptions {
+  readonly maxCheckedBytes: number;
+  /** Whether the store may open with the damage that a running member has recorded. */
+  readonly acceptsRecordedDamage: boolean;
+  readonly logger: Logger | undefined;
+}
+
+/**
+ * Prepares a store's files for LevelDB, and returns their recorded damage. It rejects the damage that LevelDB would not
+ * report. It also trims the files that have grown with the uptime, because LevelDB keeps every table that a MANIFEST has
+ * ever listed in memory while it reads that file.
+ */
+export async function prepareFiles(folder: string, options: PrepareOptions): Promise<readonly DamagedRows[]> {
+  // These files may have filled the disk, so they go first.
+  for (const path of ["LOG.old", "LOG"].map((name) => join(folder, name)))
+    if ((await fileSize(path)) > MAX_UNTRIMMED_BYTES) await nodeDisk.remove(path);
+  const manifestBytes = await manifestPath(folder).then(fileSize, () => 0);
+  if (manifestBytes <= MAX_UNTRIMMED_BYTES) return (await checkFiles(folder, options)).damaged;
+  options.logger?.info("rewriting the store's large MANIFEST", { path: folder, "size-bytes": manifestBytes });
+  return withDatabaseLock(folder, async () => {
+    const { manifest, damaged } = await checkFiles(folder, options);
+    if (manifest) await rewriteManifest(manifest);
+    return damaged;
+  });
+}
+
+async function checkFiles(
+  folder: string,
+  { maxCheckedBytes, acceptsRecordedDamage }: PrepareOptions,
+): Promise<{ readonly manifest: Manifest | undefined; readonly damaged: readonly DamagedRows[] }> {
+  const manifest = await checkManifestAndLogs(folder);
+  const damaged = manifest ? await checkTables(folder, manifest, maxCheckedBytes) : [];
+  if (damaged[0] && !acceptsRecordedDamage) throw new DamageError("open", damaged[0].damage);
+  return { manifest, damaged };
+}
+
+/** Replaces the manifest in one rename, after the new file has been synced. A store that cannot open keeps its old one. */
+async function rewriteManifest(manifest: Manifest): Promise<void> {
+  for (const { path } of manifest.tables)
+    if (!(await nodeDisk.exists(path))) throw new DamageError("open", { file: path, reason: "the table is missing" });
+  await replaceFile(manifest.path, encodeManifest(manifest));
+}
+
+/** Runs work under LevelDB's lock. A process that had the database open would keep appending to a replaced manifest. */
+async function withDatabaseLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
+  const scratch = join(folder, LOCK_FOLDER);
+  await nodeDisk.remove(scratch);
+  try {
+    const lock = await borrowProcessLock(folder, scratch);
+    try {
+      return await work();
+    } finally {
+      await lock?.release();
+    }
+  } finally {
+    await nodeDisk.remove(scratch);
+  }
+}
