@@ -37,6 +37,10 @@ jobs:
         run: |
           jobs=$(node tools/verify/nightly-jobs.ts)
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
+      # A new release of Node is no fault of the tested commit, so this step never fails the run.
+      - name: Warn if the pinned Node is outdated
+        continue-on-error: true
+        run: node tools/verify/warn-of-newer-node.ts
 
   verify:
     name: ${{ matrix.name }}

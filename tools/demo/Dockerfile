@@ -5,7 +5,7 @@ ARG BASE=
 # The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
 
-FROM docker.io/library/node:26.10.0-bookworm-slim AS default-node
+FROM docker.io/library/node:26.15.1-bookworm-slim AS default-node
 
 FROM ${ETCD_IMAGE} AS etcd
 FROM scratch AS etcdctl
