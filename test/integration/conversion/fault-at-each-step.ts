@@ -7,7 +7,16 @@ import { Auth, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
-import { convertBack, copyOf, discard, finalState, memberSites, startAt, type MemberSite } from "./member-site.ts";
+import {
+  convertBack,
+  copyOf,
+  discard,
+  finalState,
+  memberSites,
+  startAt,
+  withFault,
+  type MemberSite,
+} from "./member-site.ts";
 
 const FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=20"];
 const FAULT_MESSAGE = "the fault has struck";
@@ -93,8 +102,7 @@ async function interrupt(
   step: number,
 ): Promise<string | undefined> {
   const filler = join(folder, "../filler");
-  const query = new URLSearchParams({ step: String(step), ...(fault === "full-disk" && { filler }) });
-  const prefix = ["env", `NODE_OPTIONS=--import=${import.meta.resolve("./fault-at-step.mjs")}?${String(query)}`];
+  const prefix = withFault({ step: String(step), ...(fault === "full-disk" && { filler }) });
   let output: string;
   let isConverted: boolean;
   if (to === "etcd") {

@@ -3,10 +3,12 @@ import { syncBuiltinESMExports } from "node:module";
 
 /**
  * A preload that counts the calls with which a process changes or syncs files. Before call number `step` of its URL's
- * query, it kills the process, or fills the disk with the file `filler`.
+ * query, it kills the process, or fills the disk with the file `filler`. With `while`, it counts only the calls during
+ * which that path exists.
  */
 const query = new URL(import.meta.url).searchParams;
 let remaining = Number(query.get("step"));
+const condition = query.get("while");
 
 function strike() {
   fs.writeSync(2, "the fault has struck\n");
@@ -23,7 +25,7 @@ function strike() {
 for (const name of ["writev", "ftruncate", "fdatasync", "fsync", "mkdir", "rename", "rm"]) {
   const original = fs[name];
   fs[name] = (...args) => {
-    if (remaining-- === 0) strike();
+    if ((!condition || fs.existsSync(condition)) && remaining-- === 0) strike();
     return original(...args);
   };
 }

@@ -59,15 +59,20 @@ export async function finalState(member: ClusterMember): Promise<StoredState> {
   }
 }
 
-/** Runs the way back on the files in `folder`. `prefix` is a command that runs it. */
-export function convertBack(folder: string, prefix: readonly string[] = []): SpawnSyncReturns<string> {
-  const [program = "", ...args] = [
-    ...prefix,
-    join(repositoryRoot, "dist/bin/etcdutl"),
-    "convert-to-etcd",
-    ...pathFlags(folder),
-  ];
+/** Runs the way back on the files in `folder`. `prefix` is a command that runs it, and `root` is a built source tree. */
+export function convertBack(
+  folder: string,
+  prefix: readonly string[] = [],
+  root = repositoryRoot,
+): SpawnSyncReturns<string> {
+  const [program = "", ...args] = [...prefix, join(root, "dist/bin/etcdutl"), "convert-to-etcd", ...pathFlags(folder)];
   return spawnSync(program, args, { encoding: "utf8" });
+}
+
+/** Returns a command prefix that preloads `fault-at-step.mjs` with these settings. */
+export function withFault(settings: Readonly<Record<string, string>>): readonly string[] {
+  const query = String(new URLSearchParams(settings));
+  return ["env", `NODE_OPTIONS=--import=${new URL("fault-at-step.mjs", import.meta.url).href}?${query}`];
 }
 
 /** Runs the check on the files in `folder`, and rejects unless it accepts them. */

@@ -26,6 +26,10 @@ export interface Release {
   readonly retainsSegments?: boolean;
   /** Whether the release compresses backups, whose manifests then have format 2. */
   readonly compressesBackups?: boolean;
+  /** Whether the release converts a data directory of etcd in place, and back. */
+  readonly convertsEtcdData?: boolean;
+  /** Whether the release promotes a standby's member on its own volume. */
+  readonly promotesOnVolume?: boolean;
 }
 
 /**
@@ -74,6 +78,21 @@ export const RELEASES: readonly Release[] = [
     hasStandby: true,
     retainsSegments: true,
     compressesBackups: true,
+  },
+  {
+    name: "e35f926d",
+    commit: "e35f926deccb13248f5ffb0bb9e0b888b4c0a836",
+    install: "ci",
+    opensCurrentData: true,
+    hasArchive: true,
+    hasValueFiles: true,
+    hasPolicy: true,
+    savesFindings: true,
+    hasStandby: true,
+    retainsSegments: true,
+    compressesBackups: true,
+    convertsEtcdData: true,
+    promotesOnVolume: true,
   },
 ];
 

@@ -10,8 +10,8 @@ export const LEASE = 77n;
 const LARGE_VALUES = 80;
 
 /** Starts a primary with one member and a standby with x-2, and kills both right after the last write. */
-export async function lostPrimary() {
-  const [east, west] = [new Site("east"), new Site("west")];
+export async function lostPrimary(program?: string) {
+  const [east, west] = [new Site("east", [], program), new Site("west", [], program)];
   const primary = await east.bootstrap("east-0");
   const standby = await west.joinAsStandby("x-2", east);
   const { client } = primary.server;

@@ -16,10 +16,11 @@ export class Site {
   readonly operator: ManualOperator;
   readonly cluster: PodCluster;
 
-  constructor(clusterUid: string, flags: readonly string[] = []) {
+  /** `program` is a name that `kvorumCommand` accepts. */
+  constructor(clusterUid: string, flags: readonly string[] = [], program = "kvorum") {
     this.operator = new ManualOperator(clusterUid, () => this.pods.filter(({ server }) => server.isRunning));
     const { publicKey } = this.operator.signer;
-    const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand("kvorum")];
+    const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand(program)];
     this.cluster = { clusterUid, publicKey, folder: tempFolder(), command, flags };
   }
 
