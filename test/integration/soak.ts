@@ -4,10 +4,21 @@ import { join } from "node:path";
 import { Option } from "commander";
 import { keepOption, parseNumber, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
+import { endlessWrites } from "./soak/endless-writes.ts";
+import { largeCounters } from "./soak/large-counters.ts";
+import { longUptime } from "./soak/long-uptime.ts";
 import { preloadOption } from "./soak/process-sample.ts";
+import { repeatedEvents } from "./soak/repeated-events.ts";
 import type { SoakPart } from "./soak/soak-part.ts";
 
-const PARTS: readonly SoakPart[] = [];
+const PARTS: readonly SoakPart[] = [
+  repeatedEvents("events", 0),
+  repeatedEvents("events-threads", 2),
+  endlessWrites("overwrites", "same"),
+  endlessWrites("new-keys", "new"),
+  largeCounters,
+  longUptime,
+];
 
 const options = suiteCommand(
   "soak",

@@ -1,12 +1,12 @@
 /**
  * Preloaded into a Node process with `?folder=PATH`. The process listens on PATH/PID.sock. For each connection, it runs a
- * full garbage collection in every thread, and responds with the threads' heap statistics as JSON.
+ * full garbage collection in every thread, and responds with each thread's result of `measure` as JSON.
  */
 import { rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapCodeStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { isMainThread, postMessageToThread } from "node:worker_threads";
 
@@ -24,33 +24,41 @@ if (isMainThread) {
   const server = createServer((socket) => void respond(socket));
   server.listen(path).unref();
 } else {
-  process.on("workerMessage", collect);
+  process.on("workerMessage", (sizes) => sizes.set(measure()));
 }
 
 async function respond(socket) {
   socket.on("error", () => socket.destroy());
-  const ofWorkers = await Promise.all([...workers].map(workerStatistics));
+  const ofWorkers = await Promise.all([...workers].map(measureWorker));
   // The second collection frees the objects that the finalizers of the first one have released.
   collect();
   await setImmediate();
-  collect();
-  socket.end(JSON.stringify([getHeapStatistics(), ...ofWorkers.flat()]));
+  socket.end(JSON.stringify([measure(), ...ofWorkers.map((sizes) => [...sizes])]));
 }
 
-/** Returns nothing for a thread that is still starting, or that exits meanwhile. */
-function workerStatistics(worker) {
+/** Returns zeros for a thread that is still starting, or that exits meanwhile. */
+async function measureWorker(worker) {
+  const sizes = new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT));
   const { promise, resolve } = Promise.withResolvers();
-  const skip = () => resolve([]);
-  worker.once("exit", skip);
-  postMessageToThread(worker.threadId, "collect")
-    .then(() => worker.getHeapStatistics())
-    .then(resolve, skip);
-  return promise.finally(() => worker.off("exit", skip));
+  worker.once("exit", resolve);
+  postMessageToThread(worker.threadId, sizes).then(resolve, resolve);
+  await promise;
+  worker.off("exit", resolve);
+  return sizes;
+}
+
+/** Returns the bytes of this thread's live objects, of its buffers, and of its heap's pages. */
+function measure() {
+  collect();
+  const [heap, code] = [getHeapStatistics(), getHeapCodeStatistics()];
+  // V8 keeps compiling for many minutes, and the program's size bounds that code.
+  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+  return [heap.used_heap_size - codeBytes, heap.external_memory, heap.total_physical_size];
 }
 
 function collect() {
   // The flag is set late, because V8 rejects cached code that was saved under other flags.
   setFlagsFromString("--expose-gc");
   gc ??= runInNewContext("gc");
-  gc({ type: "major", execution: "sync", flavor: "last-resort" });
+  gc();
 }

@@ -1,7 +1,6 @@
 import { connect } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import type { HeapInfo } from "node:v8";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { trendOf } from "../../support/metrics/trend.ts";
 import { openFiles } from "../../support/processes/open-files.ts";
@@ -13,7 +12,7 @@ const SAMPLE_TIMEOUT_MS = 120_000;
 
 /** The resources that a process holds after a full garbage collection. */
 export interface ProcessSample {
-  /** The live objects of all threads. */
+  /** The live objects of all threads, without compiled code. */
   readonly heapBytes: number;
   /** The live buffers of all threads. */
   readonly bufferBytes: number;
@@ -45,12 +44,14 @@ export function preloadOption(file: string, parameters: Readonly<Record<string, 
 /** Measures a process that was started with `probeOption(folder)`. */
 export async function sampleProcess(folder: string, pid: number): Promise<ProcessSample> {
   const path = join(folder, `${String(pid)}.sock`);
-  const heaps = (await json(connect({ path, signal: AbortSignal.timeout(SAMPLE_TIMEOUT_MS) }))) as readonly HeapInfo[];
-  const sum = (field: keyof HeapInfo): number => heaps.reduce((total, heap) => total + heap[field], 0);
+  const threads = (await json(
+    connect({ path, signal: AbortSignal.timeout(SAMPLE_TIMEOUT_MS) }),
+  )) as readonly number[][];
+  const sum = (field: number): number => threads.reduce((total, sizes) => total + (sizes[field] ?? NaN), 0);
   return {
-    heapBytes: sum("used_heap_size"),
-    bufferBytes: sum("external_memory"),
-    nativeBytes: processMemory(pid).anonymous - sum("total_physical_size"),
+    heapBytes: sum(0),
+    bufferBytes: sum(1),
+    nativeBytes: processMemory(pid).anonymous - sum(2),
     descriptors: openFiles(pid).length,
   };
 }

@@ -2,6 +2,9 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 
 const PROGRESS_INTERVAL_MS = 20_000;
 
+/** The options of a call whose timeout only guards against a hang, because the machine may be busy. */
+export const PATIENT = { timeoutMs: 60_000 } as const;
+
 /** One part of the soak test. */
 export interface SoakPart {
   /** The name that `--only` selects. */

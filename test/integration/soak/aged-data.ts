@@ -1,0 +1,61 @@
+import { join } from "node:path";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { newClusterIdentity } from "../../../server/data-dir/bootstrap/bootstrap.ts";
+import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
+import { openInFormat } from "../../../server/data-dir/data-format.ts";
+import { initialPosition } from "../../../server/data-dir/restore/new-cluster-rows.ts";
+import { restoreRows } from "../../../server/data-dir/restore/restore-snapshot.ts";
+import { positionRows } from "../../../server/data-dir/store/import-database.ts";
+import { encodeWalMetadata } from "../../../server/data-dir/wal-survey.ts";
+import { cryptoRandom } from "../../../server/host/crypto-random.ts";
+import { nodeDisk as disk } from "../../../server/host/disk/node-disk.ts";
+import { openDiskStore as openStore } from "../../../server/host/store/open-store.ts";
+import { KeyValueSchema } from "../../../server/proto/gen/kv_pb.js";
+import { writeShortLog } from "../../../server/wal/log-tail.ts";
+import { segmentName } from "../../../server/wal/segment-name.ts";
+import { removeWal } from "../../../server/wal/wal.ts";
+import { bytes } from "../../support/clients/etcd-client.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
+import { metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
+
+/** The only key in aged data. It sorts before the keys that `RandomOperations` may delete. */
+export const OLD_KEY = "aged";
+
+/** The counters of a cluster that has run for a long time. */
+export interface Age {
+  readonly revision: number;
+  readonly index: number;
+  readonly term: number;
+  /** The version of `OLD_KEY`. */
+  readonly version: number;
+}
+
+/** Gives each member of a new cluster a data directory in Kvorum's format, whose counters have these values. */
+export async function writeAgedData({ members }: Cluster, { revision, index, term, version }: Age): Promise<void> {
+  const record = { key: bytes(OLD_KEY), createRevision: 2n, modRevision: BigInt(revision), version: BigInt(version) };
+  const row = {
+    ...putRow(revision, OLD_KEY, bytes("")),
+    value: toBinary(KeyValueSchema, create(KeyValueSchema, record)),
+  };
+  const initialMembers = members.map(({ name, peerUrl }) => ({ name, peerUrls: [peerUrl] }));
+  for (const { name, dataDir } of members) {
+    const cluster = { selfName: name, token: "aged", members: initialMembers };
+    const target = { disk, openStore, folder: dataFolder(dataDir, undefined), cluster, random: cryptoRandom };
+    const settings = { valueFiles: "auto", hasSeparateWalFolder: false, bumpRevision: 0 } as const;
+    await restoreRows({ ...target, ...settings }, slicesOf([row, ...metaRows()]), "aged data");
+
+    const identity = newClusterIdentity(cluster);
+    const snapshot = { ...initialPosition(identity), index, term };
+    const store = await openInFormat(target, storeFolder(target.folder, 0));
+    await store.write(positionRows(snapshot), { sync: true });
+    await store.close();
+    await removeWal(disk, target.folder.wal);
+    const log = {
+      metadata: encodeWalMetadata(identity),
+      snapshot,
+      entries: [],
+      hardState: { term, vote: 0n, commit: index },
+    };
+    await writeShortLog(disk, join(target.folder.wal, segmentName(1, index).file), log);
+  }
+}

@@ -1,0 +1,90 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { must } from "../../../server/base/assert.ts";
+import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
+import { agreedLeader } from "../../support/members/leadership.ts";
+import { addAbsentLearner, addPassingVoter, pauseLeader, reloadFiles, rotateLeader } from "./cluster-events.ts";
+import { repeatConnections, repeatLeases, repeatLogins, repeatSnapshots, repeatWatches } from "./grpc-events.ts";
+import { repeatFailedHandshakes, repeatJsonCalls, repeatScrapes } from "./http-events.ts";
+import { checkLevelsOff, sampleProcess, sampleText, type ProcessSample } from "./process-sample.ts";
+import {
+  APP_USER,
+  createSecuredCluster,
+  enableAuth,
+  TENANTS,
+  withClient,
+  type SecuredCluster,
+} from "./secured-cluster.ts";
+import { PATIENT, repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
+
+const MIN_ROUNDS = 20;
+/** After each round, the test rests for this share of the round's duration. */
+const REST_SHARE = 1 / 3;
+/** The events that take seconds occur once in this many rounds. */
+const SLOW_EVENT_ROUNDS = 5;
+
+/** Repeats everything that clients and administrators do to three members, which never restart. */
+export function repeatedEvents(name: string, ioThreads: number): SoakPart {
+  return {
+    name,
+    minutes: 3,
+    async run(context) {
+      const secured = await createSecuredCluster(context, ioThreads);
+      try {
+        await secured.cluster.start();
+        await withClient(secured.cluster.member(0), { tls: secured.root }, enableAuth);
+        await soak(secured, context);
+      } finally {
+        await secured.cluster.destroy(context.keep);
+      }
+    },
+  };
+}
+
+async function soak(secured: SecuredCluster, { verdicts, folder, durationMs }: SoakContext): Promise<void> {
+  const { cluster } = secured;
+  const series = cluster.members.map((member) => ({ member, samples: [] as ProcessSample[] }));
+  const rounds = await repeatRounds({ durationMs, minRounds: MIN_ROUNDS }, async (round) => {
+    const startMs = performance.now();
+    await runRound(secured, round);
+    await sleep((performance.now() - startMs) * REST_SHARE);
+    for (const { member, samples } of series) samples.push(await sampleProcess(folder, member.pid));
+    return `m0 has ${sampleText(must(series[0]?.samples.at(-1)))}`;
+  });
+  verdicts.report(`${String(rounds)} rounds, up to term ${String(await termOf(cluster))}`);
+  for (const { member, samples } of series) checkLevelsOff(verdicts, member.name, samples);
+  const agreement = await hashAgreement(cluster.members);
+  verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
+}
+
+async function runRound(secured: SecuredCluster, round: number): Promise<void> {
+  const { cluster } = secured;
+  await reloadFiles(secured, round);
+  await addAbsentLearner(cluster);
+  if (round % SLOW_EVENT_ROUNDS === 1) await addPassingVoter(cluster);
+  await (round % SLOW_EVENT_ROUNDS === 3 ? pauseLeader(cluster) : rotateLeader(cluster));
+  for (const [index, member] of cluster.members.entries()) {
+    const serial = round * cluster.members.length + index;
+    const visit = { secured, member, serial, prefix: `${TENANTS}${String(serial)}/` };
+    await Promise.all([
+      repeatConnections(visit),
+      repeatFailedHandshakes(visit),
+      repeatJsonCalls(visit),
+      repeatScrapes(visit),
+    ]);
+    await withClient(member, { tls: secured.anonymous, user: APP_USER }, async (client) => {
+      await Promise.all([repeatWatches(client, visit), repeatLeases(client, visit)]);
+    });
+    await withClient(member, { tls: secured.root }, async (root) => {
+      await repeatLogins(root, visit);
+      await repeatSnapshots(root, visit);
+      const { header } = await root.maintenance.status({}, PATIENT);
+      await root.kv.compact({ revision: header?.revision, physical: true }, PATIENT);
+      if (index === round % cluster.members.length) await root.maintenance.defragment({}, PATIENT);
+    });
+  }
+}
+
+async function termOf({ members }: Cluster): Promise<bigint> {
+  return (await (await agreedLeader(members)).client.status(PATIENT.timeoutMs)).raftTerm;
+}
