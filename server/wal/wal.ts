@@ -360,10 +360,13 @@ export class Wal {
   }
 }
 
-/** Saves a copy of a segment with a torn tail as `<segment>.broken` for later inspection, as etcd does. */
+/**
+ * Saves a copy of a segment with a torn tail as `<segment>.broken` for later inspection, as etcd does. It replaces the
+ * earlier copies, which would otherwise take a segment's space for each power failure.
+ */
 async function saveBrokenCopy(disk: Disk, path: string): Promise<void> {
-  const copy = `${path}.broken`;
-  await disk.remove(copy);
+  const [folder, copy] = [dirname(path), `${path}.broken`];
+  for (const name of await disk.list(folder)) if (name.endsWith(".wal.broken")) await disk.remove(join(folder, name));
   const [from, to] = [await disk.open(path, "read"), await disk.open(copy, "create")];
   try {
     const size = await from.size();

@@ -116,6 +116,28 @@ test("a torn segment is copied to a .broken file, and an intact segment is not",
   expect(await (await disk.open(`${path}.broken`, "read")).read(0, segmentBytes)).toEqual(torn);
 });
 
+test("the copy of a torn segment replaces the copies of earlier ones", async () => {
+  const created = await newWal();
+  const { disk } = created;
+  let { wal } = created;
+  for (let index = 1; index < 10; index += 3) {
+    // The first entry fills a segment, so that each tear is in another one.
+    await wal.append({ entries: [entry(index, segmentBytes)], sync: true });
+    await wal.append({ entries: [entry(index + 1, 300), entry(index + 2, 2000)], sync: true });
+    await wal.close();
+    const name =
+      (await disk.list(folder))
+        .filter((file) => file.endsWith(".wal"))
+        .toSorted()
+        .at(-1) ?? "";
+    await (await disk.open(`${folder}/${name}`, "existing")).write([new Uint8Array(segmentBytes - 1024)], 1024);
+    ({ wal } = await Wal.open(disk, folder, { from, segmentBytes }));
+    expect((await disk.list(folder)).filter((file) => file.endsWith(".broken"))).toEqual([`${name}.broken`]);
+    await wal.append({ entries: [entry(index + 2, 10)], sync: true });
+  }
+  await wal.close();
+});
+
 test("a log that is truncated at any offset is read up to its last complete record", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1, 100), entry(2, 50), entry(3, 9)], sync: true });
