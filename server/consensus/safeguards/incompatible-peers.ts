@@ -50,7 +50,7 @@ const MAJORITY_LOST_DISKS_MESSAGE =
   "all data directories and stop the other members. Then start this member with --force-new-cluster and " +
   "add the others again with empty data directories. This discards any writes that they have accepted since";
 
-/** The maximum number of mismatches that are reported. An unknown peer can use any ID, so the set needs a limit. */
+/** After this many mismatches, only those of current members are reported, because an unknown peer can use any ID. */
 const MAX_REPORTED_MISMATCHES = 100;
 
 /**
@@ -74,7 +74,9 @@ export class IncompatiblePeers {
   report(peer: NodeId, mismatch: DataMismatch): void {
     if (mismatch === "rejoin-pending") return;
     const key = `${hexId(peer)} ${mismatch}`;
-    if (this.#reported.has(key) || this.#reported.size >= MAX_REPORTED_MISMATCHES) return;
+    if (this.#reported.has(key)) return;
+    // The reports about past members must not keep a current member's mismatch from being handled.
+    if (this.#reported.size >= MAX_REPORTED_MISMATCHES && !this.#isInConfiguration(peer)) return;
     this.#reported.add(key);
     const { raft, logger, client } = this.#options;
     logger.error(MISMATCH_MESSAGES[mismatch], { "remote-peer-id": hexId(peer) });
@@ -97,10 +99,13 @@ export class IncompatiblePeers {
     const { raft, mayBeSuperseded, onSuperseded } = this.#options;
     if (!mayBeSuperseded) return;
     this.#supersedingPeers.add(peer);
-    const { incoming, outgoing, learners, learnersNext } = raft.status().configuration;
-    const isKnownMember = [incoming, outgoing, learners, learnersNext].some((ids) => ids.has(peer));
-    if (!isKnownMember || lacksQuorum(raft, (id) => !this.#supersedingPeers.has(id)))
+    if (!this.#isInConfiguration(peer) || lacksQuorum(raft, (id) => !this.#supersedingPeers.has(id)))
       onSuperseded([...this.#supersedingPeers]);
+  }
+
+  #isInConfiguration(peer: NodeId): boolean {
+    const { incoming, outgoing, learners, learnersNext } = this.#options.raft.status().configuration;
+    return [incoming, outgoing, learners, learnersNext].some((ids) => ids.has(peer));
   }
 
   #onPeerLostDisk(peer: NodeId): void {

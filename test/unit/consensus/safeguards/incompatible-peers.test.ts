@@ -45,6 +45,12 @@ test.each<[string, readonly NodeId[], readonly NodeId[], readonly boolean[]]>([
   expect(verdicts).toEqual(expected);
 });
 
+test("mismatches of many past members stop being logged, but those of current members are still handled", () => {
+  const past = Array.from({ length: 200 }, (_, i) => [BigInt(1000 + i), "peer-lost-disk"] as const);
+  const { verdicts, lines } = reportMismatches([1n, 2n, 3n], [...past, [2n, "origin"], [3n, "origin"]]);
+  expect({ verdicts, lines }).toEqual({ verdicts: [false, true], lines: 102 });
+});
+
 // Seven errors are logged: one for each of the six mismatches, and one that warns that only this member still has the
 // data.
 test("lost-disk mismatches in either direction are logged, but never make this member exit", () => {
