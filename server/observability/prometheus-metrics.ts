@@ -1,5 +1,5 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { Registry } from "prom-client";
 import type { Metrics } from "../ports/metrics.ts";
 import { collectFileDescriptors } from "./file-descriptors.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
@@ -47,25 +47,12 @@ async function renderInSlices(registry: Registry): Promise<string> {
 }
 
 function createMetricsPort(registry: Registry): Metrics {
-  const registers = [registry];
   return {
-    counter(name, help, labelNames = []) {
-      const counter = new Counter({ name, help, labelNames, registers });
-      return { add: (amount, labels = {}) => counter.inc(labels, amount) };
-    },
     counterFunc(name, help, read) {
       registerCallbackMetric(registry, { name, help, type: "counter", read: () => toSamples(read()) });
     },
-    gauge(name, help, labelNames = []) {
-      const gauge = new Gauge({ name, help, labelNames, registers });
-      return { set: (value, labels = {}) => gauge.set(labels, value) };
-    },
     gaugeFunc(name, help, read) {
       registerCallbackMetric(registry, { name, help, type: "gauge", read: () => toSamples(read()) });
-    },
-    histogram(name, help, buckets, labelNames = []) {
-      const histogram = new Histogram({ name, help, labelNames, buckets: [...buckets], registers });
-      return { observe: (value, labels = {}) => histogram.observe(labels, value) };
     },
     histogramFunc(name, help, read) {
       registerCallbackMetric(registry, { name, help, type: "histogram", read: () => histogramSamples(name, read()) });

@@ -1,8 +1,10 @@
+import { doublingBounds } from "../base/distribution.ts";
 import { hexId, type NodeId } from "../base/ids.ts";
 import type { Metrics } from "../ports/metrics.ts";
+import { PeerSeries, type LabelsOf } from "./peer-series.ts";
 
-const SNAPSHOT_BOUNDS_S = Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i);
-const ROUND_TRIP_BOUNDS_S = Array.from({ length: 16 }, (_, i) => 0.0001 * 2 ** i);
+const SNAPSHOT_BOUNDS_S = doublingBounds(0.1, 10);
+const ROUND_TRIP_BOUNDS_S = doublingBounds(0.0001, 16);
 
 /** The metrics of the peer network, under etcd's names. */
 export interface NetworkMetrics {
@@ -10,156 +12,89 @@ export interface NetworkMetrics {
   receivedBytes(from: NodeId, bytes: number): void;
   sendFailed(to: NodeId): void;
   receiveFailed(from: NodeId): void;
-  connected(self: NodeId, peer: NodeId): void;
-  disconnected(self: NodeId, peer: NodeId): void;
+  connected(peer: NodeId): void;
+  disconnected(peer: NodeId): void;
   roundTrip(to: NodeId, seconds: number): void;
   /** Counts a snapshot as in flight. Call the returned function when the transfer is over. */
   sendingSnapshot(to: NodeId): () => void;
   receivingSnapshot(from: NodeId): () => void;
   snapshotSent(to: NodeId, isDelivered: boolean, seconds: number): void;
   snapshotReceived(from: NodeId, isAccepted: boolean, seconds: number): void;
+  /** Drops the series of a removed member. etcd keeps them, and so its scrapes grow with each replacement. */
+  forget(peer: NodeId): void;
 }
 
-/** Registers the network metrics, or returns no-op ones if there is no registry. */
-export function networkMetrics(metrics: Metrics | undefined): NetworkMetrics {
-  if (!metrics) return NOOP_METRICS;
-  const counter = (name: string, help: string, ...labels: string[]) =>
-    metrics.counter(`etcd_network_${name}`, help, labels);
-  const sent = registerByteCounter(metrics, "peer_sent_bytes_total", "The total number of bytes sent to peers.", "To");
-  const received = registerByteCounter(
-    metrics,
-    "peer_received_bytes_total",
-    "The total number of bytes received from peers.",
-    "From",
-  );
-  const sendFailures = counter("peer_sent_failures_total", "The total number of send failures from peers.", "To");
-  const receiveFailures = counter(
+/** Registers the network metrics, if there is a registry. They ignore events that concern a removed member. */
+export function networkMetrics(
+  metrics: Metrics | undefined,
+  selfId: NodeId,
+  isRemoved: (id: NodeId) => boolean,
+): NetworkMetrics {
+  const series = new PeerSeries(metrics, isRemoved);
+  const link: LabelsOf = (peer) => ({ Local: hexId(selfId), Remote: hexId(peer) });
+  const active = series.gauge("active_peers", "The current number of active peer connections.", link);
+  const disconnects = series.counter("disconnected_peers_total", "The total number of disconnected peers.", link);
+  const sent = series.counter("peer_sent_bytes_total", "The total number of bytes sent to peers.", to);
+  const received = series.counter("peer_received_bytes_total", "The total number of bytes received from peers.", from);
+  const sendFailures = series.counter("peer_sent_failures_total", "The total number of send failures from peers.", to);
+  const receiveFailures = series.counter(
     "peer_received_failures_total",
     "The total number of receive failures from peers.",
-    "From",
+    from,
   );
-  const active = metrics.gauge("etcd_network_active_peers", "The current number of active peer connections.", [
-    "Local",
-    "Remote",
-  ]);
-  const disconnected = counter(
-    "disconnected_peers_total",
-    "The total number of disconnected peers.",
-    "Local",
-    "Remote",
-  );
-  const roundTrips = metrics.histogram(
-    "etcd_network_peer_round_trip_time_seconds",
-    "Round-Trip-Time histogram between peers",
-    ROUND_TRIP_BOUNDS_S,
-    ["To"],
+  const [sends, receives] = [snapshotMetrics(series, "send", to), snapshotMetrics(series, "receive", from)];
+  return {
+    sentBytes: (peer, bytes) => (sent(peer).value += bytes),
+    receivedBytes: (peer, bytes) => (received(peer).value += bytes),
+    sendFailed: (peer) => sendFailures(peer).value++,
+    receiveFailed: (peer) => receiveFailures(peer).value++,
+    connected: (peer) => (active(peer).value = 1),
+    disconnected(peer) {
+      active(peer).value = 0;
+      disconnects(peer).value++;
+    },
+    roundTrip: series.histogram(
+      "peer_round_trip_time_seconds",
+      "Round-Trip-Time histogram between peers",
+      to,
+      ROUND_TRIP_BOUNDS_S,
+    ),
+    sendingSnapshot: sends.begin,
+    receivingSnapshot: receives.begin,
+    snapshotSent: sends.record,
+    snapshotReceived: receives.record,
+    forget: (peer) => series.forget(peer),
+  };
+}
+
+function snapshotMetrics(series: PeerSeries, direction: "send" | "receive", labelsOf: LabelsOf) {
+  const name = `snapshot_${direction}`;
+  const inFlight = series.gauge(`${name}_inflights_total`, `Total number of inflight snapshot ${direction}s`, labelsOf);
+  const successes = series.counter(`${name}_success`, `Total number of successful snapshot ${direction}s`, labelsOf);
+  const failures = series.counter(`${name}_failures`, `Total number of snapshot ${direction} failures`, labelsOf);
+  const observe = series.histogram(
+    `${name}_total_duration_seconds`,
+    `Total latency distributions of v3 snapshot ${direction}s`,
+    labelsOf,
+    SNAPSHOT_BOUNDS_S,
   );
   return {
-    sentBytes: sent,
-    receivedBytes: received,
-    sendFailed: (to) => sendFailures.add(1, { To: hexId(to) }),
-    receiveFailed: (from) => receiveFailures.add(1, { From: hexId(from) }),
-    connected: (self, peer) => active.set(1, { Local: hexId(self), Remote: hexId(peer) }),
-    disconnected(self, peer) {
-      const labels = { Local: hexId(self), Remote: hexId(peer) };
-      active.set(0, labels);
-      disconnected.add(1, labels);
+    begin: (peer: NodeId): (() => void) => {
+      const transfers = inFlight(peer);
+      transfers.value++;
+      return () => transfers.value--;
     },
-    roundTrip: (to, seconds) => roundTrips.observe(seconds, { To: hexId(to) }),
-    ...snapshotMetrics(metrics),
-  };
-}
-
-/**
- * Registers a byte counter per peer. It is updated for every message, so it keeps plain numbers and builds the labels
- * only at a scrape.
- */
-function registerByteCounter(
-  metrics: Metrics,
-  name: string,
-  help: string,
-  label: string,
-): (peer: NodeId, bytes: number) => void {
-  const counts = new Map<NodeId, number>();
-  metrics.counterFunc(`etcd_network_${name}`, help, () =>
-    Array.from(counts, ([peer, value]) => ({ labels: { [label]: hexId(peer) }, value })),
-  );
-  return (peer, bytes) => {
-    counts.set(peer, (counts.get(peer) ?? 0) + bytes);
-  };
-}
-
-/** Registers a gauge of the snapshots in flight per peer. */
-function registerInflightGauge(
-  metrics: Metrics,
-  direction: "send" | "receive",
-  label: string,
-): (peer: NodeId) => () => void {
-  const counts = new Map<NodeId, number>();
-  metrics.gaugeFunc(
-    `etcd_network_snapshot_${direction}_inflights_total`,
-    `Total number of inflight snapshot ${direction}s`,
-    () => Array.from(counts, ([peer, value]) => ({ labels: { [label]: hexId(peer) }, value })),
-  );
-  const add = (peer: NodeId, change: number): void => {
-    counts.set(peer, (counts.get(peer) ?? 0) + change);
-  };
-  return (peer) => {
-    add(peer, 1);
-    return () => {
-      add(peer, -1);
-    };
-  };
-}
-
-function snapshotMetrics(
-  metrics: Metrics,
-): Pick<NetworkMetrics, "snapshotSent" | "snapshotReceived" | "sendingSnapshot" | "receivingSnapshot"> {
-  const createMetrics = (direction: "send" | "receive", label: string) => ({
-    successes: metrics.counter(
-      `etcd_network_snapshot_${direction}_success`,
-      `Total number of successful snapshot ${direction}s`,
-      [label],
-    ),
-    failures: metrics.counter(
-      `etcd_network_snapshot_${direction}_failures`,
-      `Total number of snapshot ${direction} failures`,
-      [label],
-    ),
-    durations: metrics.histogram(
-      `etcd_network_snapshot_${direction}_total_duration_seconds`,
-      `Total latency distributions of v3 snapshot ${direction}s`,
-      SNAPSHOT_BOUNDS_S,
-      [label],
-    ),
-  });
-  const sends = createMetrics("send", "To");
-  const receives = createMetrics("receive", "From");
-  const withLabels = ({ successes, failures, durations }: typeof sends, labels: Record<string, string>) => ({
-    add(isSuccess: boolean, seconds: number): void {
-      (isSuccess ? successes : failures).add(1, labels);
-      if (isSuccess) durations.observe(seconds, labels);
+    record: (peer: NodeId, isSuccess: boolean, seconds: number): void => {
+      (isSuccess ? successes : failures)(peer).value++;
+      if (isSuccess) observe(peer, seconds);
     },
-  });
-  return {
-    sendingSnapshot: registerInflightGauge(metrics, "send", "To"),
-    receivingSnapshot: registerInflightGauge(metrics, "receive", "From"),
-    snapshotSent: (to, isDelivered, seconds) => withLabels(sends, { To: hexId(to) }).add(isDelivered, seconds),
-    snapshotReceived: (from, isAccepted, seconds) =>
-      withLabels(receives, { From: hexId(from) }).add(isAccepted, seconds),
   };
 }
 
-const NOOP_METRICS: NetworkMetrics = {
-  sentBytes: () => undefined,
-  receivedBytes: () => undefined,
-  sendFailed: () => undefined,
-  receiveFailed: () => undefined,
-  connected: () => undefined,
-  disconnected: () => undefined,
-  roundTrip: () => undefined,
-  sendingSnapshot: () => () => undefined,
-  receivingSnapshot: () => () => undefined,
-  snapshotSent: () => undefined,
-  snapshotReceived: () => undefined,
-};
+function to(peer: NodeId): Readonly<Record<string, string>> {
+  return { To: hexId(peer) };
+}
+
+function from(peer: NodeId): Readonly<Record<string, string>> {
+  return { From: hexId(peer) };
+}

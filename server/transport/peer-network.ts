@@ -89,7 +89,7 @@ export class PeerNetwork implements Network {
     const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + options.electionTimeoutMs;
     const { podAddresses } = options;
     this.#client = new PeerClient({ tls, security, localAddress, podAddresses, clock, dialTimeoutMs });
-    this.metrics = networkMetrics(options.metrics);
+    this.metrics = networkMetrics(options.metrics, selfId, (id) => handlers.isRemoved(id));
     for (const peer of options.peers) this.addPeer(peer);
     this.#ticker = clock.every(LINK_HEARTBEAT_MS / 2, () => {
       this.#tick();
@@ -157,6 +157,8 @@ export class PeerNetwork implements Network {
     if (!peer) return;
     this.#peers.delete(id);
     void peer.close();
+    this.metrics.forget(id);
+    this.#options.logs?.forgetRemoved((member) => this.#options.handlers.isRemoved(member));
     this.#options.logger.info("removed remote peer", { "removed-remote-peer-id": hexId(id) });
   }
 

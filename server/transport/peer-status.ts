@@ -7,7 +7,6 @@ import type { NetworkMetrics } from "./network-metrics.ts";
 const MAX_LOGGED_REASONS = 16;
 
 export interface PeerStatusOptions {
-  readonly selfId: NodeId;
   readonly peerId: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -46,10 +45,10 @@ export class PeerStatus {
   /** Records a successful exchange with the peer. */
   markActive(): void {
     if (this.#activeSinceMs !== undefined) return;
-    const { selfId, peerId, clock, logger, metrics } = this.#options;
+    const { peerId, clock, logger, metrics } = this.#options;
     this.#activeSinceMs = clock.monotonicMs();
     this.#loggedReasons.clear();
-    metrics.connected(selfId, peerId);
+    metrics.connected(peerId);
     logger.info("peer became active", { "peer-id": hexId(peerId) });
   }
 
@@ -58,13 +57,13 @@ export class PeerStatus {
    * inactive, each reason is logged at most once.
    */
   recordFailure(reason: string): void {
-    const { selfId, peerId, logger, metrics } = this.#options;
+    const { peerId, logger, metrics } = this.#options;
     const fields = { "peer-id": hexId(peerId), error: reason };
     if (this.#openStreams > 0) {
       logger.debug("failed to reach peer on one of its channels", fields);
     } else if (this.#activeSinceMs !== undefined) {
       this.#activeSinceMs = undefined;
-      metrics.disconnected(selfId, peerId);
+      metrics.disconnected(peerId);
       logger.warn("peer became inactive (message send to peer failed)", fields);
     } else if (!this.#loggedReasons.has(reason) && this.#loggedReasons.size < MAX_LOGGED_REASONS) {
       logger.warn("failed to reach peer", fields);

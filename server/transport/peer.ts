@@ -75,7 +75,7 @@ export class Peer {
     this.id = address.id;
     this.link = new PeerLink(clock);
     this.#urls = new UrlPicker(address.peerUrls);
-    this.#status = new PeerStatus({ selfId: identity.selfId, peerId: address.id, clock, logger, metrics });
+    this.#status = new PeerStatus({ peerId: address.id, clock, logger, metrics });
     this.#dialBackoff = new DialBackoff({
       clock,
       onReachable: () => {

@@ -10,6 +10,8 @@ import { readSmallFile, writeDurableFile } from "../durable-file.ts";
  * INDEX, …}}`.
  */
 const PEERS_FILE = "peers.json";
+/** The number of removed members whose records stay, in case one of them starts again from an older copy of its data. */
+export const MAX_REMOVED_LOGS = 16;
 
 interface KnownLog {
   readonly log: string;
@@ -89,6 +91,18 @@ export class KnownLogs {
     if (!knownLog || knownLog.applied === applied) return;
     knownLog.applied = applied;
     this.#scheduleWrite();
+  }
+
+  /**
+   * Drops the records of removed members, except for the newest. Those of the initial members stay too, because such a
+   * member may bootstrap again at any time.
+   */
+  forgetRemoved(isRemoved: (member: NodeId) => boolean): void {
+    const removed = [...this.#logs].filter(
+      ([id, { first }]) => first === undefined && /^[0-9a-f]+$/.test(id) && isRemoved(BigInt(`0x${id}`)),
+    );
+    for (const [id] of removed.slice(0, -MAX_REMOVED_LOGS)) this.#logs.delete(id);
+    if (removed.length > MAX_REMOVED_LOGS) this.#scheduleWrite();
   }
 
   /** Schedules a write. One write runs at a time, and at most one more is queued. */

@@ -15,6 +15,8 @@ export interface PeerLogs {
   recordLogId(member: NodeId, log: string, isBootstrapLog: boolean): void;
   appliedIndex(member: NodeId): Index;
   recordAppliedIndex(member: NodeId, applied: Index): void;
+  /** Drops the records of members that were removed long ago. */
+  forgetRemoved(isRemoved: (member: NodeId) => boolean): void;
 }
 
 export interface PeerDataCheckOptions extends PeerProcessCheckOptions {

@@ -9,6 +9,8 @@ import type { ClusterId, NodeId } from "../../../server/base/ids.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import type { Clock } from "../../../server/ports/clock.ts";
 import type { Logger } from "../../../server/ports/logger.ts";
+import type { Metrics } from "../../../server/ports/metrics.ts";
+import type { PeerLogs } from "../../../server/transport/safeguards/peer-data-check.ts";
 import type { PeerAddress } from "../../../server/ports/network.ts";
 import type { PeerHandlers } from "../../../server/ports/peer-handlers.ts";
 import { MessageType, type Message } from "../../../server/proto/raft-message.ts";
@@ -144,6 +146,8 @@ export interface TestMemberOptions {
   /** The loopback address on which the member listens, and from which it connects. */
   readonly host?: string;
   readonly podAddresses?: PodAddresses | undefined;
+  readonly metrics?: Metrics;
+  readonly logs?: PeerLogs;
   readonly makeHandlers?: (id: NodeId) => RecordingHandlers;
   readonly tls?: { readonly server: TlsServerOptions; readonly client: PeerTls };
 }
@@ -182,6 +186,8 @@ export class TestMember {
       hasEarlyCommit: options.hasEarlyCommit,
       logId: options.logId,
       podAddresses: options.podAddresses,
+      metrics: options.metrics,
+      logs: options.logs,
     });
     server.on("connection", (socket: Socket) => {
       this.sockets.add(socket);

@@ -39,6 +39,7 @@ function createMember(selfId: NodeId, { knownLogs = [], isLed = false, ...overri
       bootstrapLogId: (id) => knownLogs.find(([known]) => known === id)?.[1],
       appliedIndex: () => 7,
       recordAppliedIndex: () => undefined,
+      forgetRemoved: () => undefined,
       logId: (id) => logs.get(id),
       recordLogId: (id, log) => void logs.set(id, log),
     },
