@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { hexId } from "../../../server/base/ids.ts";
 import { messageOf } from "../../../server/base/message-of.ts";
+import { beginCopy } from "../../../server/host/leveldb/begin-copy.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { dataFolder, NewerFormatError } from "../../../server/data-dir/data-folder.ts";
 import { readStoppedMember } from "../../../server/data-dir/restore/read-stopped-member.ts";
@@ -63,7 +64,7 @@ async function readVolumeSnapshot(
   const startedAt = now();
   beginStep?.("Building");
   const folder = dataFolder(root, undefined);
-  const data = await readStoppedMember({ disk, folder, scratch, openStore: openMemberStore });
+  const data = await readStoppedMember({ disk, folder, scratch, beginCopy, openStore: openMemberStore });
   if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
   const logTrouble = data.logTrouble?.slice(0, MAX_LOG_PROBLEM_LENGTH);
   let spooled: SpooledFile;

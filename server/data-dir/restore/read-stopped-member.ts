@@ -15,6 +15,8 @@ export interface StoppedMemberOptions {
   readonly disk: Disk;
   readonly folder: DataFolder;
   readonly openStore: (folder: string) => Promise<Store>;
+  /** Copies the files of a store that need rewriting, and returns the names of the others that the copy needs. */
+  readonly beginCopy: (from: string, to: string) => Promise<readonly string[]>;
   /** A folder for a copy of the store, which the caller removes. */
   readonly scratch: string;
 }
@@ -49,7 +51,7 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
   const path = await newestStoreFolder(disk, folder);
   if (path === undefined) return undefined;
   const owner = await readStoreIdentity(disk, path).catch(() => undefined);
-  await copyFiles(disk, path, scratch);
+  await copyFiles(options, path, scratch);
   const store = await options.openStore(scratch);
   try {
     const { failure } = await applyRemainingLog(options, store);
@@ -61,11 +63,11 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
   }
 }
 
-async function copyFiles(disk: Disk, from: string, to: string): Promise<void> {
+async function copyFiles({ disk, beginCopy }: StoppedMemberOptions, from: string, to: string): Promise<void> {
   await disk.remove(to);
   await disk.makeFolder(to);
   const buffer = new Uint8Array(CHUNK_BYTES);
-  for (const name of await disk.list(from)) {
+  for (const name of await beginCopy(from, to)) {
     const source = await disk.open(join(from, name), "read");
     try {
       const copy = await disk.open(join(to, name), "create");

@@ -5,8 +5,9 @@ import { concatBytes } from "../../base/bytes.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
+import { collectYoungAfter } from "../v8/young-collection.ts";
 import { KEY_SUFFIX_BYTES, LeveldbCursor } from "./leveldb-cursor.ts";
-import { encodeLogRecord, LogInspector } from "./leveldb-log.ts";
+import { encodeLogRecord, LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 
 /** The tags of the fields in a manifest's records (db/version_edit.cc). */
 const Tag = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
@@ -74,7 +75,10 @@ export async function readManifest(folder: string, path?: string): Promise<Manif
   const state = new ManifestState();
   const inspector = new LogInspector();
   try {
-    for await (const edits of inspector.read(file)) for (const edit of edits) state.apply(edit);
+    for await (const edits of inspector.read(file)) {
+      for (const edit of edits) state.apply(edit);
+      collectYoungAfter(LOG_BLOCK_BYTES);
+    }
   } catch (error) {
     const isGone = path === undefined && error instanceof DiskError && error.code === "ENOENT";
     if (isGone && (await manifestPath(folder)) !== file) return readManifest(folder);

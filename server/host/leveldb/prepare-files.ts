@@ -12,7 +12,7 @@ import { checkManifestAndLogs, checkTables } from "./leveldown-damage.ts";
 /** A larger MANIFEST is rewritten, and a larger LOG is deleted. A running member keeps both files below this size. */
 export const MAX_UNTRIMMED_BYTES = 2 * 1024 * 1024;
 /** The folder through which the rewriting holds the database's lock. */
-const LOCK_FOLDER = "rewrite-lock";
+export const LOCK_FOLDER = "rewrite-lock";
 
 export interface PrepareOptions {
   readonly maxCheckedBytes: number;
@@ -30,6 +30,8 @@ export async function prepareFiles(folder: string, options: PrepareOptions): Pro
   // These files may have filled the disk, so they go first.
   for (const path of ["LOG.old", "LOG"].map((name) => join(folder, name)))
     if ((await fileSize(path)) > MAX_UNTRIMMED_BYTES) await nodeDisk.remove(path);
+  // An interrupted rewriting leaves this folder.
+  await nodeDisk.remove(join(folder, LOCK_FOLDER));
   const manifestBytes = await manifestPath(folder).then(fileSize, () => 0);
   if (manifestBytes <= MAX_UNTRIMMED_BYTES) return (await checkFiles(folder, options)).damaged;
   options.logger?.info("rewriting the store's large MANIFEST", { path: folder, "size-bytes": manifestBytes });
@@ -60,7 +62,6 @@ async function rewriteManifest(manifest: Manifest): Promise<void> {
 /** Runs work under LevelDB's lock. A process that had the database open would keep appending to a replaced manifest. */
 async function withDatabaseLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
   const scratch = join(folder, LOCK_FOLDER);
-  await nodeDisk.remove(scratch);
   try {
     const lock = await borrowProcessLock(folder, scratch);
     try {

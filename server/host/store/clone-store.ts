@@ -5,8 +5,7 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { FileTable } from "../../value-files/file-table.ts";
 import { valueFilePath } from "../../value-files/value-file-options.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { replaceFile } from "../disk/replace-file.ts";
-import { encodeManifest, readManifest } from "../leveldb/leveldb-manifest.ts";
+import { beginCopy } from "../leveldb/begin-copy.ts";
 import { MAX_START_CHECK_BYTES, openLeveldownStore } from "../leveldb/leveldown-store.ts";
 import { withValueFiles } from "./open-store.ts";
 
@@ -20,11 +19,10 @@ const CHANGING_FILE = /^(CURRENT|\d+\.log|damaged-rows\.json)$/;
  */
 export async function cloneStore(from: string, to: string): Promise<Store> {
   await nodeDisk.makeFolder(to);
-  for (const name of await nodeDisk.list(from)) if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
-  const manifest = await readManifest(from);
-  await replaceFile(join(to, basename(manifest.path)), encodeManifest(manifest));
-  // LevelDB may reuse the name of a table that the manifest does not list, and would overwrite that file.
-  for (const { path } of manifest.tables) if (await nodeDisk.exists(path)) await share(path, to);
+  for (const name of await beginCopy(from, to)) {
+    if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
+    else if (name.endsWith(".ldb")) await share(join(from, name), to);
+  }
   const rows = await openLeveldownStore(to, undefined, MAX_START_CHECK_BYTES);
   try {
     const { files } = await FileTable.load(rows);
