@@ -1,5 +1,4 @@
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { openSslCipher } from "../../config/values/cipher-suites.ts";
 import { splitHostPort } from "../../config/values/server-url.ts";
@@ -7,9 +6,14 @@ import { tlsVersion } from "../../config/values/tls-version.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { trustSystemCAs } from "../../host/x509/system-cas.ts";
 import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
-import { TlsFileError } from "../../host/tls/tls-material.ts";
+import {
+  ReloadingTlsMaterial,
+  TlsFileError,
+  type MaterialFiles,
+  type TlsMaterial,
+} from "../../host/tls/tls-material.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
+import type { UpstreamPems, UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
@@ -32,17 +36,10 @@ export async function loadProxyServerTls(flags: FlagValues, logger: Logger): Pro
       `cannot listen on TLS for ${flags.text("listen-addr")}: KeyFile and CertFile are not presented`,
     );
   }
-  const { certFile, keyFile, trustedCaFile } = files;
-  return wrapFileErrors(() => ({
-    server: new ServerTls(files, logger),
-    self: {
-      cert: readFileSync(certFile),
-      key: readFileSync(keyFile),
-      ...(trustedCaFile !== undefined && { ca: readFileSync(trustedCaFile) }),
-      // Without --cert-file, the certificate is self-signed and cannot be verified.
-      isUnverified: flags.text("cert-file") === "",
-    },
-  }));
+  const server = wrapFileErrors(() => new ServerTls(files, logger));
+  // Without --cert-file, the certificate is self-signed and cannot be verified.
+  const isUnverified = flags.text("cert-file") === "";
+  return { server, self: { pems: () => pemsOf(server.freshMaterial()), isUnverified } };
 }
 
 /**
@@ -62,27 +59,43 @@ export function loadUpstreamTls(flags: FlagValues, logger: Logger): UpstreamTls 
       "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.",
     );
   }
-  const tls = wrapFileErrors(() => ({
-    cert: cert === undefined ? undefined : readFileSync(cert),
-    key: key === undefined ? undefined : readFileSync(key),
-    ca: ca === undefined ? undefined : readFileSync(ca),
-    isUnverified,
-  }));
-  if (tls.cert && cert !== undefined) refuseCommonName(tls.cert, cert);
+  const pems = reloadingPems({ certFile: cert, keyFile: key, caFile: ca, protocol: {} }, logger);
   logger.info("gRPC proxy client TLS", {
     "tls-info": tlsInfo({ certFile: cert, keyFile: key, trustedCaFile: ca }),
   });
-  return tls;
+  return { pems, isUnverified };
 }
 
 /**
- * Rejects a certificate that has a common name. The cluster would treat it as a user name, so every client of the proxy
- * would act as that user.
+ * Returns a function that reads the files again if they have changed. It refuses a certificate that has a common name.
+ * The cluster would treat that as a user name, so every client of the proxy would act as that user.
  */
-function refuseCommonName(certificate: Uint8Array, file: string): void {
-  const subject = wrapFileErrors(() => new X509Certificate(certificate).subject) ?? "";
-  const [, commonName] = /(?:^|\n)CN=(.+)/.exec(subject) ?? [];
-  if (commonName !== undefined) throw new ProxyStartupError(`cert has non empty Common Name (${commonName}): ${file}`);
+function reloadingPems(files: MaterialFiles, logger: Logger): () => UpstreamPems {
+  const material = wrapFileErrors(() => new ReloadingTlsMaterial(files, logger));
+  const findProblem = ({ cert }: UpstreamPems): string | undefined => {
+    const subject = cert === undefined ? undefined : new X509Certificate(cert).subject;
+    const [, commonName] = /(?:^|\n)CN=(.+)/.exec(subject ?? "") ?? [];
+    return commonName && `cert has non empty Common Name (${commonName}): ${files.certFile ?? ""}`;
+  };
+  let checked = material.current;
+  let accepted = pemsOf(checked);
+  const startupProblem = findProblem(accepted);
+  if (startupProblem !== undefined) throw new ProxyStartupError(startupProblem);
+  return () => {
+    if (material.fresh() === checked) return accepted;
+    checked = material.current;
+    const error = findProblem(pemsOf(checked));
+    if (error === undefined) accepted = pemsOf(checked);
+    else logger.warn("failed to reload certificate files", { error });
+    return accepted;
+  };
+}
+
+function pemsOf({ ca, cert, key }: TlsMaterial): UpstreamPems {
+  return {
+    ...(ca && { ca: ca.join("\n") }),
+    ...(typeof cert === "string" && typeof key === "string" && { cert, key }),
+  };
 }
 
 async function resolveServerTlsFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles | undefined> {

@@ -11,15 +11,7 @@ export function fetchMemberMetrics(endpoint: string, tls: UpstreamTls | undefine
   const scheme = isEncrypted(endpoint, tls) ? "https" : "http";
   const base = /^https?:/.test(endpoint) ? endpoint : `${scheme}://${endpoint}`;
   const url = new URL("/metrics", base);
-  const options =
-    url.protocol === "https:"
-      ? {
-          ...(tls?.ca && { ca: Buffer.from(tls.ca) }),
-          ...(tls?.cert && { cert: Buffer.from(tls.cert) }),
-          ...(tls?.key && { key: Buffer.from(tls.key) }),
-          rejectUnauthorized: !tls?.isUnverified,
-        }
-      : {};
+  const options = url.protocol === "https:" ? { ...tls?.pems(), rejectUnauthorized: !tls?.isUnverified } : {};
   return new Promise((resolve, reject) => {
     const request = (url.protocol === "https:" ? getHttps : getHttp)(url, options, (response) => {
       const chunks: Buffer[] = [];

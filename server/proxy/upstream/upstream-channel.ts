@@ -8,12 +8,19 @@ import {
   type Client as GrpcClient,
 } from "@grpc/grpc-js";
 import { redialingClient } from "../../client/redialing-channel.ts";
+import { RenewableCredentials } from "./renewable-credentials.ts";
 
-/** The TLS settings for connections to the cluster. Certificates and the key are in PEM format. */
+/** The trusted CAs, the client certificate and its key, in PEM format. */
+export interface UpstreamPems {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** The TLS settings for connections to the cluster. */
 export interface UpstreamTls {
-  readonly ca?: Uint8Array | undefined;
-  readonly cert?: Uint8Array | undefined;
-  readonly key?: Uint8Array | undefined;
+  /** Returns the certificates for a new connection, so that renewed ones take effect without a restart. */
+  readonly pems: () => UpstreamPems;
   /** Whether any server certificate is accepted (--insecure-skip-tls-verify). */
   readonly isUnverified?: boolean;
 }
@@ -51,7 +58,7 @@ export class UpstreamChannel {
     }
     const name = hostOf(target);
     const serverName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
-    this.grpc = redialingClient(target, tlsCredentials(settings.tls ?? {}, name), {
+    this.grpc = redialingClient(target, tlsCredentials(settings.tls ?? { pems: () => ({}) }, name), {
       ...options,
       "grpc.ssl_target_name_override": serverName,
     });
@@ -115,14 +122,18 @@ function hostOf(target: string): string {
  * Creates credentials that verify the certificate against `name`, which may be an IP address. By default, grpc-js would
  * verify it against the SNI name.
  */
-function tlsCredentials({ ca, cert, key, isUnverified = false }: UpstreamTls, name: string): ChannelCredentials {
-  return credentials.createSsl(pem(ca), pem(key), pem(cert), {
+function tlsCredentials({ pems, isUnverified = false }: UpstreamTls, name: string): ChannelCredentials {
+  const verification = {
     rejectUnauthorized: !isUnverified,
     checkServerIdentity: (_serverName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       isUnverified ? undefined : checkServerIdentity(name, certificate),
+  };
+  return new RenewableCredentials(() => {
+    const { ca, cert, key } = pems();
+    return credentials.createSsl(toBuffer(ca), toBuffer(key), toBuffer(cert), verification);
   });
 }
 
-function pem(bytes: Uint8Array | undefined): Buffer | null {
-  return bytes === undefined ? null : Buffer.from(bytes);
+function toBuffer(pem: string | undefined): Buffer | null {
+  return pem === undefined ? null : Buffer.from(pem);
 }
