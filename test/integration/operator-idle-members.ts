@@ -29,18 +29,26 @@ type ClientServices = Readonly<Record<string, Readonly<Record<string, (request: 
  */
 export class MemberEndpoints {
   readonly #members: SimulatedMembers;
-  readonly #servers = new Map<string, Server>();
+  readonly #pods = new Map<string, { readonly certificate: string | undefined; close(): void }>();
 
   constructor(members: SimulatedMembers) {
     this.#members = members;
   }
 
-  /** Listens on the addresses of newly started pods. Uses TLS if the pod's cluster has a Secret for its members. */
+  /**
+   * Listens on the addresses of the running pods. Uses TLS if the pod's cluster has a Secret for its members. A renewed
+   * certificate closes the pod's connections.
+   */
   async listen(findSecret: (cluster: string) => SecretData | undefined): Promise<void> {
+    for (const [ip, pod] of this.#pods) {
+      const process = this.#members.processes.get(ip);
+      if (process && (findSecret(process.cluster)?.["tls.crt"] ?? pod.certificate) === pod.certificate) continue;
+      pod.close();
+      this.#pods.delete(ip);
+    }
     for (const { ip, cluster } of this.#members.processes.values()) {
-      if (this.#servers.has(ip)) continue;
+      if (this.#pods.has(ip)) continue;
       const grpc = this.#grpcServer(ip);
-      this.#servers.set(ip, grpc);
       const secret = findSecret(cluster);
       const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
       const [ca, cert, key] = [pem("ca.crt"), pem("tls.crt"), pem("tls.key")];
@@ -55,11 +63,16 @@ export class MemberEndpoints {
       http.on("request", (request: IncomingMessage, response: ServerResponse) => void this.#serve(request, response));
       await new Promise<void>((resolve) => http.listen(PORTS.peer, ip, resolve));
       http.unref();
+      const close = (): void => {
+        grpc.forceShutdown();
+        http.close().closeAllConnections();
+      };
+      this.#pods.set(ip, { certificate: secret?.["tls.crt"], close });
     }
   }
 
   close(): void {
-    for (const server of this.#servers.values()) server.forceShutdown();
+    for (const pod of this.#pods.values()) pod.close();
   }
 
   /**

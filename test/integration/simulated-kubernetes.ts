@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { SecretData } from "../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../operator/types/cluster/etcd-cluster.ts";
-import { memberSecretName } from "../../operator/types/names.ts";
+import { certificateSecretName, memberSecretName } from "../../operator/types/names.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { SimulatedEnvironment } from "../simulation/operator/controllers/simulated-environment.ts";
 import { SimulatedMembers } from "../simulation/operator/controllers/simulated-members.ts";
@@ -23,12 +23,18 @@ const BOOKMARK_MS = 60_000;
  */
 const STEP_INTERVAL_MS = 5;
 const MAX_STEPS_PER_INTERVAL = 20;
+/** The interval after a run that had nothing to do. */
+const IDLE_INTERVAL_MS = 40;
 
 export interface OperatorOptions {
   /** The folder of a build, or "source". */
   readonly built: string;
   readonly nodeFlags: readonly string[];
   readonly metricsPort?: number;
+  /** Whether the operator holds the leader lease, which it would lose if its clock were shifted. Defaults to true. */
+  readonly holdsLease?: boolean;
+  /** The folder with the files of the operator's ServiceAccount. Without it, the operator sends no token. */
+  readonly accountFolder?: string;
 }
 
 /**
@@ -47,16 +53,25 @@ export class SimulatedKubernetes implements AsyncDisposable {
   #operator: ChildProcess | undefined;
   #simulationLoop: Promise<void> | undefined;
 
-  /** Whether every cluster has three ready members and matches its spec. */
+  /** Whether every cluster matches its spec, and all of its members are ready. */
   get isBootstrapped(): boolean {
     return this.objects.list("clusters").every((object) => {
-      const { status } = object as unknown as EtcdCluster;
-      return status?.readyReplicas === 3 && findCondition(status.conditions, "Progressing")?.reason === "AsWanted";
+      const { spec, status } = object as unknown as EtcdCluster;
+      return (
+        status?.readyReplicas === spec.replicas &&
+        findCondition(status.conditions, "Progressing")?.reason === "AsWanted"
+      );
     });
   }
 
   /** Starts the API server, and then starts the operator in the same way as its launcher. */
-  async start({ built, nodeFlags, metricsPort = 0 }: OperatorOptions): Promise<ChildProcess> {
+  async start({
+    built,
+    nodeFlags,
+    metricsPort = 0,
+    holdsLease = true,
+    accountFolder = "",
+  }: OperatorOptions): Promise<ChildProcess> {
     const modules =
       built === "source"
         ? ["config/config.ts", "cli/run-operator.ts"].map((file) => join(repositoryRoot, "operator", file))
@@ -64,13 +79,21 @@ export class SimulatedKubernetes implements AsyncDisposable {
     const missing = modules.find((file) => !existsSync(file));
     if (missing !== undefined) throw new Error(`${missing} is missing: type "npm run build" first, or --built source`);
     this.kube.bookmarkMs = BOOKMARK_MS;
-    const args = [await this.kube.start(), ...modules, String(metricsPort)];
+    const args = [await this.kube.start(), ...modules, String(metricsPort), String(holdsLease), accountFolder];
     this.#operator = fork(new URL("operator-idle-process.ts", import.meta.url), args, {
       execArgv: [...nodeFlags, "--expose-gc"],
       stdio: ["ignore", "inherit", "ignore", "ipc"],
     });
     this.#simulationLoop = this.#runSimulation();
     return this.#operator;
+  }
+
+  /** Drops the records that would fill the memory of a long run: the calls, the Events and the history of changes. */
+  dropRecords(): void {
+    for (const { metadata } of this.objects.list("events")) this.objects.delete("events", metadata.name);
+    this.kube.store.compact();
+    this.kube.calls.length = 0;
+    this.members.calls.length = 0;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -82,12 +105,17 @@ export class SimulatedKubernetes implements AsyncDisposable {
   }
 
   async #runSimulation(): Promise<void> {
+    const findData = (name: string): SecretData | undefined =>
+      this.objects.find("secrets", name)?.["data"] as SecretData | undefined;
+    // Members with a user-provided certificate share one Secret.
     const findSecret = (cluster: string): SecretData | undefined =>
-      this.objects.find("secrets", memberSecretName(cluster, 0))?.["data"] as SecretData | undefined;
+      findData(memberSecretName(cluster, 0)) ?? findData(certificateSecretName(cluster, "Members"));
     while (!this.#shutdown.signal.aborted) {
-      for (let count = 0; count < MAX_STEPS_PER_INTERVAL && this.environment.step() !== undefined; count++)
+      await this.#endpoints.listen(findSecret);
+      let count = 0;
+      for (; count < MAX_STEPS_PER_INTERVAL && this.environment.step() !== undefined; count++)
         await this.#endpoints.listen(findSecret);
-      await sleep(STEP_INTERVAL_MS);
+      await sleep(count === 0 ? IDLE_INTERVAL_MS : STEP_INTERVAL_MS);
     }
   }
 }

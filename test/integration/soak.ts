@@ -5,9 +5,12 @@ import { Option } from "commander";
 import { keepOption, parseNumber, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { endlessWrites } from "./soak/endless-writes.ts";
+import { expiry } from "./soak/expiry.ts";
 import { largeCounters } from "./soak/large-counters.ts";
 import { longUptime } from "./soak/long-uptime.ts";
+import { operatorChurn } from "./soak/operator-churn.ts";
 import { preloadOption } from "./soak/process-sample.ts";
+import { reconnections } from "./soak/reconnections.ts";
 import { repeatedEvents } from "./soak/repeated-events.ts";
 import type { SoakPart } from "./soak/soak-part.ts";
 
@@ -18,6 +21,9 @@ const PARTS: readonly SoakPart[] = [
   endlessWrites("new-keys", "new"),
   largeCounters,
   longUptime,
+  operatorChurn,
+  reconnections,
+  expiry,
 ];
 
 const options = suiteCommand(

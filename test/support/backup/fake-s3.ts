@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import { onTestFinished } from "vitest";
+import { atEnd } from "../harness/lifetime.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 
 /** The details of a request that a test can inspect. */
@@ -147,7 +147,7 @@ export async function fakeS3(
   }
 
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => {
+  atEnd(() => {
     server.closeAllConnections();
     server.close();
   });

@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { onTestFinished } from "vitest";
+import { atEnd } from "../harness/lifetime.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
+
+const EXPIRED_TOKEN = "<ErrorResponse><Error><Code>ExpiredTokenException</Code></Error></ErrorResponse>";
 
 /** A minimal Security Token Service that exchanges tokens for access keys. */
 export interface FakeSts {
@@ -11,17 +13,29 @@ export interface FakeSts {
   readonly requests: readonly { readonly path: string; readonly form: URLSearchParams }[];
 }
 
-/** Starts a fake service that returns the given access key ID for any token. It stops at the end of the test. */
-export async function fakeSts(tls: CertificateFiles, accessKeyId: string): Promise<FakeSts> {
+/** Returns the access key for a token, or undefined to refuse the token. */
+export type KeyIssuer = (token: string) => { readonly accessKeyId: string; readonly expiresMs: number } | undefined;
+
+/**
+ * Starts a fake service, which stops at the end of the test. A string as `issuer` is the access key ID that any token
+ * gets for an hour.
+ */
+export async function fakeSts(tls: CertificateFiles, issuer: string | KeyIssuer): Promise<FakeSts> {
   const requests: { path: string; form: URLSearchParams }[] = [];
   const server = createServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) });
   server.on("request", (request, response) => {
     let body = "";
     request.on("data", (chunk: Buffer) => (body += chunk.toString()));
     request.once("end", () => {
-      requests.push({ path: request.url ?? "", form: new URLSearchParams(body) });
-      const expiration = new Date(Date.now() + 3_600_000).toISOString();
-      const keys = `<AccessKeyId>${accessKeyId}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;
+      const form = new URLSearchParams(body);
+      requests.push({ path: request.url ?? "", form });
+      const key =
+        typeof issuer === "string"
+          ? { accessKeyId: issuer, expiresMs: Date.now() + 3_600_000 }
+          : issuer(form.get("WebIdentityToken") ?? "");
+      if (!key) return void response.writeHead(400).end(EXPIRED_TOKEN);
+      const expiration = new Date(key.expiresMs).toISOString();
+      const keys = `<AccessKeyId>${key.accessKeyId}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;
       const credentials = `<Credentials>${keys}<Expiration>${expiration}</Expiration></Credentials>`;
       const result = `<AssumeRoleWithWebIdentityResult>${credentials}</AssumeRoleWithWebIdentityResult>`;
       response.writeHead(200, { "content-type": "text/xml" });
@@ -29,7 +43,7 @@ export async function fakeSts(tls: CertificateFiles, accessKeyId: string): Promi
     });
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => {
+  atEnd(() => {
     server.closeAllConnections();
     server.close();
   });

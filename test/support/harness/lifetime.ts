@@ -16,6 +16,17 @@ export function atEnd(cleanup: Cleanup): void {
   else onTestFinished(async () => void (await cleanup()));
 }
 
+/** Runs a function outside a test, and then the cleanups that it has registered with `atEnd`, in reverse order. */
+export async function withCleanups(run: () => Promise<void>): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const cleanups: Cleanup[] = [];
+  try {
+    await currentCleanups.run(cleanups, run);
+  } finally {
+    for (const cleanup of cleanups) stack.defer(async () => void (await cleanup()));
+  }
+}
+
 /**
  * Sets up a fixture for all tests of the file or of the enclosing `describe` block, and returns a getter for it. The
  * cleanups that `start` registers with `atEnd` run in reverse order after the last test.

@@ -33,6 +33,11 @@ export class TcpProxy {
 
   stop(): void {
     this.#server.close();
+    this.cutAll();
+  }
+
+  /** Closes the open connections, and keeps accepting new ones. */
+  cutAll(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 
