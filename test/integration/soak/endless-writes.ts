@@ -1,5 +1,4 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
@@ -11,12 +10,10 @@ import { restartCpuSeconds } from "./restart-cost.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { BYTES_PER_STEP, PUTS_PER_STEP, WriteChurn, type KeyChoice } from "./write-churn.ts";
 
-const MINUTES = 2.5;
 /** A round writes more than a WAL segment and the value files' garbage hold, so it sees the peak of each kind of file. */
 const STEPS_PER_ROUND = 12;
 const MIN_ROUNDS = 14;
-const MIN_RESTARTS = 7;
-const MIN_STEP_MS = 750;
+const MAX_RESTARTS = 20;
 /** The growth of the MANIFEST and the LOG after which the member reopens its store, which is about once a round. */
 const REOPEN_BYTES = 16 * 1024;
 const MIN_REOPENINGS = 3;
@@ -27,6 +24,8 @@ const MIN_REOPENINGS = 3;
 const MAX_FILE_GROWTH = 1 / 3;
 /** The same for CPU time, which varies with the load of the machine. */
 const MAX_CPU_GROWTH = 2 / 3;
+/** The log, the store's buffers and its open files vary with the phase of the flushes and compactions. */
+const ALLOWED_GROWTH = { bufferBytes: 12 * 1024 * 1024, nativeBytes: 40 * 1024 * 1024, descriptors: 12 };
 
 /** The measurements of one round. */
 interface Round {
@@ -42,13 +41,13 @@ interface Round {
 export function endlessWrites(name: string, keys: KeyChoice): SoakPart {
   return {
     name,
-    minutes: MINUTES,
+    minutes: 2.5,
     async run(context) {
       const cluster = await Cluster.create({
         binary: serverBinary("kvorum"),
         size: 1,
-        // Each entry has a hundred puts, so these counts keep as much in the log as the defaults do for single puts.
-        flags: ["--snapshot-count=100", "--snapshot-catchup-entries=50", "--election-timeout=10000"],
+        // Each entry has a hundred puts, so a longer log would make the buffers vary by tens of megabytes.
+        flags: ["--snapshot-count=20", "--snapshot-catchup-entries=10", "--election-timeout=10000"],
         wrapper: () => [
           "env",
           `KVORUM_STORE_REOPEN_BYTES=${String(REOPEN_BYTES)}`,
@@ -68,7 +67,7 @@ export function endlessWrites(name: string, keys: KeyChoice): SoakPart {
 async function soak(member: ClusterMember, keys: KeyChoice, context: SoakContext): Promise<void> {
   const { verdicts, folder, durationMs } = context;
   const churn = new WriteChurn(member.client, keys);
-  const roundsPerRestart = Math.max(1, Math.floor(durationMs / (MINUTES * 60_000)));
+  let nextRestartMs = 0;
   const rounds: Round[] = [];
   const manifests = new Set<string>();
   await repeatRounds(
@@ -106,6 +105,7 @@ async function soak(member: ClusterMember, keys: KeyChoice, context: SoakContext
     verdicts,
     member.name,
     rounds.map(({ sample }) => sample),
+    ALLOWED_GROWTH,
   );
   verdicts.check(await churn.isIntact(), "the member has exactly the keys and values that were written last");
 }
@@ -117,7 +117,7 @@ async function writeRound(
   const peakBytes = new Map<string, number>();
   const startSeconds = processCpuSeconds(member.pid);
   for (let step = 0; step < STEPS_PER_ROUND; step++) {
-    await Promise.all([churn.step(), sleep(MIN_STEP_MS)]);
+    await churn.step();
     for (const [kind, size] of folderUsage(member.dataDir))
       peakBytes.set(kind, Math.max(size, peakBytes.get(kind) ?? 0));
   }

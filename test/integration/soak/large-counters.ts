@@ -29,7 +29,7 @@ export const largeCounters: SoakPart = {
   name: "counters",
   minutes: 1.3,
   async run(context) {
-    await repeatRounds({ durationMs: context.durationMs, minRounds: 2 }, async (round) => {
+    await repeatRounds({ durationMs: context.durationMs, minRounds: 2, restShare: 1 }, async (round) => {
       const exponent = 31 + (round % 2);
       const kvorum = await Cluster.create({ binary: asEtcd36(serverBinary("kvorum")), size: 3, flags: FLAGS });
       const etcd = await Cluster.create({ binary: serverBinary("etcd"), size: 3, flags: FLAGS });

@@ -6,7 +6,7 @@ import { rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { getHeapCodeStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { isMainThread, postMessageToThread } from "node:worker_threads";
 
@@ -50,9 +50,11 @@ async function measureWorker(worker) {
 /** Returns the bytes of this thread's live objects, of its buffers, and of its heap's pages. */
 function measure() {
   collect();
-  const [heap, code] = [getHeapStatistics(), getHeapCodeStatistics()];
+  const heap = getHeapStatistics();
   // V8 keeps compiling for many minutes, and the program's size bounds that code.
-  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+  const codeBytes = getHeapSpaceStatistics()
+    .filter(({ space_name }) => /code|trusted/.test(space_name))
+    .reduce((sum, { space_used_size }) => sum + space_used_size, 0);
   return [heap.used_heap_size - codeBytes, heap.external_memory, heap.total_physical_size];
 }
 

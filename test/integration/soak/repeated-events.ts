@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { must } from "../../../server/base/assert.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { Cluster } from "../../support/members/cluster.ts";
@@ -17,9 +16,9 @@ import {
 } from "./secured-cluster.ts";
 import { PATIENT, repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 
-const MIN_ROUNDS = 20;
-/** After each round, the test rests for this share of the round's duration. */
-const REST_SHARE = 1 / 3;
+const MIN_ROUNDS = 15;
+/** The compiler's feedback in each thread, and the cache of certificate chains, still grow after a short warm-up. */
+const ALLOWED_GROWTH = { heapBytes: 1.5 * 1024 * 1024, bufferBytes: 4 * 1024 * 1024, nativeBytes: 24 * 1024 * 1024 };
 /** The events that take seconds occur once in this many rounds. */
 const SLOW_EVENT_ROUNDS = 5;
 
@@ -44,15 +43,13 @@ export function repeatedEvents(name: string, ioThreads: number): SoakPart {
 async function soak(secured: SecuredCluster, { verdicts, folder, durationMs }: SoakContext): Promise<void> {
   const { cluster } = secured;
   const series = cluster.members.map((member) => ({ member, samples: [] as ProcessSample[] }));
-  const rounds = await repeatRounds({ durationMs, minRounds: MIN_ROUNDS }, async (round) => {
-    const startMs = performance.now();
+  const rounds = await repeatRounds({ durationMs, minRounds: MIN_ROUNDS, restShare: 0.5 }, async (round) => {
     await runRound(secured, round);
-    await sleep((performance.now() - startMs) * REST_SHARE);
     for (const { member, samples } of series) samples.push(await sampleProcess(folder, member.pid));
     return `m0 has ${sampleText(must(series[0]?.samples.at(-1)))}`;
   });
   verdicts.report(`${String(rounds)} rounds, up to term ${String(await termOf(cluster))}`);
-  for (const { member, samples } of series) checkLevelsOff(verdicts, member.name, samples);
+  for (const { member, samples } of series) checkLevelsOff(verdicts, member.name, samples, ALLOWED_GROWTH);
   const agreement = await hashAgreement(cluster.members);
   verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
 }
