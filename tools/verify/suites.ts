@@ -28,6 +28,7 @@ export const SUITES = {
   "kubernetes-smoke": "tools/kubernetes/smoke.ts",
   "list-times": "test/integration/list-times.ts",
   "login-time": "test/integration/login-time.ts",
+  "reopen-time": "test/integration/reopen-time.ts",
   membership: "test/integration/membership.ts",
   "memory-limit": "test/integration/memory-limit.ts",
   "mixed-clusters": "test/integration/mixed-clusters.ts",

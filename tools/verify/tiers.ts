@@ -84,6 +84,7 @@ const e2e: readonly Step[] = [
 export const CORE_FILES = {
   simulations: ["test/simulation/cluster/", "test/simulation/operator/operator-exploration"],
   processes: [
+    "test/integration/age/reopening-crashes",
     "test/integration/damage/detection",
     "test/integration/emergency/failed-entry",
     "test/integration/membership/concurrent-changes",
@@ -241,6 +242,7 @@ const verify: readonly Step[] = [
     { name: "heartbeats", command: suite("heartbeats") },
     { name: "cost", command: suite("cost") },
     { name: "login-time", command: suite("login-time") },
+    { name: "reopen-time", command: suite("reopen-time") },
     { name: "list-times", command: suite("list-times") },
     { name: "archive", command: suite("archive") },
     { name: "bench-production", command: bench("production", "--also", BASELINE_COMMIT) },
