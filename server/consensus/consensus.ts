@@ -43,6 +43,7 @@ import { EtcdPeers } from "./safeguards/etcd-peers.ts";
 import { ReleaseCheck } from "./safeguards/release-check.ts";
 import { StandbyGuard } from "./safeguards/standby-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
+import { SnapshotRepair } from "./snapshot-repair.ts";
 import { ImpairmentDetector } from "./impairment-detector.ts";
 
 export interface ConsensusOptions extends LogStart {
@@ -81,6 +82,9 @@ export class Consensus implements Log {
   readonly #impairment: ImpairmentDetector;
   readonly #compactor: LogCompactor;
   readonly #retention: LogRetention;
+  readonly #catchUp: CatchUpWindow;
+  readonly #repair: SnapshotRepair;
+  readonly #snapshots: SnapshotDispatcher;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
   readonly #fastElection: FastElection;
@@ -114,9 +118,7 @@ export class Consensus implements Log {
       ...options,
       log: this.#log,
       retention: this.#retention,
-      onMarkerWritten: (durationMs) => {
-        options.stats.markerSeconds.observe(durationMs / 1000);
-      },
+      onMarkerWritten: (durationMs) => options.stats.markerSeconds.observe(durationMs / 1000),
     });
     this.#removalReports = this.#makeRemovalReports();
     this.#electionHold = new ElectionHold({
@@ -136,7 +138,11 @@ export class Consensus implements Log {
     this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft, isEtcd: this.#isEtcd });
     this.#firstElection = this.#makeFirstElection();
     this.#fastElection = this.#makeFastElection();
+    this.#catchUp = new CatchUpWindow({ ...options, raft: this.#raft });
+    this.#repair = this.#makeRepair();
     this.#network = this.#connect();
+    const parts = { raft: this.#raft, retention, network: this.#network, onStepped: this.#onStepped };
+    this.#snapshots = new SnapshotDispatcher({ ...parts, client: options.client });
     this.#loop = this.#makeLoop();
     this.#followLeadership();
     this.#ticker = clock.every(options.tickMs, this.#tick);
@@ -262,6 +268,8 @@ export class Consensus implements Log {
     this.#releaseCheck.tick();
     this.#impairment.tick();
     this.#retention.tick();
+    this.#catchUp.tick();
+    this.#repair.tick();
     // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
     // leadership.
     if (this.#leadership.isLeader || this.#mayCampaign) this.#firstElection.tick();
@@ -335,6 +343,18 @@ export class Consensus implements Log {
     });
   }
 
+  #makeRepair(): SnapshotRepair {
+    const { onFailure } = this.#options;
+    return new SnapshotRepair({
+      ...this.#options,
+      raft: this.#raft,
+      send: (message) => this.#network.send([message]),
+      sendSnapshot: (message) => void this.#snapshots.send(message, { isRequested: true }).catch(onFailure),
+      install: (snapshot) => this.#loop.installWithinLog(snapshot),
+      resign: () => void this.#leavingLeader.resign(),
+    });
+  }
+
   #followLeadership(): void {
     const leadership = this.#leadership;
     leadership.pauses.onPause(() => {
@@ -384,7 +404,8 @@ export class Consensus implements Log {
       standbyGuard: this.#standbyGuard,
       releaseCheck: this.#releaseCheck,
       etcdPeers: this.#etcdPeers,
-      catchUp: new CatchUpWindow(this.#raft),
+      catchUp: this.#catchUp,
+      repair: this.#repair,
       incompatiblePeers: new IncompatiblePeers({
         logger,
         client,
@@ -412,13 +433,6 @@ export class Consensus implements Log {
 
   #makeLoop(): ReadyLoop {
     const { selfId, clock, wal, client, tickMs, stats, onFailure } = this.#options;
-    const snapshotDispatcher = new SnapshotDispatcher({
-      client,
-      raft: this.#raft,
-      retention: this.#retention,
-      network: this.#network,
-      onStepped: this.#onStepped,
-    });
     return new ReadyLoop({
       selfId,
       clock,
@@ -434,12 +448,8 @@ export class Consensus implements Log {
       diskStallDetector: this.#impairment.wal,
       holdsProposals: () => this.#impairment.holdsProposals,
       leadership: this.#leadership,
-      onApplied: () => {
-        this.#leavingLeader.transferIfLeaving();
-      },
-      onSendSnapshot: (message) => {
-        snapshotDispatcher.send(message).catch(onFailure);
-      },
+      onApplied: () => this.#leavingLeader.transferIfLeaving(),
+      onSendSnapshot: (message) => void this.#snapshots.send(message).catch(onFailure),
     });
   }
 }

@@ -19,6 +19,7 @@ import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import type { RemovalReports } from "./safeguards/removal-reports.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 import type { ReleaseCheck } from "./safeguards/release-check.ts";
+import type { SnapshotRepair } from "./snapshot-repair.ts";
 import type { StandbyGuard } from "./safeguards/standby-guard.ts";
 
 /**
@@ -51,6 +52,7 @@ export interface PeerMessagesOptions {
   readonly releaseCheck: ReleaseCheck;
   readonly etcdPeers: EtcdPeers;
   readonly catchUp: CatchUpWindow;
+  readonly repair: SnapshotRepair;
   readonly fastElection: FastElection;
   readonly impairment: ImpairmentDetector;
   readonly incompatiblePeers: IncompatiblePeers;
@@ -99,7 +101,8 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       if (members.isRemoved(message.from)) return;
       if (!releaseCheck.shouldDrop(message.from)) standbyGuard.offer(message, deliver);
     },
-    onSnapshot: (message, body, onProgress) => receiveSnapshot(options, message, body, onProgress),
+    onSnapshot: (message, body, onProgress) =>
+      options.repair.watchTransfer(receiveSnapshot(options, message, body, onProgress)),
     isSnapshotStillUseful: (incoming, offered) => isSnapshotStillUseful(raft, incoming, offered),
     onUnreachable(id) {
       raft.reportUnreachable(id);
@@ -136,6 +139,7 @@ function handleMessage(options: PeerMessagesOptions, proposals: ForwardedProposa
   const { raft, olderCopyGuard } = options;
   options.impairment.contact.onMessage(message);
   if (options.electionHold.shouldDrop(message.type) || olderCopyGuard.shouldDrop(message)) return;
+  if (options.repair.tryHandleRequest(message)) return;
   if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
   else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
   else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
@@ -219,20 +223,24 @@ async function receiveSnapshot(
   body: AsyncIterable<Uint8Array>,
   onProgress?: () => void,
 ): Promise<void> {
-  const { client, raft, standbyGuard } = options;
-  const metadata = message.snapshot?.metadata;
-  if (!metadata) throw new Error("the snapshot message has no metadata");
+  const { client, raft, standbyGuard, repair } = options;
+  const { snapshot } = message;
+  if (!snapshot) throw new Error("the snapshot message has no metadata");
+  const { metadata } = snapshot;
   const terms = message.context && parseTermHistory(new TextDecoder().decode(message.context));
   if (standbyGuard.refusesSnapshot(terms)) throw new Error("this member holds entries that the snapshot lacks");
   const store = await client.receiveSnapshot({ ...metadata, terms }, body, onProgress);
   await waitForLeader(options, message);
   const previousCommit = raft.basicStatus().commit;
   // Another leader may have extended the log during the transfer.
-  if (!standbyGuard.refusesSnapshot(terms)) step(options, message);
+  if (standbyGuard.refusesSnapshot(terms)) return client.dropSnapshot(store);
+  step(options, message);
   // Raft ignores a snapshot that is no newer than its log, or that comes from a former leader.
   const isAccepted = previousCommit < metadata.index && raft.basicStatus().commit === metadata.index;
-  if (!isAccepted) return client.dropSnapshot(store);
+  const isRepair = repair.accepts(snapshot);
+  if (!isAccepted && !isRepair) return client.dropSnapshot(store);
   client.keepSnapshot(metadata.index, store);
+  if (isRepair) repair.install(snapshot);
 }
 
 /**

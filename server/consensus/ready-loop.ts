@@ -61,6 +61,8 @@ export class ReadyLoop {
   /** The last index that was delivered before it was synced, and an append that covers it. */
   #unsyncedCommit: { readonly index: Index; readonly synced: Promise<void> } | undefined;
   #installing: Promise<void> | undefined;
+  /** The last `installWithinLog`. Appends must not wait for it, because it may wait for them. */
+  #installingWithinLog: Promise<void> = Promise.resolve();
   #hardState: HardState;
   #retryTimer: Timer | undefined;
   /** The appends whose completion has not been reported to Raft yet. */
@@ -104,11 +106,27 @@ export class ReadyLoop {
     return unsynced && unsynced.index > this.#options.raft.stableIndex ? unsynced.synced : undefined;
   }
 
+  /**
+   * Replaces the state with a snapshot whose last entry is committed in this member's log. The WAL is synced first,
+   * because the store must never be ahead of its entries, or of the commit of a joint change. No other snapshot may be waiting
+   * for its installation. It never rejects.
+   */
+  async installWithinLog(snapshot: Snapshot): Promise<void> {
+    const { raft, client, onFailure } = this.#options;
+    this.runNow();
+    if (this.#isStopped) return;
+    this.#installingWithinLog = this.#syncWal()
+      .then(() => client.installSnapshot(snapshot, () => raft.skipToConfiguration(snapshot.metadata.confState)))
+      .catch(onFailure);
+    await this.#installingWithinLog;
+  }
+
   /** Stops the loop. Resolves once everything that was passed to the WAL is written. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#retryTimer?.cancel();
     await this.#lastAppend;
+    await this.#installingWithinLog;
     this.#deferredCommit.flush();
   }
 
@@ -225,6 +243,7 @@ export class ReadyLoop {
   #startInstall(snapshot: Snapshot, message: Message): Promise<void> {
     const previousAppend = this.#installing ?? this.#lastAppend;
     const installing = previousAppend
+      .then(() => this.#installingWithinLog)
       .then(() => this.#options.client.installSnapshot(snapshot))
       .then(() => this.#write(message))
       .then(() => {

@@ -28,9 +28,9 @@ export class SnapshotDispatcher {
   /**
    * Sends a snapshot of the current state instead of the one in Raft's message, so that the follower has less to catch
    * up on. A transfer that began before an election is not restarted, because the log still holds all entries after
-   * that snapshot.
+   * that snapshot. A follower that has requested the snapshot needs it although its log is complete.
    */
-  async send(message: Message): Promise<void> {
+  async send(message: Message, { isRequested = false } = {}): Promise<void> {
     const { raft, retention, network, client, onStepped } = this.#options;
     const { to } = message;
     if (this.#inFlight.has(to)) return;
@@ -40,7 +40,7 @@ export class SnapshotDispatcher {
       this.#inFlight.delete(to);
       transfer.isSending = false;
     };
-    const snapshot = await client.offerSnapshot(() => !this.#hasCaughtUp(to), to);
+    const snapshot = await client.offerSnapshot(() => isRequested || !this.#hasCaughtUp(to), to);
     if (!snapshot) {
       finishTransfer();
       // If the follower still needs a snapshot, Raft requests another one when the follower next responds.

@@ -291,7 +291,8 @@ export class NodeRuntime {
         this.#snapshotTransfer.keepSnapshot(index, store);
       },
       dropSnapshot: (store) => this.#snapshotTransfer.dropSnapshot(store),
-      installSnapshot: (snapshot) => this.#snapshotTransfer.installSnapshot(snapshot),
+      installSnapshot: (snapshot, onReplaced) => this.#snapshotTransfer.installSnapshot(snapshot, onReplaced),
+      blockedAt: () => this.#applyQueue.blockedAt,
       requestHandlers: createPeerRequestHandlers({
         ...this.#state,
         replica,

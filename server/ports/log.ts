@@ -200,8 +200,13 @@ export interface LogClient extends StandbyClient {
    */
   keepSnapshot(index: Index, store: string): void;
   dropSnapshot(store: string): Promise<void>;
-  /** Replaces this member's state with the received store, and resolves when that is done. */
-  installSnapshot(snapshot: Snapshot): Promise<void>;
+  /**
+   * Replaces this member's state with the received store, unless the state has reached the snapshot's index. Calls
+   * `onReplaced` before it applies a later entry.
+   */
+  installSnapshot(snapshot: Snapshot, onReplaced?: () => void): Promise<void>;
+  /** Returns the index of the entry that cannot be applied, because it needs a record that no peer has sent. */
+  blockedAt(): Index | undefined;
   /** The handlers for peer requests that need the replicated state. */
   readonly requestHandlers: PeerRequestHandlers;
   /** Called when these peers' reports show that the cluster has removed this member. */

@@ -28,7 +28,7 @@ import type { BasicStatus, ProgressStatus, Status } from "./status.ts";
 import { sendHeartbeat } from "./replication.ts";
 import { step } from "./step.ts";
 import { storageAppend, storageAppendResponse, storageApply, storageApplyResponse } from "./storage-messages.ts";
-import { applyConfChange, switchToConfiguration } from "./switch-configuration.ts";
+import { applyConfChange, skipToConfiguration, switchToConfiguration } from "./switch-configuration.ts";
 import { resumeAfterPause, tick } from "./tick.ts";
 
 /**
@@ -122,6 +122,14 @@ export class RawNode {
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.#raft, change);
+  }
+
+  /**
+   * Reports that the application has installed a snapshot of committed entries that it has not reported as applied. The
+   * member must have been a follower since their commit. The log stays, and delivers those entries as usual.
+   */
+  skipToConfiguration(confState: ConfState): void {
+    skipToConfiguration(this.#raft, confState);
   }
 
   /** Handles a message from another member or from a local target. */
@@ -268,6 +276,15 @@ export class RawNode {
 
   get commit(): Index {
     return this.#raft.log.committed;
+  }
+
+  get lastIndex(): Index {
+    return this.#raft.log.lastIndex;
+  }
+
+  /** Whether a snapshot has replaced the log, and is not written yet. */
+  get isInstallingSnapshot(): boolean {
+    return this.#raft.log.hasUnstableSnapshot;
   }
 
   get lastEntryId(): EntryId {

@@ -1,9 +1,11 @@
+import { assert } from "../base/assert.ts";
 import { NO_NODE } from "../base/ids.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { changeMembers } from "./change-members.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import type { Members } from "./conf-changer.ts";
-import { confStateOf } from "./configuration.ts";
+import { restoreMembers } from "./conf-restore.ts";
+import { areConfStatesEquivalent, confStateOf } from "./configuration.ts";
 import { commitByQuorum } from "./leader-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { broadcastAppend, sendAppend } from "./replication.ts";
@@ -16,6 +18,16 @@ export function applyConfChange(raft: RaftState, change: AnyConfChange): ConfSta
   if (raft.membersBeforeSnapshot === undefined) return switchToConfiguration(raft, members);
   raft.membersBeforeSnapshot = members;
   return confStateOf(members.configuration);
+}
+
+/** Takes the place of the membership changes that the application has skipped by installing a snapshot. */
+export function skipToConfiguration(raft: RaftState, confState: ConfState): void {
+  const { configuration } = raft.membersBeforeSnapshot ?? raft.tracker.members;
+  if (areConfStatesEquivalent(confState, confStateOf(configuration))) return;
+  assert(raft.role === "follower", "a member does not campaign while a committed membership change is unapplied");
+  const members = restoreMembers(confState, raft.tracker.newMemberOptions(raft.log.lastIndex));
+  if (raft.membersBeforeSnapshot === undefined) switchToConfiguration(raft, members);
+  else raft.membersBeforeSnapshot = members;
 }
 
 /** Activates a configuration, and updates this member's role and replication to match. */

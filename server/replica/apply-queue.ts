@@ -92,6 +92,7 @@ export class ApplyQueue {
   #isRunning = false;
   #isPaused = false;
   #idleWaiters: (() => void)[] = [];
+  #blockedAt: Index | undefined;
 
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
@@ -101,6 +102,11 @@ export class ApplyQueue {
     this.#entrySlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
   }
 
+  /** The index of the entry that waits for an unreadable record, which no peer has sent so far. */
+  get blockedAt(): Index | undefined {
+    return this.#blockedAt;
+  }
+
   push(batch: ApplyBatch): void {
     this.#batches.push(batch);
     if (!this.#isRunning && !this.#isPaused) this.#run();
@@ -108,10 +114,10 @@ export class ApplyQueue {
 
   /**
    * Resolves once all pushed entries are applied. No further entry is applied until `resume`. If an entry waits for an
-   * unreadable record, it and all later ones are dropped, so the caller must stop the member or install a snapshot.
+   * unreadable record, it and all later ones stay queued. `resume` skips those that a snapshot has replaced.
    */
   async pauseWhenIdle(): Promise<void> {
-    while (this.#isRunning || this.#batches.length > 0) {
+    while (this.#isRunning) {
       await new Promise<void>((resolve) => {
         this.#idleWaiters.push(resolve);
       });
@@ -127,8 +133,9 @@ export class ApplyQueue {
   #run(): void {
     this.#isRunning = true;
     this.#drain().catch((error: unknown) => {
-      if (error instanceof DomainError && error.fault === "stopped") this.#markIdle();
-      else this.#options.onFailure(error);
+      if (!(error instanceof DomainError && error.fault === "stopped")) return this.#options.onFailure(error);
+      this.#isPaused = true;
+      this.#markIdle();
     });
   }
 
@@ -169,10 +176,8 @@ export class ApplyQueue {
     this.#markIdle();
   }
 
-  /** Marks the queue idle, because it is drained or has dropped its entries. */
+  /** Marks the queue idle, because it is drained or has stopped waiting at an entry. */
   #markIdle(): void {
-    // Raft delivers only a limited size of entries that are not reported as done.
-    for (let batch = this.#batches.take(); batch; batch = this.#batches.take()) batch.done();
     this.#isRunning = false;
     for (const resolve of this.#idleWaiters.splice(0)) resolve();
   }
@@ -238,26 +243,30 @@ export class ApplyQueue {
     const { entries } = must(this.#batches.peek(), "the entry belongs to the first batch");
     const [records] = await this.#watchStore(
       Promise.all([this.#waitForRecords(entry, revisions), this.#prefetcher.prefetchAfter(entry.index, entries)]),
-    );
+    ).finally(() => (this.#blockedAt = undefined));
     return records;
   }
 
   /**
-   * If a record is unreadable and no peer has it, the member keeps asking, because the cluster may need its vote. The
-   * wait counts as a stalled store. A sole member has no peer to wait for, and exits.
+   * If a record is unreadable and no peer has it, the member keeps asking until the log has got it a snapshot. The wait
+   * counts as a stalled store. A sole member has no peer to wait for, and exits.
    */
   async #waitForRecords({ index }: Entry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
     const { reader, replica, clock, logger } = this.#options;
-    for (let isFirst = true; ; isFirst = false) {
+    for (;;) {
       try {
         return await reader.fetch(revisions);
       } catch (error) {
         if (!isUnreadable(error) || replica.machine.membership.members.length < 2) throw error;
-        if (isFirst)
-          logger.error("waiting for a record that a log entry needs; replace this member if no peer sends it", {
-            index,
-            error: error.message,
-          });
+        if (this.#blockedAt === undefined)
+          logger.error(
+            "waiting for a record that a log entry needs, or for a snapshot; replace this member if neither arrives",
+            {
+              index,
+              error: error.message,
+            },
+          );
+        this.#blockedAt = index;
       }
       await pause(clock, RECORD_RETRY_MS);
       if (this.#idleWaiters.length > 0) throw new DomainError("stopped");

@@ -153,12 +153,14 @@ export class SnapshotTransfer implements Pick<
   }
 
   /** Installs a received snapshot. Nothing is applied or flushed while the state is replaced. */
-  async installSnapshot(snapshot: Snapshot): Promise<void> {
+  async installSnapshot(snapshot: Snapshot, onReplaced?: () => void): Promise<void> {
     const { state, replica, applyQueue, onInstalled } = this.#options;
     const { flusher, installer, applied, localSnapshotter, watchers, compactor } = state;
     const { consensus } = state.stats;
-    consensus.snapshotsInstalling++;
     await applyQueue.pauseWhenIdle();
+    // The record that a requested snapshot was to replace may have arrived after all.
+    if (applied.value >= snapshot.metadata.index) return applyQueue.resume();
+    consensus.snapshotsInstalling++;
     await flusher.flush();
     const previousRevision = replica.machine.mvcc.currentRevision;
     await flusher.runWithoutFlushing(() => installer.install(snapshot, replica));
@@ -166,6 +168,7 @@ export class SnapshotTransfer implements Pick<
     localSnapshotter.onInstalled(snapshot.metadata.index);
     this.#syncMembersToLog();
     watchers.onReplicaReplaced(previousRevision);
+    onReplaced?.();
     onInstalled();
     compactor.start();
     applyQueue.resume();

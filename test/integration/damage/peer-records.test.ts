@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { damagedCluster, valueOf } from "../../support/members/damaged-cluster.ts";
-import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
+import { damagedCluster, swapFirstKey, valueOf } from "../../support/members/damaged-cluster.ts";
+import { makeLeader } from "../../support/members/leadership.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 async function values({ client }: ClusterMember): Promise<readonly string[]> {
@@ -17,14 +17,6 @@ async function outrun({ client }: ClusterMember): Promise<void> {
   const { header } = await client.put("other", "last", 30_000);
   await client.call(KV.method.compact, { revision: header?.revision, physical: true }, 30_000);
   for (let count = 0; count < 200; count++) await client.put("other", String(count), 30_000);
-}
-
-/** Replaces `k/0` if it has its first value. */
-function swap({ client }: ClusterMember) {
-  const key = bytes("k/0");
-  const targetUnion = { case: "value", value: bytes(valueOf(0)) } as const;
-  const success = [{ request: { case: "requestPut", value: { key, value: bytes("new") } } }] as const;
-  return client.call(KV.method.txn, { compare: [{ key, target: CompareTarget.VALUE, targetUnion }], success }, 30_000);
 }
 
 test.concurrent.for([
@@ -48,7 +40,7 @@ test.concurrent("a member waits at an entry until a peer that has the record ret
   const [first, second, intact] = [cluster.member(0), cluster.member(1), cluster.member(2)];
   await makeLeader(cluster.members, intact);
   await first.stop();
-  expect((await swap(intact)).succeeded).toBe(true);
+  expect((await swapFirstKey(intact)).succeeded).toBe(true);
   await context.expect.poll(() => values(second)).toContain("new");
   // The second member would pass on the record from its cache.
   await Promise.all([second.stop(), intact.stop()]);
@@ -57,31 +49,4 @@ test.concurrent("a member waits at an entry until a peer that has the record ret
   await waitUntil("a write is committed", () => second.client.put("other", "needs the waiting member"));
   intact.start();
   await context.expect.poll(() => values(first)).toEqual(["new", valueOf(1), valueOf(2)]);
-});
-
-test.concurrent("a member that waits for a compacted record votes, and accepts a snapshot", async (context) => {
-  const cluster = await damagedCluster(context, { damagedKeys: [0] });
-  const [damaged, leader, other] = [cluster.member(0), cluster.member(1), cluster.member(2)];
-  await makeLeader(cluster.members, leader);
-  await damaged.stop();
-  const { header } = await swap(leader);
-  await leader.client.call(KV.method.compact, { revision: header?.revision, physical: true }, 30_000);
-  // A restart empties the caches.
-  for (const member of [other, leader]) {
-    await member.logged("finished scheduled compaction");
-    await member.stop();
-  }
-  for (const member of cluster.members) member.start();
-  await damaged.logged("waiting for a record");
-  await makeLeader([leader, other], leader);
-  await other.stop();
-  await leader.client.put("other", "needs the damaged member", 30_000);
-
-  await damaged.stop();
-  other.start();
-  await agreedLeader([leader, other]);
-  await outrun(leader);
-  damaged.start();
-  await damaged.logged("applied snapshot", 60_000);
-  await context.expect.poll(() => values(damaged)).toEqual(["new", valueOf(1), valueOf(2)]);
 });

@@ -19,6 +19,14 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     tests: "test/unit/replica/store/watchers.test.ts",
   },
   {
+    name: "repair-keeps-configuration",
+    rule: "A snapshot that repairs a member also replaces the membership changes that it skips.",
+    file: "server/consensus/ready-loop.ts",
+    find: ", () => raft.skipToConfiguration(snapshot.metadata.confState)",
+    replace: "",
+    tests: "test/simulation/cluster/snapshot-repair.test.ts",
+  },
+  {
     name: "trust-peer-record",
     rule: "A peer's record must match the key index.",
     file: "server/replica/store/record-source.ts",

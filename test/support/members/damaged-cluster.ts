@@ -1,8 +1,11 @@
 import type { TestContext } from "vitest";
+import { must } from "../../../server/base/assert.ts";
+import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { bytes } from "../clients/etcd-client.ts";
 import { findText, flipBit } from "../storage/damaged-files.ts";
 import { waitUntil } from "../time/wait-until.ts";
-import { Cluster } from "./cluster.ts";
-import { agreedLeader } from "./leadership.ts";
+import { Cluster, type ClusterMember } from "./cluster.ts";
+import { agreedLeader, makeLeader } from "./leadership.ts";
 import { serverBinary, type ServerBinary } from "./server-binary.ts";
 
 export interface DamagedClusterOptions {
@@ -12,6 +15,7 @@ export interface DamagedClusterOptions {
   readonly isInTable?: boolean;
   /** The server of the third member. */
   readonly third?: ServerBinary;
+  readonly extraFlags?: readonly string[];
 }
 
 const KEYS = 3;
@@ -26,11 +30,16 @@ export function valueOf(keyNumber: number): string {
 /** Starts three members with the keys `k/0` to `k/2`. Resolves when each damaged member has reported its damage. */
 export async function damagedCluster(
   { onTestFinished }: TestContext,
-  { damagedKeys, isInTable = false, third }: DamagedClusterOptions,
+  { damagedKeys, isInTable = false, third, extraFlags = [] }: DamagedClusterOptions,
 ): Promise<Cluster> {
   const binary = serverBinary("kvorum");
   const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=50", ...(isInTable ? ["--value-files=off"] : [])];
-  const cluster = await Cluster.create({ binary, size: 3, flags, firstBinaries: [binary, binary, third ?? binary] });
+  const cluster = await Cluster.create({
+    binary,
+    size: 3,
+    flags: [...flags, ...extraFlags],
+    firstBinaries: [binary, binary, third ?? binary],
+  });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const { client } = cluster.member(2);
@@ -53,4 +62,28 @@ export async function damagedCluster(
     }),
   );
   return cluster;
+}
+
+/** Replaces `k/0` if it has its first value. */
+export function swapFirstKey({ client }: ClusterMember) {
+  const key = bytes("k/0");
+  const targetUnion = { case: "value", value: bytes(valueOf(0)) } as const;
+  const success = [{ request: { case: "requestPut", value: { key, value: bytes("new") } } }] as const;
+  return client.call(KV.method.txn, { compare: [{ key, target: CompareTarget.VALUE, targetUnion }], success }, 30_000);
+}
+
+/**
+ * Swaps `k/0` on the running members, which then compact its first value and lose it from their caches. The first of
+ * them is the leader afterwards.
+ */
+export async function swapAndForget(members: readonly ClusterMember[]): Promise<void> {
+  const leader = must(members[0]);
+  await makeLeader(members, leader);
+  const { header } = await swapFirstKey(leader);
+  await leader.client.call(KV.method.compact, { revision: header?.revision, physical: true }, 30_000);
+  for (const member of members) await member.logged("finished scheduled compaction");
+  await Promise.all(members.map((member) => member.stop()));
+  for (const member of members) member.start();
+  await Promise.all(members.map((member) => member.ready()));
+  await makeLeader(members, leader);
 }
