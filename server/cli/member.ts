@@ -166,7 +166,7 @@ async function superviseMember(
     // responses.
     const links = { peerServer, podAddresses, presence: new ServicePresence(nodeClock) };
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
-    const clientHttp = new ClientHttp({ config, logger, sources });
+    const clientHttp = new ClientHttp({ config, logger, sources, clientPort });
     const ports = { clientPort, clientHttp, peerTls, ...links };
     const services = { auth, logger, metrics, tracer, policy, guard };
     const run = await MemberRun.open({ recipient, config, ...services, ...ports, onFatal, onStep });

@@ -7,6 +7,7 @@ import type { HttpHandler } from "./access-control.ts";
 const MAX_URL_LENGTH = 8 * 1024;
 
 const PEER_LINKS_CHECK = "peer_links";
+const THREADS_CHECK = "io_threads";
 
 /** The data sources for health probes and metrics scrapes. */
 export interface ProbeSources {
@@ -17,6 +18,8 @@ export interface ProbeSources {
   readonly check: (name: CheckName, probe: "livez" | "readyz") => Promise<CheckResult>;
   /** An additional check of /readyz, which only a member in a pod has. */
   readonly checkPeerLinks?: (() => CheckResult) | undefined;
+  /** An additional check of all three probes, which only a member with I/O threads has. */
+  readonly checkThreads?: (() => Promise<CheckResult>) | undefined;
   /** The Prometheus text and its content type. */
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
 }
@@ -89,10 +92,12 @@ function variablesText(variables: Readonly<Record<string, unknown>>): string {
 }
 
 async function serveHealth(sources: Sources, query: URLSearchParams, response: ServerResponse): Promise<void> {
-  const { isHealthy, reason } = await sources.health({
+  const options = {
     isSerializable: query.get("serializable") === "true",
     excludedAlarms: new Set(query.getAll("exclude")),
-  });
+  };
+  const threads = await sources.checkThreads?.();
+  const { isHealthy, reason } = threads?.isHealthy === false ? threads : await sources.health(options);
   const body = JSON.stringify({ health: String(isHealthy), reason });
   send(response, isHealthy ? 200 : 503, "application/json", body);
 }
@@ -108,6 +113,7 @@ async function serveProbe(
     CHECK_NAMES[probe].map((name) => [name, () => sources.check(name, probe)]),
   );
   if (probe === "readyz" && sources.checkPeerLinks) checks.set(PEER_LINKS_CHECK, sources.checkPeerLinks);
+  if (sources.checkThreads) checks.set(THREADS_CHECK, sources.checkThreads);
   const excluded = new Set(query.getAll("exclude"));
   const selected = [...checks].filter(([name]) =>
     requestedCheck === undefined ? !excluded.has(name) : name === requestedCheck,

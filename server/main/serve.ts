@@ -72,7 +72,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     });
     registerNodeMetrics(node, metrics, nodeIdentity(config));
     observeEventLoopDelay(metrics);
-    const http = new ClientHttp({ config, logger, sources: nodeHttpSources(node, metrics) });
+    const http = new ClientHttp({ config, logger, clientPort, sources: nodeHttpSources(node, metrics) });
     clientPort.startProbes(http.probes);
     await policy?.start(node, metrics, onFatal);
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();

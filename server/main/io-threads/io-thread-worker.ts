@@ -63,8 +63,8 @@ const onUncaught = (error: unknown): void => {
   if (!guard.failCurrentWork(error)) throw error;
 };
 process.on("uncaughtException", onUncaught).on("unhandledRejection", onUncaught);
-// Waiting for the ring does not keep a thread alive.
-parentPort?.on("message", () => undefined);
+// This responds to `ThreadPing`. It also keeps the thread alive, which waiting for the ring does not.
+parentPort?.on("message", (ping: unknown) => parentPort?.postMessage(ping, []));
 
 function onMessage(message: ToThread): void {
   if (message.type === "material") return material?.replace(message.material);

@@ -3,12 +3,14 @@ import { Worker } from "node:worker_threads";
 import type { Protocol } from "../../grpc/connection-setup.ts";
 import type { Delegation } from "../../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import { nodeClock } from "../../host/node-clock.ts";
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { TlsMaterial } from "../../host/tls/tls-material.ts";
 import { after } from "../../timers/after.ts";
 import { Channel, createChannel } from "./channel.ts";
 import type { Security, ThreadData, ToMain, ToThread } from "./protocol.ts";
+import { ThreadPing } from "./thread-ping.ts";
 import { ThreadSocket, type SocketOwner } from "./thread-socket.ts";
 
 /** The worker's module, which is a TypeScript file in the repository and a JavaScript file in the build. */
@@ -35,6 +37,7 @@ export class IoThread implements SocketOwner {
   readonly name: string;
   readonly channel: Channel<ToThread, ToMain>;
   readonly accounts: SocketAccounts;
+  readonly ping: ThreadPing;
   readonly #options: IoThreadOptions;
   readonly #worker: Worker;
   readonly #sockets = new Map<number, ThreadSocket>();
@@ -65,7 +68,10 @@ export class IoThread implements SocketOwner {
     const workerData: ThreadData = { channel: thread, tls: tls && { files: tls.files, material: tls.freshMaterial() } };
     this.#material = workerData.tls?.material;
     this.#worker = new Worker(WORKER_FILE, { name, workerData, transferList: [thread.port] });
-    this.#worker.on("error", (cause) => onFatal(new Error(`the I/O thread ${name} failed`, { cause })));
+    let cause: unknown;
+    this.#worker.on("error", (error) => (cause = error));
+    this.#worker.on("exit", () => onFatal(new Error(`the I/O thread ${name} failed`, { cause })));
+    this.ping = new ThreadPing(this.#worker, nodeClock);
     this.#worker.unref();
   }
 

@@ -19,6 +19,7 @@ export interface ClientHttpOptions {
   readonly config: Config;
   readonly logger: Logger;
   readonly sources: HttpSources;
+  readonly clientPort: Pick<HttpSources, "checkThreads">;
 }
 
 /**
@@ -37,7 +38,7 @@ export class ClientHttp {
   #closesConnections = false;
   #active: { readonly gateway: Gateway; readonly node: Node } | undefined;
 
-  constructor({ config, logger, sources }: ClientHttpOptions) {
+  constructor({ config, logger, sources, clientPort: { checkThreads } }: ClientHttpOptions) {
     const { cors, hostWhitelist, enableGrpcGateway, clientTls } = config;
     this.#isGatewayEnabled = enableGrpcGateway;
     this.#access = {
@@ -50,10 +51,11 @@ export class ClientHttp {
       },
     };
     const { health, check, checkPeerLinks, metrics } = sources;
+    const checks = { health, check, checkPeerLinks, checkThreads };
     // /debug/vars is left out, because it would expose the flags to clients that have presented no certificate.
-    this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, checkPeerLinks, metrics })));
-    this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler({ health, check, checkPeerLinks })));
-    const nonGatewayHandler = httpHandler(sources);
+    this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ ...checks, metrics })));
+    this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler(checks)));
+    const nonGatewayHandler = httpHandler({ ...sources, checkThreads });
     const all = withCleanPathRedirect((request, response) => {
       if (this.#closesConnections && request.httpVersionMajor === 1) response.setHeader("Connection", "close");
       const active = this.#active;

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { CheckResult } from "../../api/admin/health-checks.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import { must } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
@@ -25,6 +26,7 @@ import { bindUrl, groupByAddress } from "./bind-url.ts";
 import { budgetedMemoryBytes } from "../budgeted-memory.ts";
 import { clientAccounts } from "../client-accounts.ts";
 import { IoThread, leastLoaded } from "../io-threads/io-thread.ts";
+import { checkThreads } from "../io-threads/thread-ping.ts";
 import { EarlyConnections } from "./early-connections.ts";
 
 /** The gRPC overhead that etcd allows on top of --max-request-bytes. */
@@ -119,6 +121,11 @@ export class ClientPort {
 
   get ioThreads(): readonly IoThread[] {
     return this.#ioThreads;
+  }
+
+  /** The health check of the I/O threads, if there are any. */
+  get checkThreads(): (() => Promise<CheckResult>) | undefined {
+    return this.#config.ioThreads > 0 ? () => checkThreads(this.#ioThreads) : undefined;
   }
 
   /**

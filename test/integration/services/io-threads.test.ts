@@ -1,9 +1,14 @@
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
+import { readFileSync, renameSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 
 const withThreads = () => ["env", "ETCD_IO_THREADS=2"];
@@ -38,4 +43,50 @@ test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports e
   await member.stop();
   // Like etcd, a member that has shut down raises the signal again.
   expect(member.exit).toBe("SIGTERM");
+});
+
+test("the probes fail while an I/O thread is stuck in a read, but not for a short one", async () => {
+  const folder = tempFolder();
+  const ca = await TestCA.make(folder, "ca");
+  const tls = { caFile: ca.caFile, ...(await ca.issue("root", ["127.0.0.1", "localhost"])) };
+  const crlFile = join(folder, "crl");
+  await ca.revoke(crlFile, [await ca.issue("revoked", [])]);
+  const crl = readFileSync(crlFile);
+  const probes = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
+  const flags = [`--client-crl-file=${crlFile}`, `--listen-metrics-urls=${probes}`];
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper: withThreads });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const probe = async (path: string) => {
+    const response = await fetch(probes + path);
+    return { status: response.status, text: await response.text() };
+  };
+  /** Makes a new connection's thread read the list from a FIFO. Returns the function that lets the read finish. */
+  const blockRead = async (): Promise<() => Promise<void>> => {
+    execFileSync("mkfifo", [`${crlFile}.new`]);
+    renameSync(`${crlFile}.new`, crlFile);
+    const files = ["--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile];
+    const request = promisify(execFile)("curl", ["-sSf", ...files, `${cluster.member(0).clientUrl}/version`]);
+    // This returns when the thread has opened the FIFO.
+    const fifo = await open(crlFile, "w");
+    return async () => {
+      await fifo.write(crl);
+      await fifo.close();
+      await request;
+    };
+  };
+
+  const endShortRead = await blockRead();
+  const duringShortRead = probe("/livez");
+  await sleep(500);
+  await endShortRead();
+  expect(await duringShortRead).toEqual({ status: 200, text: "ok\n" });
+
+  const endLongRead = await blockRead();
+  for (const path of ["/livez", "/readyz", "/health"])
+    expect(await probe(path)).toEqual({ status: 503, text: expect.stringMatching(/the I.O thread io-\d is stuck/) });
+  await endLongRead();
+  await expect
+    .poll(() => probe("/livez?verbose"))
+    .toMatchObject({ status: 200, text: expect.stringContaining("io_threads ok") });
 });
