@@ -7,7 +7,7 @@ import {
   type ChannelOptions,
 } from "@grpc/grpc-js";
 import { after } from "../timers/after.ts";
-import { withGracefulGoaway } from "./graceful-goaway.ts";
+import { patchedUserAgent } from "./patched-user-agent.ts";
 
 /** How long a channel may try to connect before it starts again on a new connection. */
 const MAX_CONNECT_MS = 10_000;
@@ -23,7 +23,11 @@ export function redialingClient(
   maxConnectMs = MAX_CONNECT_MS,
 ): Client {
   // The shared pool would give the hanging connection to the next channel.
-  const channelOptions = { ...withGracefulGoaway(options), "grpc.use_local_subchannel_pool": 1 };
+  const channelOptions = {
+    ...options,
+    "grpc.primary_user_agent": patchedUserAgent(),
+    "grpc.use_local_subchannel_pool": 1,
+  };
   const open = (): Channel => new Channel(target, credentials, channelOptions);
   return new Client(target, credentials, { channelOverride: new RedialingChannel(open, maxConnectMs) });
 }

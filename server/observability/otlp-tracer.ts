@@ -30,6 +30,8 @@ export interface OtlpTracerOptions {
    * sampling decision.
    */
   readonly samplingRatio: number;
+  /** The start of the exporter's user agent. */
+  readonly userAgent: string;
 }
 
 /**
@@ -37,12 +39,12 @@ export interface OtlpTracerOptions {
  * Spans that the collector does not accept are dropped.
  */
 export function otlpTracer(
-  { address, serviceName, instanceId, samplingRatio }: OtlpTracerOptions,
+  { address, serviceName, instanceId, samplingRatio, userAgent }: OtlpTracerOptions,
   logger: Logger,
 ): Tracer {
   const onError = (error: unknown): void => logger.warn("failed to send spans", { address, error: messageOf(error) });
   setGlobalErrorHandler(onError);
-  const exporter = new OTLPTraceExporter({ url: `http://${address}`, timeoutMillis: EXPORT_TIMEOUT_MS });
+  const exporter = new OTLPTraceExporter({ url: `http://${address}`, timeoutMillis: EXPORT_TIMEOUT_MS, userAgent });
   const provider = new TracerProvider({
     resource: resourceFromAttributes({
       "service.name": serviceName,

@@ -481,3 +481,16 @@ test("holds the ACK of grpc-go's bandwidth ping for the next write, another ping
   connection.tick();
   expect(client.sent()).toEqual(["PING 0 ack"]);
 });
+
+test("serves stream IDs up to the last one without a GOAWAY, as grpc-go does, and refuses one that has wrapped", () => {
+  const client = establishedConnection();
+  const ids = [2 ** 30 - 1, 2 ** 30 + 1, 2 ** 31 - 3, 2 ** 31 - 1];
+  client.receive(...ids.map(completeRequest));
+  for (const id of ids) client.connection.streams.end(client.streams.get(id)!, OK);
+  expect(client.sent()).toEqual(ids.map((id) => `HEADERS ${String(id)} end`));
+  expect(client.connection.streams.size).toBe(0);
+  // The highest bit is reserved, so this is stream 1.
+  expect(client.receive(completeRequest(2 ** 31 + 1)).sent()).toEqual([
+    "GOAWAY 0 2147483647 STREAM_CLOSED HEADERS on a closed stream",
+  ]);
+});
