@@ -15,6 +15,8 @@ import { putSegment } from "./segment-store.ts";
 
 /** The amount of queued data, measured before compression, at which the queue counts as full. */
 const MAX_QUEUE_BYTES = 64 * 2 ** 20;
+/** The amount that each queued segment counts in addition to its changes, for its header and its place in the queue. */
+const SEGMENT_OVERHEAD_BYTES = 1024;
 const RETRY_MS = 2000;
 /**
  * The content of a file that records an untimed span, in which the times of writes are unknown. The content only states
@@ -54,13 +56,21 @@ export class Uploader {
   }
 
   add({ span, rawBytes, bytes }: PendingSegment): void {
+    const queuedBytes = rawBytes + SEGMENT_OVERHEAD_BYTES;
     this.#queuedSegments++;
-    this.#queuedBytes += rawBytes;
+    this.#queuedBytes += queuedBytes;
+    // A small buffer is a slice of Node's pool, and would keep 64 KiB in memory for as long as the store is down.
+    const ownBytes = bytes.then((encoded) =>
+      encoded.length < encoded.buffer.byteLength ? new Uint8Array(encoded) : encoded,
+    );
     this.#queue = this.#queue.then(async () => {
-      const stored = await this.#upload((uniqueSuffix) => segmentKey(this.#timeline, span, uniqueSuffix), await bytes);
+      const stored = await this.#upload(
+        (uniqueSuffix) => segmentKey(this.#timeline, span, uniqueSuffix),
+        await ownBytes,
+      );
       this.#onStored({ ...span, ...stored });
       this.#queuedSegments--;
-      this.#queuedBytes -= rawBytes;
+      this.#queuedBytes -= queuedBytes;
     });
   }
 

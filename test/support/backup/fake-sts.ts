@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
+import { promisify } from "node:util";
 import { atEnd } from "../harness/lifetime.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 
@@ -11,6 +12,7 @@ export interface FakeSts {
   readonly endpoint: string;
   /** The path and the form of each request received. */
   readonly requests: readonly { readonly path: string; readonly form: URLSearchParams }[];
+  openConnections(): Promise<number>;
 }
 
 /** Returns the access key for a token, or undefined to refuse the token. */
@@ -22,7 +24,11 @@ export type KeyIssuer = (token: string) => { readonly accessKeyId: string; reado
  */
 export async function fakeSts(tls: CertificateFiles, issuer: string | KeyIssuer): Promise<FakeSts> {
   const requests: { path: string; form: URLSearchParams }[] = [];
-  const server = createServer({ cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile) });
+  const server = createServer({
+    cert: readFileSync(tls.certFile),
+    key: readFileSync(tls.keyFile),
+    keepAliveTimeout: 0,
+  });
   server.on("request", (request, response) => {
     let body = "";
     request.on("data", (chunk: Buffer) => (body += chunk.toString()));
@@ -47,5 +53,9 @@ export async function fakeSts(tls: CertificateFiles, issuer: string | KeyIssuer)
     server.closeAllConnections();
     server.close();
   });
-  return { endpoint: `https://127.0.0.1:${String((server.address() as AddressInfo).port)}`, requests };
+  return {
+    endpoint: `https://127.0.0.1:${String((server.address() as AddressInfo).port)}`,
+    requests,
+    openConnections: promisify(server.getConnections.bind(server)),
+  };
 }

@@ -25,12 +25,12 @@ type Credentials = ReturnType<typeof fromWebToken>;
  */
 export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentials {
   const { stsEndpoint, tokenFile, timeoutMs = TIMEOUT_MS } = exchange;
-  const agents = storeAgents(exchange);
   return async (properties) => {
     const webIdentityToken = await readMountedText(disk, tokenFile);
     if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `no token found at ${tokenFile}`);
     // MinIO uses only the token, and rejects an unknown role.
     const withoutRole = { roleArn: undefined as unknown as string };
+    const agents = storeAgents(exchange);
     const requestHandler = {
       connectionTimeout: timeoutMs,
       socketTimeout: timeoutMs,
@@ -50,6 +50,9 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
       // they determine how it is handled.
       if (error instanceof Error) error.message = `${stsEndpoint} returned no credentials: ${error.message}`;
       throw error;
+    } finally {
+      // Closing the store would not close these connections.
+      for (const agent of Object.values(agents)) agent.destroy();
     }
   };
 }

@@ -76,6 +76,13 @@ test("exchanges the token without a role ARN, as MinIO expects, at the exact pat
   expect(s3.requests).toMatchObject([{ accessKeyId: "of-the-role" }]);
 });
 
+test("a closed store leaves no connection to the STS server, because an archiver reopens its store for months", async () => {
+  const { sts, tokenFile, flags } = await fixture();
+  await headMissingObject({ ...flags, s3StsEndpoint: sts.endpoint, s3TokenFile: tokenFile });
+  expect(sts.requests).toHaveLength(1);
+  await expect.poll(() => sts.openConnections(), { timeout: 5000 }).toBe(0);
+});
+
 test("trusts the private CA for the STS server even if the bucket uses plain HTTP", async () => {
   const { sts, tokenFile, flags } = await fixture();
   const plaintextS3 = await fakeS3();
