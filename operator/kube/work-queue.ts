@@ -11,6 +11,8 @@ const RETRY_RATE_LIMIT = { burst: 100, perSecond: 10 } as const;
  * manages. A key beyond the limit is dropped, and the next resync adds it again.
  */
 const KEYS_MAX = 100_000;
+/** The longest delay that Node's timers support. They treat a longer delay as one millisecond. */
+const DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** The result of handling a key without an error. `requeueAfterMs` asks to handle it again after that delay. */
 export interface WorkResult {
@@ -86,7 +88,7 @@ export class WorkQueue {
     if (existing && existing.dueMs <= dueMs) return;
     existing?.timer.cancel();
     if (!existing && this.#delayed.size >= KEYS_MAX) return;
-    const timer = this.#options.clock.after(delayMs, () => {
+    const timer = this.#options.clock.after(Math.min(delayMs, DELAY_MAX_MS), () => {
       this.#delayed.delete(key);
       this.add(key);
     });

@@ -311,3 +311,10 @@ test("for any sequence of actions, a key has at most one worker, concurrency is 
     { numRuns: 300 },
   );
 });
+
+test("a delay that Node's timers would treat as a millisecond is shortened to the longest that they support", () => {
+  const delays: number[] = [];
+  clock.after = (delayMs) => (delays.push(delayMs), { cancel: () => undefined });
+  createQueue().addAfter("a", 2 ** 31);
+  expect(delays).toEqual([2 ** 31 - 1]);
+});
