@@ -70,20 +70,19 @@ async function soak(member: ClusterMember, keys: KeyChoice, context: SoakContext
   let nextRestartMs = 0;
   const rounds: Round[] = [];
   const manifests = new Set<string>();
-  await repeatRounds(
-    { durationMs, minRounds: Math.max(MIN_ROUNDS, MIN_RESTARTS * roundsPerRestart) },
-    async (round) => {
-      rounds.push({
-        ...(await writeRound(member, churn)),
-        restartCpuSeconds: round % roundsPerRestart === 0 ? await restartCpuSeconds(member) : undefined,
-        sample: await sampleProcess(folder, member.pid),
-      });
-      const paths = readdirSync(member.dataDir, { recursive: true, encoding: "utf8" });
-      for (const path of paths) if (/store-\w+\/MANIFEST-\d+$/.test(path)) manifests.add(path);
-      const usedBytes = [...folderUsage(member.dataDir).values()].reduce((sum, size) => sum + size, 0);
-      return `${mebibytes(churn.steps * BYTES_PER_STEP)} written, ${mebibytes(usedBytes)} on disk`;
-    },
-  );
+  await repeatRounds({ durationMs, minRounds: MIN_ROUNDS, restShare: 1 }, async () => {
+    const isRestartDue = performance.now() >= nextRestartMs;
+    if (isRestartDue) nextRestartMs = performance.now() + durationMs / MAX_RESTARTS;
+    rounds.push({
+      ...(await writeRound(member, churn)),
+      restartCpuSeconds: isRestartDue ? await restartCpuSeconds(member) : undefined,
+      sample: await sampleProcess(folder, member.pid),
+    });
+    const paths = readdirSync(member.dataDir, { recursive: true, encoding: "utf8" });
+    for (const path of paths) if (/store-\w+\/MANIFEST-\d+$/.test(path)) manifests.add(path);
+    const usedBytes = [...folderUsage(member.dataDir).values()].reduce((sum, size) => sum + size, 0);
+    return `${mebibytes(churn.steps * BYTES_PER_STEP)} written, ${mebibytes(usedBytes)} on disk`;
+  });
   verdicts.report(`${String(churn.steps * PUTS_PER_STEP)} puts wrote ${mebibytes(churn.steps * BYTES_PER_STEP)}`);
   checkFiles(verdicts, rounds);
   const reopenings = readFileSync(member.logPath, "utf8").split("reopened the store").length - 1;
