@@ -15,3 +15,9 @@ export function sentBytes(socket: Socket): number {
   const { _handle: handle } = underlyingSocket(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }
+
+/** Checks whether the kernel has refused a part of the socket's output, because its buffer is full. */
+export function isSendBufferFull(socket: Socket): boolean {
+  const { _handle: handle } = underlyingSocket(socket) as WithHandle;
+  return (handle?.writeQueueSize ?? 0) > 0;
+}

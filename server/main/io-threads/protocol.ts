@@ -21,12 +21,17 @@ export const Signal = {
   SENT: 5,
   /** The handshake uses this many more bytes of memory. */
   CHARGE: 6,
+  /** The output that waits for the client now uses this many bytes of the I/O thread's memory. */
+  BACKLOG: 7,
 } as const;
 
 /** An I/O thread stops reading a socket while the main thread has not processed input of this cost. */
 export const INPUT_WINDOW = 256 * 1024;
 /** A write completes once no more than this many bytes remain in the I/O thread. It equals a socket's own buffer. */
 export const OUTPUT_WINDOW_BYTES = 64 * 1024;
+
+/** A longer write crosses to the I/O thread in pieces of this size, so that the thread never has a copy of all of it. */
+export const MAX_PIECE_BYTES = 2 * 1024 * 1024;
 
 /** Returns the part of the input window that a chunk uses. The minimum limits a connection that sends single bytes. */
 export function inputCost({ length }: Uint8Array): number {

@@ -1,22 +1,27 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
-import { sentBytes } from "../../grpc/sent-bytes.ts";
+import { freeNow } from "../../base/free-now.ts";
+import { isSendBufferFull, sentBytes } from "../../grpc/sent-bytes.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
 import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
 import { after, every, type RunningTimer } from "../../timers/after.ts";
 import type { Channel } from "./channel.ts";
+import { InputThrottle } from "./input-throttle.ts";
 import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
 import { separateLargeWrites } from "./separate-writes.ts";
 
 /** How long a socket that the main thread has closed may still pass its last writes to the kernel. */
 const CLOSE_DELAY_MS = 20;
+/** An estimate of the memory that a waiting chunk takes besides its bytes. */
+const CHUNK_OVERHEAD_BYTES = 512;
 
 /** Runs on an I/O thread, and passes the plaintext of one established connection to and from its `ThreadSocket`. */
 export class Relay {
   /** The relays that have written since the last report of progress, or that still have output. */
   static readonly #writing = new Set<Relay>();
   static #progressTimer: RunningTimer | undefined;
+  static readonly #throttle = new InputThrottle();
   readonly #id: number;
   readonly #socket: Socket;
   readonly #channel: Channel<ToMain, ToThread>;
@@ -26,6 +31,11 @@ export class Relay {
   /** The output that has been written, and that the main thread has no credit for yet. */
   #writtenBytes = 0;
   #reportedSentBytes = 0;
+  /** The memory that the unfinished writes keep alive. */
+  #backlogBytes = 0;
+  #reportedBacklogBytes = 0;
+  /** The chunks of failed writes that have a buffer to themselves. */
+  readonly #abandoned: Uint8Array[] = [];
 
   constructor(id: number, socket: Socket, channel: Channel<ToMain, ToThread>) {
     this.#id = id;
@@ -34,9 +44,10 @@ export class Relay {
     // The main thread decides what a half-close means.
     socket.allowHalfOpen = true;
     if (socket instanceof TLSSocket) separateLargeWrites(socket);
+    Relay.#throttle.add(socket);
     socket.on("data", (bytes: Buffer) => this.#onInput(bytes));
     socket.once("end", () => channel.sendSignal(id, Signal.END));
-    socket.once("close", () => Relay.#writing.delete(this));
+    socket.once("close", () => this.#onClose());
   }
 
   write(bytes: Uint8Array): void {
@@ -45,11 +56,20 @@ export class Relay {
     if (!isPooled) collectYoungAfter(length);
     // A small chunk is part of a slab that other connections share, and would keep all of it alive while it waits.
     const mustCopy = this.#socket.writableLength > 0 && !isPooled;
-    this.#socket.write(mustCopy ? new Uint8Array(bytes) : bytes, (error) => {
+    const chunk = mustCopy ? new Uint8Array(bytes) : bytes;
+    // TLS keeps the ciphertext too.
+    const memoryBytes =
+      chunk.buffer.byteLength + CHUNK_OVERHEAD_BYTES + (this.#socket instanceof TLSSocket ? length : 0);
+    this.#backlogBytes += memoryBytes;
+    this.#socket.write(chunk, (error) => {
+      if (error && (mustCopy || isPooled)) this.#abandoned.push(chunk);
       if (error) return;
-      releaseBuffer(bytes);
+      releaseBuffer(chunk);
+      this.#backlogBytes -= memoryBytes;
+      this.#reportBacklog();
       this.#onWritten(length);
     });
+    this.#reportBacklog();
     Relay.#writing.add(this);
     Relay.#progressTimer ??= every(CONNECTION_POLL_MS, Relay.#reportProgress);
   }
@@ -64,17 +84,28 @@ export class Relay {
     else after(CLOSE_DELAY_MS, () => socket.destroy());
   }
 
+  /** The main thread stops counting a closed connection's backlog at once, but a major collection here may be far off. */
+  #onClose(): void {
+    Relay.#writing.delete(this);
+    setImmediate(() => this.#abandoned.splice(0).forEach(freeNow));
+  }
+
   #onInput(bytes: Buffer): void {
     collectYoungAfter(bytes.length);
-    this.#inputCredit -= inputCost(bytes);
-    if (!this.#channel.sendData(this.#id, [bytes], this.#onCopied)) this.#waitingChunks++;
+    const cost = inputCost(bytes);
+    this.#inputCredit -= cost;
+    if (!this.#channel.sendData(this.#id, [bytes], () => this.#onCopied(cost))) {
+      this.#waitingChunks++;
+      Relay.#throttle.onWaiting(this.#socket, cost);
+    }
     if (this.#inputCredit <= 0 || this.#waitingChunks > 0) this.#socket.pause();
   }
 
-  readonly #onCopied = (): void => {
+  #onCopied(cost: number): void {
     this.#waitingChunks--;
+    Relay.#throttle.onCopied(cost);
     this.#resumeIfAllowed();
-  };
+  }
 
   #resumeIfAllowed(): void {
     if (this.#inputCredit > 0 && this.#waitingChunks === 0 && this.#socket.isPaused()) this.#socket.resume();
@@ -88,6 +119,13 @@ export class Relay {
     this.#writtenBytes = 0;
   }
 
+  /** A write that the kernel accepts at once is not reported, so a client that keeps up causes no signal. */
+  #reportBacklog(): void {
+    const bytes = this.#backlogBytes > 0 && isSendBufferFull(this.#socket) ? this.#backlogBytes : 0;
+    if (bytes !== this.#reportedBacklogBytes) this.#channel.sendSignal(this.#id, Signal.BACKLOG, bytes);
+    this.#reportedBacklogBytes = bytes;
+  }
+
   #reportSent(): void {
     const bytes = sentBytes(this.#socket) - this.#reportedSentBytes;
     if (bytes < MIN_PROGRESS_BYTES) return;
@@ -99,6 +137,7 @@ export class Relay {
   static #reportProgress(this: void): void {
     for (const relay of Relay.#writing) {
       relay.#reportSent();
+      relay.#reportBacklog();
       if (relay.#socket.writableLength === 0) Relay.#writing.delete(relay);
     }
     if (Relay.#writing.size > 0) return;

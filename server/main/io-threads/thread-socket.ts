@@ -1,9 +1,18 @@
 import { Socket } from "node:net";
+import { must } from "../../base/assert.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
 import type { ConnectionAccount } from "../../memory/connection-account.ts";
 import type { RelayedSocket, TlsPeer } from "../../rpc/relayed-socket.ts";
 import type { Channel } from "./channel.ts";
-import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
+import {
+  INPUT_WINDOW,
+  inputCost,
+  MAX_PIECE_BYTES,
+  OUTPUT_WINDOW_BYTES,
+  Signal,
+  type ToMain,
+  type ToThread,
+} from "./protocol.ts";
 
 type Callback = (error?: Error | null) => void;
 
@@ -36,6 +45,10 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   #held: { readonly account: ConnectionAccount; bytes: number } | undefined;
   /** The output that the I/O thread has not reported as written. */
   #unwrittenBytes = 0;
+  /** The rest of the current write, which the I/O thread has not got yet. */
+  #unsentParts: Uint8Array[] = [];
+  /** The memory of the output that waits in the I/O thread. It counts as an unsent response. */
+  #backlogBytes = 0;
   #isCopying = false;
   #onWritten: Callback | undefined;
   #onFinished: Callback | undefined;
@@ -58,12 +71,14 @@ export class ThreadSocket extends Socket implements RelayedSocket {
     switch (signal) {
       case Signal.CREDIT:
         this.#unwrittenBytes -= value;
-        return this.#completeWrite();
+        return this.#continueWrite();
       case Signal.SENT:
         this.sentBytes += value;
         return;
       case Signal.CHARGE:
         return this.#owner.accounts.forSocket(this).add(value, 0);
+      case Signal.BACKLOG:
+        return this.#setBacklog(value);
       case Signal.END:
         this.push(null);
         // As with any socket, the end is noticed even if nothing is reading.
@@ -92,15 +107,26 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   }
 
   #send(chunks: readonly Chunk[], callback: Callback): void {
-    const parts: Uint8Array[] = [];
     for (const { chunk, encoding } of chunks) {
       const bytes = typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;
-      if (bytes.length > 0) parts.push(bytes);
-      this.#unwrittenBytes += bytes.length;
+      if (bytes.length > 0) this.#unsentParts.push(bytes);
     }
     this.#onWritten = callback;
-    this.#isCopying = parts.length > 0 && !this.#owner.channel.sendData(this.#id, parts, this.#onCopied);
-    this.#completeWrite();
+    this.#continueWrite();
+  }
+
+  #sendPiece(): void {
+    const parts = this.#unsentParts;
+    let [count, bytes] = [0, 0];
+    while (count < parts.length && bytes < MAX_PIECE_BYTES) bytes += must(parts[count++]).length;
+    this.#unsentParts = parts.splice(count);
+    if (bytes > MAX_PIECE_BYTES) {
+      const last = must(parts.pop());
+      parts.push(last.subarray(0, MAX_PIECE_BYTES - bytes));
+      this.#unsentParts.unshift(last.subarray(MAX_PIECE_BYTES - bytes));
+    }
+    this.#unwrittenBytes += Math.min(bytes, MAX_PIECE_BYTES);
+    this.#isCopying = !this.#owner.channel.sendData(this.#id, parts, this.#onCopied);
   }
 
   override _final(callback: Callback): void {
@@ -110,6 +136,7 @@ export class ThreadSocket extends Socket implements RelayedSocket {
 
   override _destroy(error: Error | null, callback: Callback): void {
     this.#owner.channel.sendSignal(this.#id, Signal.CLOSE);
+    this.#unsentParts = [];
     const onWritten = this.#onWritten;
     this.#onWritten = undefined;
     onWritten?.(error ?? new Error("the connection is closed"));
@@ -125,13 +152,28 @@ export class ThreadSocket extends Socket implements RelayedSocket {
     account.add(bytes, 0);
   }
 
+  #setBacklog(bytes: number): void {
+    const change = bytes - this.#backlogBytes;
+    this.#backlogBytes = bytes;
+    this.#owner.accounts.forSocket(this).add(change, change);
+    this.#continueWrite();
+  }
+
   readonly #onCopied = (): void => {
     this.#isCopying = false;
-    this.#completeWrite();
+    this.#continueWrite();
   };
 
-  #completeWrite(): void {
-    if (this.#isCopying || this.#unwrittenBytes > OUTPUT_WINDOW_BYTES) return;
+  /**
+   * Sends the current write as far as the window allows, and completes it if that was all. While the client is behind,
+   * output waits here, where watchers share an event's bytes, and not as copies in the I/O thread.
+   */
+  #continueWrite(): void {
+    if (this.#isCopying || this.#backlogBytes > 0 || this.#unwrittenBytes > OUTPUT_WINDOW_BYTES) return;
+    if (this.#unsentParts.length > 0) {
+      this.#sendPiece();
+      return this.#continueWrite();
+    }
     const onWritten = this.#onWritten;
     this.#onWritten = undefined;
     onWritten?.();

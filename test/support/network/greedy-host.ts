@@ -29,6 +29,23 @@ export function rawCall<I extends DescMessage>(
   };
 }
 
+/** Encodes the frames that make the same call on a connection's first streams, and leave them open. */
+export function callFrames(streams: number, { path, body }: RawCall): Uint8Array {
+  const headers = callHeaders(path);
+  const frames: Uint8Array[] = [];
+  for (let id = 1; id < 2 * streams; id += 2) {
+    frames.push(frame(FRAME.headers, END_HEADERS, id, headers));
+    for (let offset = 0; offset < body.length; offset += MAX_FRAME_BYTES)
+      frames.push(frame(FRAME.data, 0, id, body.subarray(offset, offset + MAX_FRAME_BYTES)));
+  }
+  return Buffer.concat(frames);
+}
+
+/** Encodes a POST request to the gateway. `length` is the declared Content-Length. */
+export function postRequest(path: string, body: string, length = body.length): Uint8Array {
+  return Buffer.from(`POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(length)}\r\n\r\n${body}`);
+}
+
 /** A host with its own IP address whose clients send requests and never read the responses. */
 export class GreedyHost {
   readonly url: URL;
@@ -52,21 +69,13 @@ export class GreedyHost {
   }
 
   /** Opens the given number of connections and makes the same call on `streams` streams of each. */
-  call(connections: number, streams: number, { path, body }: RawCall): void {
-    const headers = callHeaders(path);
-    const frames: Uint8Array[] = [GREETING];
-    for (let id = 1; id < 2 * streams; id += 2) {
-      frames.push(frame(FRAME.headers, END_HEADERS, id, headers));
-      for (let offset = 0; offset < body.length; offset += MAX_FRAME_BYTES)
-        frames.push(frame(FRAME.data, 0, id, body.subarray(offset, offset + MAX_FRAME_BYTES)));
-    }
-    this.send(connections, Buffer.concat(frames));
+  call(connections: number, streams: number, call: RawCall): void {
+    this.send(connections, Buffer.concat([GREETING, callFrames(streams, call)]));
   }
 
   /** Sends POST requests to the gateway. `length` is the declared Content-Length. */
   post(connections: number, path: string, body: string, length = body.length): void {
-    const head = `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(length)}\r\n\r\n`;
-    this.send(connections, Buffer.from(head + body));
+    this.send(connections, postRequest(path, body, length));
   }
 
   disconnect(): void {

@@ -13,8 +13,9 @@ import { sentBytes } from "../../../../server/grpc/sent-bytes.ts";
 import { SharedListener } from "../../../../server/grpc/shared-listener.ts";
 import { SocketAccounts } from "../../../../server/grpc/socket-accounts.ts";
 import { ServerTls } from "../../../../server/host/tls/tls-files.ts";
+import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "../../../../server/main/io-threads/input-throttle.ts";
 import { IoThread, leastLoaded } from "../../../../server/main/io-threads/io-thread.ts";
-import { INPUT_WINDOW } from "../../../../server/main/io-threads/protocol.ts";
+import { INPUT_WINDOW, MAX_PIECE_BYTES } from "../../../../server/main/io-threads/protocol.ts";
 import { SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/limits.ts";
 import { isSecure, tlsPeerOf } from "../../../../server/rpc/tls-peer.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
@@ -115,6 +116,43 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
       stalled.client.resume();
       await expect.poll(() => isWritten, SOON).toBe(true);
     });
+
+    if (count > 0)
+      test("a thread holds one piece of a large write, which counts until the client reads", async () => {
+        const { client, server } = await open(certificate);
+        const { ledger } = accounts.memory;
+        const sent = randomBytes(24 * MIB);
+        server.write(sent);
+        await expect.poll(() => ledger.responseBytes, SOON).toBeGreaterThan(0);
+        await sleep(300);
+        expect(ledger.chargedBytes).toBe(ledger.responseBytes);
+        expect(ledger.responseBytes).toBeLessThan(3 * MAX_PIECE_BYTES);
+        const chunks = [];
+        client.on("data", (chunk) => chunks.push(chunk));
+        await expect.poll(() => chunks.reduce((sum, { length }) => sum + length, 0), SOON).toBe(sent.length);
+        expect(digest(Buffer.concat(chunks))).toBe(digest(sent));
+        await expect.poll(() => ledger.responseBytes, SOON).toBe(0);
+      });
+
+    // Without threads, the handler gets the kind of socket that a thread has.
+    if (count === 0)
+      test("at the limit of waiting input, every socket stops reading until none waits", async () => {
+        const [first, { client, server }] = [await open(certificate), await open(certificate)];
+        const throttle = new InputThrottle();
+        let received = "";
+        server.on("data", (bytes) => (received += bytes));
+        for (const socket of [first.server, server]) throttle.add(socket);
+        throttle.onWaiting(first.server, MAX_WAITING_INPUT_BYTES - 1);
+        client.write("1");
+        await expect.poll(() => received, SOON).toBe("G1");
+        throttle.onWaiting(first.server, 1);
+        throttle.onCopied(1);
+        client.write("2");
+        await sleep(100);
+        expect(received).toBe("G1");
+        throttle.onCopied(MAX_WAITING_INPUT_BYTES - 1);
+        await expect.poll(() => received, SOON).toBe("G12");
+      });
 
     test("a handler that reads nothing stops the client's input", async () => {
       const { client, server } = await open(certificate);
