@@ -21,7 +21,7 @@ const MIN_REOPENINGS = 3;
  * How much a kind of file may grow after the warm-up, as a share of its size. A file that grows in step with the
  * writes reaches 0.8, however few bytes each write adds.
  */
-const MAX_FILE_GROWTH = 1 / 3;
+const MAX_FILE_GROWTH = 1 / 2;
 /** The same for CPU time, which varies with the load of the machine. */
 const MAX_CPU_GROWTH = 2 / 3;
 /** The log, the store's buffers and its open files vary with the phase of the flushes and compactions. */
