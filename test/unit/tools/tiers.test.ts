@@ -44,8 +44,14 @@ test("the nightly workflow gets a job for each step of verify that gives no reas
 
 test("the nightly workflow takes its matrix from that list", () => {
   const jobs = workflowJobs("nightly");
-  expect(jobs.plan.steps.at(-1).run).toContain("node tools/verify/nightly-jobs.ts");
+  expect(jobs.plan.steps.find(({ id }) => id === "list").run).toContain("node tools/verify/nightly-jobs.ts");
   expect(jobs.verify.strategy.matrix).toEqual({ include: "${{ fromJSON(needs.plan.outputs.jobs) }}" });
+});
+
+test("the nightly workflow checks the pinned Node in a step that cannot fail the run", () => {
+  expect(workflowJobs("nightly").plan.steps).toContainEqual(
+    expect.objectContaining({ run: "node tools/verify/warn-of-newer-node.ts", "continue-on-error": true }),
+  );
 });
 
 test.each(["scenarios", "scenarios-plain"])(
