@@ -15,7 +15,7 @@ import { ExpiringOperator } from "./expiring-operator.ts";
 import { RelayedCluster } from "./relayed-cluster.ts";
 import { ShortLivedCredentials } from "./short-lived-credentials.ts";
 import { startArchiver } from "./soak-archivers.ts";
-import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
+import { PATIENT, repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { SteadyClient } from "./steady-client.ts";
 
 const RENEWAL_INTERVAL_MS = 12_000;
@@ -112,10 +112,9 @@ async function startServerSide(context: SoakContext, cluster: RelayedCluster): P
 async function enableAuth({ endpoints, credentials }: RelayedCluster): Promise<void> {
   const client = new Client({ endpoints, tls: credentials.tlsOf("archiver") });
   atEnd(() => client.close());
-  const options = { timeoutMs: 60_000 };
-  await client.auth.userAdd(USER, options);
-  await client.auth.userGrantRole({ user: USER.name, role: "root" }, options);
-  await client.auth.authEnable({}, options);
+  await client.auth.userAdd(USER, PATIENT);
+  await client.auth.userGrantRole({ user: USER.name, role: "root" }, PATIENT);
+  await client.auth.authEnable({}, PATIENT);
 }
 
 /** Fetches a page on a new connection. Rejects unless the status is 200. */

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { OPERATOR_NODE_FLAGS } from "../../../tools/build/launcher.ts";
 import { etcdCluster, PLAIN } from "../../support/operator/operator-objects.ts";
+import { mebibytes } from "../../support/processes/process-stats.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { SimulatedKubernetes } from "../simulated-kubernetes.ts";
 import { checkLevelsOff, probeOption, sampleProcess, sampleText, type ProcessSample } from "./process-sample.ts";
@@ -15,7 +16,9 @@ const TLS_CLUSTERS_PER_ROUND = 2;
 /** How far the operator's clock moves between two rounds. It is longer than any of its caches keeps an entry. */
 const SHIFT_MS = 900_000;
 /** A long run pauses, so that its rounds take at least this long. */
-const ROUND_MS = 9000;
+const ROUND_MS = 20_000;
+/** How much larger than after the first round the heap may be at the end. */
+const MAX_HEAP_GAIN_BYTES = 3 * 2 ** 20;
 const WAIT = { timeoutMs: 300_000, everyMs: 100 };
 
 /** A real operator process creates and deletes clusters of three simulated members, each under a new name. */
@@ -38,6 +41,12 @@ async function run({ verdicts, folder, durationMs, plantOptions }: SoakContext):
   });
   verdicts.report(`the operator has created and deleted ${String(rounds * CLUSTERS_PER_ROUND)} clusters`);
   checkLevelsOff(verdicts, "operator", samples);
+  // A cache that fills up during the warm-up would level off too.
+  const gainBytes = (samples.at(-1)?.heapBytes ?? NaN) - (samples[0]?.heapBytes ?? NaN);
+  verdicts.check(
+    gainBytes <= MAX_HEAP_GAIN_BYTES,
+    `operator: the heap has gained ${mebibytes(gainBytes)} since the first round (at most ${mebibytes(MAX_HEAP_GAIN_BYTES)})`,
+  );
 }
 
 async function createAndDelete(simulated: SimulatedKubernetes, round: number): Promise<void> {

@@ -4,12 +4,12 @@ import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { withCleanups } from "../../support/harness/lifetime.ts";
-import { checkLevelsOff, sampleProcess, type ProcessSample } from "./process-sample.ts";
 import { mebibytes } from "../../support/processes/process-stats.ts";
+import { checkLevelsOff, sampleProcess, type ProcessSample } from "./process-sample.ts";
 import { RelayedCluster } from "./relayed-cluster.ts";
 import { ShortLivedCredentials } from "./short-lived-credentials.ts";
 import { startArchiver } from "./soak-archivers.ts";
-import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
+import { PATIENT, repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { SteadyClient } from "./steady-client.ts";
 
 const MIN_ROUNDS = 15;
@@ -18,7 +18,8 @@ const CUTS_PER_ROUND = 8;
 const CUT_INTERVAL_MS = 700;
 /** The number of new clients of each proxy between two cuts. */
 const VISITORS = 4;
-const CALL = { timeoutMs: 60_000 };
+/** The gateway holds so little for a connection that the usual allowance would hide a leak of all its sockets. */
+const GATEWAY_GROWTH = { heapBytes: 400 * 1024 };
 
 /** An archiver and both proxies lose all their connections again and again: to the member, the store and the clients. */
 export const reconnections: SoakPart = {
@@ -57,16 +58,17 @@ async function run(context: SoakContext): Promise<void> {
   verdicts.report(
     `all connections were cut ${String(rounds * CUTS_PER_ROUND)} times, and ${String(visits)} clients came and went`,
   );
-  for (const { name, samples } of measured) checkLevelsOff(verdicts, name, samples);
+  for (const { name, samples } of measured)
+    checkLevelsOff(verdicts, name, samples, name === "gateway" ? GATEWAY_GROWTH : {});
 }
 
 /** Connects a new client that writes a new key, and leaves a watch and a keepalive stream open. */
 async function visit(url: string, tls: ClientTls, name: string): Promise<Client> {
   const client = new Client({ endpoints: [url], tls });
   const key = bytes(name);
-  const { ID } = await client.lease.leaseGrant({ TTL: 120n }, CALL);
-  const { header } = await client.kv.put({ key, lease: ID }, CALL);
-  const [watch, keepAlive] = [client.watch.watch(CALL), client.lease.leaseKeepAlive(CALL)];
+  const { ID } = await client.lease.leaseGrant({ TTL: 120n }, PATIENT);
+  const { header } = await client.kv.put({ key, lease: ID }, PATIENT);
+  const [watch, keepAlive] = [client.watch.watch(PATIENT), client.lease.leaseKeepAlive(PATIENT)];
   await watch.send({ requestUnion: { case: "createRequest", value: { key, startRevision: header?.revision ?? 0n } } });
   await keepAlive.send({ ID });
   await Promise.all([watch, keepAlive].map((stream) => stream[Symbol.asyncIterator]().next()));

@@ -15,7 +15,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
 import type { RelayedCluster } from "./relayed-cluster.ts";
 import { isUnexpired } from "./short-lived-credentials.ts";
-import type { SoakContext } from "./soak-part.ts";
+import { PATIENT, type SoakContext } from "./soak-part.ts";
 import { startSourceProgram, type SourceProgram } from "./source-program.ts";
 
 /** The lifetime of the access keys and access tokens that a store accepts. */
@@ -74,7 +74,7 @@ export async function startArchiver(
 
 async function readClusterId({ endpoints, credentials }: RelayedCluster): Promise<string> {
   const client = new Client({ endpoints, tls: credentials.tlsOf("archiver") });
-  const { header } = await client.maintenance.status({}, { timeoutMs: 60_000 }).finally(() => client.close());
+  const { header } = await client.maintenance.status({}, PATIENT).finally(() => client.close());
   return hexId(header?.clusterId ?? 0n);
 }
 

@@ -5,6 +5,7 @@ import { Code } from "../../../server/rpc/status.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { PATIENT } from "./soak-part.ts";
 
 const LEASE_SECONDS = 60;
 
@@ -27,7 +28,7 @@ export class SteadyClient {
   static async start(name: string, options: ClientOptions): Promise<SteadyClient> {
     const client = new Client(options);
     atEnd(() => client.close());
-    const { header } = await client.kv.range({ key: bytes(name) }, { timeoutMs: 60_000 });
+    const { header } = await client.kv.range({ key: bytes(name) }, PATIENT);
     const lease = await KeptLease.grant(client, { ttlSeconds: LEASE_SECONDS });
     const stop = new AbortController();
     atEnd(() => (lease.stop(), stop.abort()));
