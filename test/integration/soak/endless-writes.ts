@@ -10,7 +10,7 @@ import { restartCpuSeconds } from "./restart-cost.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { BYTES_PER_STEP, PUTS_PER_STEP, WriteChurn, type KeyChoice } from "./write-churn.ts";
 
-/** A round writes more than a WAL segment and the value files' garbage hold, so it sees the peak of each kind of file. */
+/** A round writes more than a WAL segment and the value files' garbage hold, so it sees a whole cycle of each. */
 const STEPS_PER_ROUND = 12;
 const MIN_ROUNDS = 14;
 const MAX_RESTARTS = 20;
@@ -30,8 +30,11 @@ const ALLOWED_GROWTH = { bufferBytes: 12 * 1024 * 1024, nativeBytes: 40 * 1024 *
 /** The measurements of one round. */
 interface Round {
   readonly puts: number;
-  /** The largest size of each kind of file. Most kinds grow and shrink in cycles, whose peaks are steady. */
-  readonly peakBytes: ReadonlyMap<string, number>;
+  /**
+   * The upper quartile of the sizes of each kind of file. Most kinds grow and shrink in cycles, whose tops are steady.
+   * The maximum is not, because two WAL segments coexist only for a moment.
+   */
+  readonly fileBytes: ReadonlyMap<string, number>;
   readonly putCpuSeconds: number;
   readonly restartCpuSeconds: number | undefined;
   readonly sample: ProcessSample;
@@ -112,23 +115,28 @@ async function soak(member: ClusterMember, keys: KeyChoice, context: SoakContext
 async function writeRound(
   member: ClusterMember,
   churn: WriteChurn,
-): Promise<Pick<Round, "puts" | "peakBytes" | "putCpuSeconds">> {
-  const peakBytes = new Map<string, number>();
+): Promise<Pick<Round, "puts" | "fileBytes" | "putCpuSeconds">> {
+  const usages: ReadonlyMap<string, number>[] = [];
   const startSeconds = processCpuSeconds(member.pid);
   for (let step = 0; step < STEPS_PER_ROUND; step++) {
     await churn.step();
-    for (const [kind, size] of folderUsage(member.dataDir))
-      peakBytes.set(kind, Math.max(size, peakBytes.get(kind) ?? 0));
+    usages.push(folderUsage(member.dataDir));
   }
   const putCpuSeconds = (processCpuSeconds(member.pid) - startSeconds) / (STEPS_PER_ROUND * PUTS_PER_STEP);
-  return { puts: churn.steps * PUTS_PER_STEP, peakBytes, putCpuSeconds };
+  return { puts: churn.steps * PUTS_PER_STEP, fileBytes: upperQuartiles(usages), putCpuSeconds };
+}
+
+function upperQuartiles(usages: readonly ReadonlyMap<string, number>[]): ReadonlyMap<string, number> {
+  const quartileOf = (kind: string): number =>
+    usages.map((usage) => usage.get(kind) ?? 0).toSorted((a, b) => a - b)[Math.floor(usages.length * 0.75)] ?? 0;
+  return new Map(usages.flatMap((usage) => [...usage.keys()]).map((kind) => [kind, quartileOf(kind)]));
 }
 
 function checkFiles(verdicts: Verdicts, rounds: readonly Round[]): void {
-  const kinds = new Set(rounds.flatMap(({ peakBytes }) => [...peakBytes.keys()]));
+  const kinds = new Set(rounds.flatMap(({ fileBytes }) => [...fileBytes.keys()]));
   let constantKinds = 0;
   for (const kind of [...kinds].toSorted()) {
-    const { slope, growth, level } = trendOf(rounds.map(({ puts, peakBytes }) => [puts, peakBytes.get(kind) ?? 0]));
+    const { slope, growth, level } = trendOf(rounds.map(({ puts, fileBytes }) => [puts, fileBytes.get(kind) ?? 0]));
     if (slope === 0) constantKinds++;
     else
       verdicts.check(
