@@ -17,6 +17,10 @@ import {
 const COPY_BUFFER_BYTES = 4 * 1024 * 1024;
 /** The suffix of an object's file while it is being written. Listings omit such files. */
 const PARTIAL_SUFFIX = ".part";
+/** An archiver never repeats a name, so only a listing can delete the partial file of one that was killed. */
+const PARTIAL_ARCHIVE_FILE = /\.(seg|untimed)\.part$/;
+/** Such a file is abandoned once it has not changed for this long. */
+export const ABANDONED_AFTER_MS = 24 * 60 * 60 * 1000;
 
 /**
  * An object store in a folder on a mounted volume. An object becomes visible through a single rename, after all of it
@@ -82,9 +86,13 @@ export class VolumeStore implements ObjectStore {
   async *list(prefix: string): AsyncGenerator<ListedObject> {
     const folder = prefix.slice(0, Math.max(0, prefix.lastIndexOf("/")));
     for (const key of await this.#withStoreErrors(`listing ${prefix}`, () => this.#keysBelow(folder))) {
-      if (!key.startsWith(prefix) || key.endsWith(PARTIAL_SUFFIX)) continue;
+      if (!key.startsWith(prefix)) continue;
       const stats = await this.#withStoreErrors(`looking up ${key}`, () => fileStats(this.#path(key)));
-      if (stats) yield { key, ...stats };
+      if (!stats) continue;
+      if (!key.endsWith(PARTIAL_SUFFIX)) yield { key, ...stats };
+      const isAbandoned = PARTIAL_ARCHIVE_FILE.test(key) && Date.now() - stats.modifiedMs > ABANDONED_AFTER_MS;
+      // The volume may be mounted read-only.
+      if (isAbandoned) await this.#disk.remove(this.#path(key)).catch(() => undefined);
     }
   }
 

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import {
@@ -6,7 +6,7 @@ import {
   type ObjectSource,
   type StoredObject,
 } from "../../../../../operator/backup/store/object-store.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
+import { ABANDONED_AFTER_MS, VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../../server/ports/disk-error.ts";
@@ -84,6 +84,22 @@ test("a partial file from a killed pod is not listed and does not block a new up
   expect(await listObjects(store, "")).toEqual([{ key: "a/b", size: 5 }]);
   expect(readdirSync(join(root, "a"))).toEqual(["b"]);
   chmodSync(join(root, "lost+found"), 0o700);
+});
+
+test("a listing deletes the partial segments that have not changed for a day, and nothing else", async () => {
+  const { root, store } = fixture();
+  const agesMs = {
+    "old.seg.part": ABANDONED_AFTER_MS + 60_000,
+    "new.seg.part": ABANDONED_AFTER_MS - 60_000,
+    "other.part": 2 * ABANDONED_AFTER_MS,
+    "whole.seg": 2 * ABANDONED_AFTER_MS,
+  };
+  for (const [name, ageMs] of Object.entries(agesMs)) {
+    writeFileSync(join(root, name), "");
+    utimesSync(join(root, name), new Date(), new Date(Date.now() - ageMs));
+  }
+  expect(await listObjects(store, "")).toEqual([{ key: "whole.seg", size: 0 }]);
+  expect(readdirSync(root).toSorted()).toEqual(["new.seg.part", "other.part", "whole.seg"]);
 });
 
 test("syncs the data before the rename, and the folder after it", async () => {
