@@ -2,6 +2,7 @@ import { must } from "../../../server/base/assert.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { Cluster } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { addAbsentLearner, addPassingVoter, pauseLeader, reloadFiles, rotateLeader } from "./cluster-events.ts";
 import { repeatConnections, repeatLeases, repeatLogins, repeatSnapshots, repeatWatches } from "./grpc-events.ts";
 import { repeatFailedHandshakes, repeatJsonCalls, repeatScrapes } from "./http-events.ts";
@@ -80,6 +81,15 @@ async function runRound(secured: SecuredCluster, round: number): Promise<void> {
       if (index === round % cluster.members.length) await root.maintenance.defragment({}, PATIENT);
     });
   }
+  if (round % SLOW_EVENT_ROUNDS === 4) await waitForLeasesToExpire(secured);
+}
+
+/** Each election renews all leases, as in etcd, so they would pile up if every round were shorter than their TTL. */
+async function waitForLeasesToExpire({ cluster, root }: SecuredCluster): Promise<void> {
+  await withClient(cluster.member(0), { tls: root }, async ({ lease }) => {
+    const areGone = async () => (await lease.leaseLeases({}, PATIENT)).leases.length === 0 || undefined;
+    await waitUntil("the abandoned leases expire", areGone, { everyMs: 500, ...PATIENT });
+  });
 }
 
 async function termOf({ members }: Cluster): Promise<bigint> {
