@@ -1,3 +1,4 @@
+import { chown, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import { DamageError } from "../../ports/damage-error.ts";
@@ -63,6 +64,10 @@ async function rewriteManifest(manifest: Manifest): Promise<void> {
 async function withDatabaseLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
   const scratch = join(folder, LOCK_FOLDER);
   try {
+    await nodeDisk.makeFolder(scratch);
+    // If root's command is interrupted, the member must be able to delete the folder. Only root can change the owner.
+    const { uid, gid } = await stat(folder);
+    await chown(scratch, uid, gid).catch(() => undefined);
     const lock = await borrowProcessLock(folder, scratch);
     try {
       return await work();
