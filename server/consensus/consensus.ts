@@ -82,7 +82,6 @@ export class Consensus implements Log {
   readonly #impairment: ImpairmentDetector;
   readonly #compactor: LogCompactor;
   readonly #retention: LogRetention;
-  readonly #catchUp: CatchUpWindow;
   readonly #repair: SnapshotRepair;
   readonly #snapshots: SnapshotDispatcher;
   readonly #loop: ReadyLoop;
@@ -138,7 +137,6 @@ export class Consensus implements Log {
     this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft, isEtcd: this.#isEtcd });
     this.#firstElection = this.#makeFirstElection();
     this.#fastElection = this.#makeFastElection();
-    this.#catchUp = new CatchUpWindow({ ...options, raft: this.#raft });
     this.#repair = this.#makeRepair();
     this.#network = this.#connect();
     const parts = { raft: this.#raft, retention, network: this.#network, onStepped: this.#onStepped };
@@ -268,7 +266,6 @@ export class Consensus implements Log {
     this.#releaseCheck.tick();
     this.#impairment.tick();
     this.#retention.tick();
-    this.#catchUp.tick();
     this.#repair.tick();
     // A leader ticks even if it may not campaign. It needs no election, and a removed leader may still be transferring
     // leadership.
@@ -404,7 +401,7 @@ export class Consensus implements Log {
       standbyGuard: this.#standbyGuard,
       releaseCheck: this.#releaseCheck,
       etcdPeers: this.#etcdPeers,
-      catchUp: this.#catchUp,
+      catchUp: new CatchUpWindow(this.#raft),
       repair: this.#repair,
       incompatiblePeers: new IncompatiblePeers({
         logger,

@@ -45,32 +45,26 @@ test.concurrent("a member that needs a compacted record is repaired by a snapsho
   expect(await hashAgreement([damaged, other])).toMatchObject({ isEqual: true });
 });
 
-test.concurrent("a member that gets neither a record nor a snapshot accepts 16 MiB of entries", async (context) => {
-  const cluster = await damagedCluster(context, { damagedKeys: [0, 0] });
-  const [stuck, leader, intact] = [cluster.member(0), cluster.member(1), cluster.member(2)];
-  await makeLeader(cluster.members, intact);
-  await stuck.stop();
-  const swapped = await swapFirstKey(intact);
-  await leader.client.range({ key: bytes("k/0") }, 30_000);
-  // The leader would pass on the record from its cache.
-  await Promise.all([leader.stop(), intact.stop()]);
-  for (const member of [stuck, leader]) member.start();
-  await stuck.logged("sending clients away");
-  const putLarge = () => leader.client.put("large", "x".repeat(MIB), 30_000);
-  const isFull = (): boolean => stuck.lineWith("accepting no more entries") !== undefined;
-  for (let count = 0; count < 40 && !isFull(); count++) {
+test.concurrent(
+  "a member that gets neither a record nor a snapshot still counts toward the quorum",
+  async (context) => {
+    const cluster = await damagedCluster(context, { damagedKeys: [0, 0] });
+    const [stuck, leader, intact] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+    await makeLeader(cluster.members, intact);
+    await stuck.stop();
+    await swapFirstKey(intact);
+    await leader.client.range({ key: bytes("k/0") }, 30_000);
+    // The leader would pass on the record from its cache.
+    await Promise.all([leader.stop(), intact.stop()]);
+    for (const member of [stuck, leader]) member.start();
+    await stuck.logged("sending clients away");
     // A failed snapshot makes the leader try a transfer, which can fail a write.
-    const write = putLarge().catch(() => undefined);
-    let isSettled = false;
-    void write.then(() => (isSettled = true));
-    await waitUntil("the write ends, or the member refuses it", () => isSettled || isFull() || undefined);
-  }
-  const { header } = await leader.client.range({ key: bytes("large"), serializable: true });
-  const writes = Number((header?.revision ?? 0n) - (swapped.header?.revision ?? 0n));
-  expect(writes).toBeGreaterThan(10);
-  expect(writes).toBeLessThanOrEqual(16);
+    const putLarge = () => waitUntil("a write is committed", () => leader.client.put("large", "x".repeat(MIB), 30_000));
+    // This is more than a follower accepts ahead of its state while it catches up.
+    for (let count = 0; count < 40; count++) await putLarge();
+    expect(stuck.lineWith("applied snapshot")).toBeUndefined();
 
-  intact.start();
-  await waitUntil("a write is committed", putLarge);
-  await waitUntil("the member serves clients", () => stuck.client.range({ key: bytes("k/0") }));
-});
+    intact.start();
+    await waitUntil("the member serves clients", () => stuck.client.range({ key: bytes("k/0") }));
+  },
+);
