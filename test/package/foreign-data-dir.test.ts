@@ -1,10 +1,16 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { must } from "../../server/base/assert.ts";
+import { dataFolder, newestStoreFolder } from "../../server/data-dir/data-folder.ts";
+import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { atEnd } from "../support/harness/lifetime.ts";
 import { Cluster } from "../support/members/cluster.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { ageStore } from "../support/storage/aged-store.ts";
 
 // Only root can give files to another user.
 test("etcdutl as root leaves all files of a data directory to their owner", async () => {
@@ -24,4 +30,21 @@ test("etcdutl as root leaves all files of a data directory to their owner", asyn
     execFileSync(join(repositoryRoot, "dist/bin/etcdutl"), args, { stdio: "pipe" });
     expect(String(execFileSync("find", [dataDir, "!", "-uid", "12345", "-o", "!", "-gid", "23456"]))).toBe("");
   }
+});
+
+test("etcdutl as root, killed while it rewrites a MANIFEST, leaves a folder that the owner can delete", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
+  atEnd(() => cluster.destroy());
+  await cluster.start();
+  const { dataDir } = cluster.member(0);
+  await cluster.member(0).stop();
+  const storeFolder = must(await newestStoreFolder(nodeDisk, dataFolder(dataDir, undefined)));
+  await ageStore(storeFolder, 200 * 1024 * 1024);
+  execFileSync("chown", ["-R", "12345:23456", dataDir]);
+  const command = spawn(join(repositoryRoot, "dist/bin/etcdutl"), ["defrag", "--data-dir", dataDir]);
+  const scratch = join(storeFolder, "rewrite-lock");
+  await expect.poll(() => existsSync(join(scratch, "CURRENT"))).toBe(true);
+  command.kill("SIGKILL");
+  await once(command, "exit");
+  expect(statSync(scratch).uid).toBe(12345);
 });

@@ -1,5 +1,4 @@
-import { execFile, execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFile, execFileSync } from "node:child_process";
 import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -97,20 +96,6 @@ test("a start that is killed while it reads that MANIFEST does no harm", async (
   expect(await measureStart("a start after a kill")).toBeLessThan(MEMORY_LIMIT_BYTES);
   expect(readdirSync(storeFolder)).not.toContain("rewrite-lock");
 });
-
-test.runIf(process.getuid?.() === 0)(
-  "an interrupted command of root leaves nothing that the owner cannot delete",
-  async () => {
-    restoreAgedDirectory();
-    execFileSync("chown", ["-R", "65534", member.dataDir]);
-    const command = spawn(join(repositoryRoot, "dist/bin/etcdutl"), ["defrag", `--data-dir=${member.dataDir}`]);
-    const scratch = join(storeFolder, "rewrite-lock");
-    await expect.poll(() => existsSync(join(scratch, "CURRENT"))).toBe(true);
-    command.kill("SIGKILL");
-    await once(command, "exit");
-    expect(statSync(scratch).uid).toBe(65534);
-  },
-);
 
 const job = (store: string): string[] => [
   `--store=file://${store}`,
