@@ -27,15 +27,21 @@ export class Login {
   readonly #authenticate: (() => Promise<string>) | undefined;
   #token: Promise<string> | undefined;
   #metadata: CallMetadata = NO_METADATA;
+  /** The result of the last login, even if its token has been discarded. */
+  #lastMetadata: CallMetadata = NO_METADATA;
 
   /** If `authenticate` is undefined, calls carry no token. */
   constructor(authenticate: (() => Promise<string>) | undefined) {
     this.#authenticate = authenticate;
   }
 
-  /** The current metadata, without waiting for a login. Streams use it, because they start immediately. */
+  /**
+   * The newest metadata, without waiting for a login. Streams use it, because they start immediately. A server rejects an
+   * expired token with an error that a retry resolves. Without a token, a stream would fail for good, or act as the user
+   * of the client's certificate.
+   */
   get metadata(): CallMetadata {
-    return this.#metadata;
+    return this.#metadata === NO_METADATA ? this.#lastMetadata : this.#metadata;
   }
 
   /** Logs in if there is no token yet, and returns the metadata for a call. Concurrent callers share one login. */
@@ -44,12 +50,13 @@ export class Login {
     const pendingToken = (this.#token ??= this.#authenticate());
     try {
       const metadata = { token: await pendingToken };
+      this.#lastMetadata = metadata;
       if (pendingToken === this.#token) this.#metadata = metadata;
       return metadata;
     } catch (error) {
       if (pendingToken === this.#token) this.discardToken();
       // Continue without a token. The next call tries again, because authentication may be enabled at any time.
-      if (hasMessage(error, AUTH_NOT_ENABLED)) return NO_METADATA;
+      if (hasMessage(error, AUTH_NOT_ENABLED)) return (this.#lastMetadata = NO_METADATA);
       throw error;
     }
   }

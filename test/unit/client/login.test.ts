@@ -97,3 +97,16 @@ test("a user's calls succeed while authentication is disabled, and after it is e
   });
   expect(await result).toBe("token");
 });
+
+test("a stream that opens after a login carries a token, although another call has discarded it meanwhile", async () => {
+  const { login } = countingLogin();
+  for (const token of ["token 1", "token 2"]) {
+    const loggingIn = login.ensureLoggedIn();
+    login.discardToken();
+    await loggingIn;
+    expect(login.metadata).toEqual({ token });
+  }
+  await login.ensureLoggedIn();
+  login.discardToken();
+  expect(login.metadata).toEqual({ token: "token 3" });
+});
