@@ -14,3 +14,8 @@ export async function fileStats(
     throw error;
   }
 }
+
+/** Returns a file's size, or 0 if the file does not exist. */
+export async function fileSize(path: string): Promise<number> {
+  return (await fileStats(path))?.size ?? 0;
+}

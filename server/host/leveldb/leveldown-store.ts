@@ -9,7 +9,7 @@ import { plainBytes } from "../../base/bytes.ts";
 import { unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
 import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { fileSize } from "../disk/file-size.ts";
+import { fileSize } from "../disk/file-stats.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
 import { savePreviousValues } from "./save-previous-values.ts";
@@ -313,7 +313,7 @@ class LeveldownStore implements RowStore {
   async sizeOnDisk(): Promise<number> {
     try {
       const names = await fs.readdir(this.#folder);
-      const sizes = await Promise.all(names.map((name) => fileSize(path.join(this.#folder, name))));
+      const sizes = await Promise.all(names.map((name) => fileSize(path.join(this.#folder, name)).catch(() => 0)));
       return sizes.reduce((sum, size) => sum + size, 0);
     } catch (error) {
       throw new DiskError("measure", this.#folder, error);

@@ -4,7 +4,7 @@ import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { borrowProcessLock } from "../disk/borrowed-lock.ts";
-import { fileSize } from "../disk/file-size.ts";
+import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { replaceFile } from "../disk/replace-file.ts";
 import { encodeManifest, manifestPath, type Manifest } from "./leveldb-manifest.ts";

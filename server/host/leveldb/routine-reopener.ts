@@ -4,7 +4,7 @@ import { messageOf } from "../../base/message-of.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { after } from "../../timers/after.ts";
-import { fileSize } from "../disk/file-size.ts";
+import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { batchCost, type DatabaseHandle } from "./database-handle.ts";
 import { manifestPath, readManifest } from "./leveldb-manifest.ts";
@@ -143,7 +143,10 @@ export class RoutineReopener {
   /** Never rejects. The verification reports a manifest that cannot be found. */
   async #measure(): Promise<number> {
     const { folder } = this.#options;
-    return (await manifestPath(folder).then(fileSize, () => 0)) + (await fileSize(join(folder, "LOG")));
+    const manifestBytes = await manifestPath(folder)
+      .then(fileSize)
+      .catch(() => 0);
+    return manifestBytes + (await fileSize(join(folder, "LOG")).catch(() => 0));
   }
 }
 
