@@ -12,6 +12,7 @@ import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { relativeTime } from "../output.ts";
 import { recoveryProgress } from "../recovery-progress.ts";
 import { unseenPartner } from "../standby/unseen-partner.ts";
+import { userAgreement } from "../standby/user-agreement.ts";
 
 interface Flags extends ChangeFlags {
   readonly member?: string;
@@ -50,6 +51,7 @@ export function addRecover(program: Command, open: OpenSession): void {
         `This rebuilds ${name} from one member, and deletes the other members' volumes ${backup}.`,
         `${description}.`,
         "Acknowledged writes can be among them.",
+        ...(followsPartner(cluster) ? await userAgreement(session, cluster) : []),
         ...preconditions(cluster),
       ].join("\n"),
       progress: () => recoveryProgress(session, cluster, recovery),
