@@ -3,11 +3,9 @@ import { messageOf } from "../../../server/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
 import { LeaseTtls } from "./lease-ttls.ts";
 import { OpenSegment } from "./open-segment.ts";
-import { encodeSegment, MAX_MARK_DISTANCE_MS, type Mark } from "./segment-format.ts";
+import { encodeSegment, MAX_MARK_DISTANCE_MS, SEGMENT_BYTES, type Mark } from "./segment-format.ts";
 import type { Uploader } from "./uploader.ts";
 
-/** The size at which a segment (one file of the archive) is finished without waiting for `periodMs` to elapse. */
-const SEAL_THRESHOLD_BYTES = 8 * 2 ** 20;
 /** How often the recorder reads the cluster's revision and records it with the current time. */
 const MARK_INTERVAL_MS = 1000;
 const AUTH_POLL_INTERVAL_MS = 60_000;
@@ -135,7 +133,7 @@ export class Recorder {
         if (item.kind === "Compacted" || !this.#openSegment.add(item.changes, item.isComplete))
           return await this.#skipGap();
         for (const { lease } of item.changes) if (lease !== 0n) this.#leaseTtls.request(lease);
-        if (this.#openSegment.bytes >= SEAL_THRESHOLD_BYTES) this.#seal();
+        if (this.#openSegment.bytes >= SEGMENT_BYTES) this.#seal();
         if (item.isComplete && uploader.isFull) return;
       }
     } finally {

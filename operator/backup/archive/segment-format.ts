@@ -10,6 +10,9 @@ import { JobError } from "../job/job-error.ts";
  */
 export const SEGMENT_FORMAT = 1;
 
+/** The size of its rows at which a segment ends with the current revision. */
+export const SEGMENT_BYTES = 8 * 2 ** 20;
+
 const MAGIC = Buffer.from("KVORUMSG");
 const DIGEST_OFFSET = MAGIC.length + 1;
 const BODY_OFFSET = DIGEST_OFFSET + 32;

@@ -1,3 +1,5 @@
+import { randomBytes } from "node:crypto";
+
 /**
  * The archive's top-level folder. No namespace can have this name, so the archive's keys never collide with those of
  * backups.
@@ -6,6 +8,12 @@ const ROOT = "_archive";
 const REVISION_DIGITS = 16;
 const SEGMENT_FILE = /^(\d{16})-(\d{16})-(\d{13})-[0-9a-f]{8}\.seg$/;
 const UNTIMED_FILE = /^(\d{13})-(\d{13})-[0-9a-f]{8}\.untimed$/;
+
+/**
+ * The content of a file that records an untimed span, in which the times of writes are unknown. The content only states
+ * the format, because the file's name holds all of the data.
+ */
+export const UNTIMED_FILE_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
 /**
  * One continuous history of revisions. An in-place restore and a recovery each start a new timeline, with a new cluster
@@ -59,6 +67,11 @@ export interface ArchivedCluster {
   readonly namespace: string;
   readonly cluster: string;
   readonly clusterUid?: string | undefined;
+}
+
+/** Returns a new `uniqueSuffix` for a key. */
+export function randomWriter(): string {
+  return randomBytes(4).toString("hex");
 }
 
 /** Returns the key of a segment. `uniqueSuffix` prevents two archivers from choosing the same key. */

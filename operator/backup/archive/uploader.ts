@@ -1,9 +1,10 @@
-import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StoredObject } from "../store/object-store.ts";
 import type { ArchiveStore } from "./archive-store.ts";
 import {
+  randomWriter,
   segmentKey,
+  UNTIMED_FILE_CONTENT,
   untimedKey,
   type SegmentSpan,
   type StoredSegment,
@@ -18,11 +19,6 @@ const MAX_QUEUE_BYTES = 64 * 2 ** 20;
 /** The amount that each queued segment counts in addition to its changes, for its header and its place in the queue. */
 const SEGMENT_OVERHEAD_BYTES = 1024;
 const RETRY_MS = 2000;
-/**
- * The content of a file that records an untimed span, in which the times of writes are unknown. The content only states
- * the format, because the file's name holds all of the data.
- */
-const UNTIMED_FILE_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
 /** A segment that is waiting for upload. */
 export interface PendingSegment {
@@ -99,7 +95,7 @@ export class Uploader {
    */
   async #upload(makeKey: (uniqueSuffix: string) => string, bytes: Uint8Array): Promise<StoredObject> {
     for (;;) {
-      const key = makeKey(randomBytes(4).toString("hex"));
+      const key = makeKey(randomWriter());
       const size = await this.#store.attempt("upload", (store) => putSegment(store, key, bytes));
       if (size !== undefined) return { key, size };
       await sleep(RETRY_MS);

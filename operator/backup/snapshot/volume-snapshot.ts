@@ -1,15 +1,10 @@
 import { join } from "node:path";
 import { hexId } from "../../../server/base/ids.ts";
-import { messageOf } from "../../../server/base/message-of.ts";
-import { beginCopy } from "../../../server/host/leveldb/begin-copy.ts";
-import { DiskError } from "../../../server/ports/disk-error.ts";
-import { dataFolder, NewerFormatError } from "../../../server/data-dir/data-folder.ts";
-import { readStoppedMember } from "../../../server/data-dir/restore/read-stopped-member.ts";
 import type { SnapshotSource } from "../../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
 import { checkContent } from "./check-snapshot.ts";
-import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
+import { openMemberVolume, toVolumeError } from "./open-member-volume.ts";
 import type { SnapshotSummary } from "./snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
@@ -28,13 +23,7 @@ export interface FetchedSnapshot {
   readonly summary: SnapshotSummary;
 }
 
-/**
- * Creates a snapshot from the volume of a stopped member, without writing to the volume.
- *
- * Most failures are reported as an empty or unreadable volume, and a recovery from quorum loss then continues without
- * that volume. Two failures are reported differently, so that the recovery waits instead: the pod's disk is full, or a
- * newer release wrote the data.
- */
+/** Creates a snapshot from the volume of a stopped member, without writing to the volume. */
 export async function createVolumeSnapshot(
   root: string,
   workFolder: string,
@@ -45,12 +34,7 @@ export async function createVolumeSnapshot(
     return await readVolumeSnapshot(root, { scratch, path }, dependencies);
   } catch (error) {
     await dependencies.disk.remove(path);
-    if (error instanceof DiskError && error.isFull) throw error;
-    if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
-    const reason = messageOf(error);
-    if (error instanceof NewerFormatError)
-      throw new JobError("Foreign", `the operator is too old to read the volume: ${reason}`, { cause: error });
-    throw new JobError("VolumeUnreadable", `the volume cannot be read: ${reason}`, { cause: error });
+    throw toVolumeError(error);
   } finally {
     await dependencies.disk.remove(scratch);
   }
@@ -63,9 +47,7 @@ async function readVolumeSnapshot(
 ): Promise<FetchedSnapshot> {
   const startedAt = now();
   beginStep?.("Building");
-  const folder = dataFolder(root, undefined);
-  const data = await readStoppedMember({ disk, folder, scratch, beginCopy, openStore: openMemberStore });
-  if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
+  const data = await openMemberVolume(root, scratch, { disk, openMemberStore });
   const logTrouble = data.logTrouble?.slice(0, MAX_LOG_PROBLEM_LENGTH);
   let spooled: SpooledFile;
   try {

@@ -159,6 +159,16 @@ test("an untimed span expires with the segments around it", () => {
   expect(untimed.map(({ key }) => keys.has(key))).toEqual([true, false]);
 });
 
+test.each([
+  [7.9, []],
+  [8.1, ["appended", "span"]],
+])("rows that were appended at hour 6 without a mark are kept for 2 hours: at hour %d, %j expire", (hour, expected) => {
+  const segments = [{ first: 5, last: 6, timeMs: 0, key: "appended" }];
+  const untimed = [{ fromMs: 0, toMs: 6 * HOUR, key: "span" }];
+  const keys = expiredKeys(catalog({ segments, untimed, bases: [baseBackup(4, 0)] }), 2 * HOUR, hour * HOUR);
+  expect([...keys]).toEqual(expected);
+});
+
 test("a time between two distant time marks can be restored only if nothing was written between them", async () => {
   const marks = [
     [HOUR, 5],
