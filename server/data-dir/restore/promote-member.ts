@@ -8,6 +8,7 @@ import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, type Revision } from "../../base/ids.ts";
 import { IndexPageWriter } from "../../mvcc/index-page.ts";
 import { keyVersion } from "../../mvcc/key-version.ts";
+import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { BootstrapState, MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
 import { isSameMember } from "../permits/permitted-member.ts";
@@ -44,7 +45,7 @@ export interface PromotionSource {
 
 /**
  * Creates a new cluster's data directory from a stopped member of any kind, with its whole log. The data equals that of
- * a restore, but no record is rewritten. Returns the new revision, which is `target.bumpRevision` above both the
+ * a restore without its alarms, but no record is rewritten. Returns the new revision, which is `target.bumpRevision` above both the
  * member's and `seenRevision`. A failure leaves everything as it was.
  */
 export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<Revision> {
@@ -83,7 +84,7 @@ async function findStore({ folder, member }: PromotionSource, { disk }: RestoreT
 }
 
 async function applyWholeLog(
-  { folder }: PromotionSource,
+  { folder, member }: PromotionSource,
   { disk }: RestoreTarget,
   store: Store,
 ): Promise<StateMachine> {
@@ -92,14 +93,19 @@ async function applyWholeLog(
   const { divergedAt } = machine.failedEntries;
   if (divergedAt !== undefined)
     throw new ExplainedError(`the member applied entry ${String(divergedAt)}, which the other members failed to apply`);
+  if (machine.alarms.isRaisedBy(member.selfId, AlarmType.CORRUPT))
+    throw new ExplainedError("the member has the CORRUPT alarm, so its data differs from the other members'");
   if (machine.consistentIndex === 0) throw new ExplainedError("the member has not received the cluster's data");
   return machine;
 }
 
-/** Returns the changes that replace the old cluster's members, log position and version. */
+/**
+ * Returns the changes that replace the old cluster's members, log position and version. The alarms go with the members
+ * that they name. If the new member lacks space too, its next write raises NOSPACE again.
+ */
 async function clusterChanges(store: Store, identity: BootstrapState): Promise<readonly StoreOperation[]> {
   const deleted = OBSOLETE_PRIVATE_ROWS.map((name) => bucketKey(PRIVATE_BUCKET, name));
-  for (const bucket of ["members", "members_removed"] as const)
+  for (const bucket of ["alarm", "members", "members_removed"] as const)
     await forEachRow(store, bucketRange(bucket), ([key]) => void deleted.push(new Uint8Array(key)));
   const changes: StoreOperation[] = deleted.map((key) => ({ key, value: undefined }));
   for (const row of VERSION_ROWS) {

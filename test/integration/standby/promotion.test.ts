@@ -106,7 +106,7 @@ test("after a withdrawal, the standby resumes and frees the promotion without it
   }
 });
 
-test("a promotion keeps an entry beyond the commit index, the alarms and the number of switchovers", async () => {
+test("a promotion keeps an entry beyond the commit index and the number of switchovers, but no alarm", async () => {
   const [east, west] = [new Site("east"), new Site("west")];
   const former = await east.bootstrap("east-0");
   const voter = await west.joinAsStandby("x-1", east);
@@ -135,7 +135,7 @@ test("a promotion keeps an entry beyond the commit index, the alarms and the num
   await site.permitRestore(pod);
   expect(await localKeys(pod)).toEqual([]);
   expect((await pod.identity()).site).toMatchObject({ switchovers: 4, removed: [] });
-  expect((await pod.server.client.call(Maintenance.method.alarm, {})).alarms).toMatchObject([alarm]);
+  expect((await pod.server.client.call(Maintenance.method.alarm, {})).alarms).toEqual([]);
 });
 
 test("a pod refuses to promote another member, and a damaged volume fails without a change", async () => {

@@ -1,0 +1,93 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { StateMachine } from "../../../../server/apply/state-machine.ts";
+import { seededRandom } from "../../../../server/base/prng.ts";
+import { initialPosition } from "../../../../server/data-dir/restore/new-cluster-rows.ts";
+import { newClusterIdentity } from "../../../../server/data-dir/bootstrap/bootstrap.ts";
+import { dataFolder, storeFolder } from "../../../../server/data-dir/data-folder.ts";
+import { MACHINE_OPTIONS } from "../../../../server/data-dir/restore/apply-remaining-log.ts";
+import { promoteMember } from "../../../../server/data-dir/restore/promote-member.ts";
+import { restoreRows } from "../../../../server/data-dir/restore/restore-snapshot.ts";
+import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
+import { cloneStore } from "../../../../server/host/store/clone-store.ts";
+import { openDiskStore } from "../../../../server/host/store/open-store.ts";
+import { AlarmRequest_AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
+import { EntryType } from "../../../../server/proto/raft-message.ts";
+import { encodeCommand } from "../../../../server/replica/command.ts";
+import { Wal } from "../../../../server/wal/wal.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
+
+const BUMP = 1000;
+const OTHER_MEMBER = 5n;
+
+function newTarget(token) {
+  return {
+    disk: nodeDisk,
+    openStore: openDiskStore,
+    valueFiles: "off",
+    folder: dataFolder(join(tempFolder(), "data"), undefined),
+    hasSeparateWalFolder: false,
+    cluster: { selfName: "m", token, members: [{ name: "m", peerUrls: ["http://m:2380"] }] },
+    bumpRevision: 0,
+    random: seededRandom(1),
+  };
+}
+
+const MEMBER = newClusterIdentity({
+  selfName: "m",
+  token: "old",
+  members: [{ name: "m", peerUrls: ["http://m:2380"] }],
+});
+const PUT = encodeCommand({ put: { key: bytes("k"), value: bytes("v") } }, 1n, undefined);
+const raise = (memberID, alarm) =>
+  encodeCommand({ alarm: { action: AlarmRequest_AlarmAction.ACTIVATE, memberID, alarm } }, 2n, undefined);
+
+/** Creates a stopped member with an empty store and these entries in its WAL, and begins its promotion. */
+async function promoteWithLog(...log) {
+  const old = newTarget("old");
+  await restoreRows(old, (async function* () {})(), "nothing");
+  const position = initialPosition(MEMBER);
+  const { wal } = await Wal.open(nodeDisk, old.folder.wal, { from: position });
+  const entries = log.map((data, offset) => ({
+    type: EntryType.Normal,
+    term: position.term,
+    index: position.index + 1 + offset,
+    data,
+  }));
+  await wal.append({ entries, sync: true });
+  await wal.close();
+  const target = { ...newTarget("new"), bumpRevision: BUMP };
+  const source = { folder: old.folder, member: MEMBER, seenRevision: 0, cloneStore, onStep: () => {} };
+  return { folder: target.folder, promotion: promoteMember(source, target) };
+}
+
+async function loadAlarms(folder) {
+  const machine = new StateMachine(MACHINE_OPTIONS);
+  const store = await openDiskStore(storeFolder(folder, 0), { writesValueFiles: false });
+  await loadStore(store, machine);
+  await store.close();
+  return machine.alarms.list(AlarmType.NONE);
+}
+
+test("a promotion applies the whole log, and drops the alarms of the former cluster", async () => {
+  const { folder, promotion } = await promoteWithLog(
+    PUT,
+    raise(MEMBER.selfId, AlarmType.NOSPACE),
+    raise(OTHER_MEMBER, AlarmType.CORRUPT),
+    raise(0n, AlarmType.CORRUPT),
+  );
+  expect(await promotion).toBe(2 + BUMP);
+  expect(await loadAlarms(folder)).toEqual([]);
+});
+
+test.each([
+  ["an entry cannot be applied", Uint8Array.of(0xff), "cannot be applied"],
+  ["the CORRUPT alarm names the member itself", raise(MEMBER.selfId, AlarmType.CORRUPT), "has the CORRUPT alarm"],
+])("a promotion fails and leaves no files if %s", async (_title, entry, message) => {
+  const { folder, promotion } = await promoteWithLog(PUT, entry);
+  await expect(promotion).rejects.toThrow(message);
+  expect(existsSync(folder.root)).toBe(false);
+});
