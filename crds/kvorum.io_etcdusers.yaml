@@ -164,6 +164,28 @@ spec:
                   type: string
                   maxLength: 4096
                   description: The UID of the EtcdCluster that the user was created in.
+                fromStandby:
+                  type: object
+                  description: The spec and the password that this EtcdUser had while its cluster was a standby. The operator does not apply them, even after a failover. Each is removed once it has matched the new primary's data, or has been changed.
+                  required:
+                    - clusterUID
+                  properties:
+                    clusterUID:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of the EtcdCluster that has the standby's data.
+                    generation:
+                      type: integer
+                      format: int64
+                      description: The metadata.generation of the spec.
+                    password:
+                      type: string
+                      maxLength: 4096
+                      description: A salted digest of the password, or none if the Secret had no password.
+                    apply:
+                      type: string
+                      maxLength: 4096
+                      description: The value of the annotation kvorum.io/apply. Any other value applies the spec and the password.
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.

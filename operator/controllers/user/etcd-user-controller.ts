@@ -4,10 +4,13 @@ import { isFault } from "../../kube/kube-error.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
+import { withoutPart } from "../../plan/user/from-standby.ts";
+import { reportDifference } from "../../plan/user/user-difference.ts";
 import { userStatus } from "../../plan/user/user-status.ts";
 import { isUserRecorded, userStep, type UserObservation, type UserStep } from "../../plan/user/user-step.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
 import type { EtcdUser, EtcdUserStatus } from "../../types/user/etcd-user.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";
@@ -18,8 +21,9 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { writeStatus } from "../write-status.ts";
-import { changeUser, observeAccount, setPassword } from "./user-account.ts";
-import { observeUser } from "./user-observation.ts";
+import { recordFromStandby, writeFromStandby } from "./record-from-standby.ts";
+import { changeUser, observeAccount, observePassword, setPassword } from "./user-account.ts";
+import { findUserCluster, observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
 import { isCATrusted, storedPassword, writeUserSecret } from "./user-secret.ts";
 
@@ -43,6 +47,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<UserReason> = new Set([
   "ChangeRefused",
   "Drifted",
   "DiffersFromPrimary",
+  "Stale",
 ]);
 
 /** Reconciles EtcdUsers: creates each one's etcd user, role and certificate, and checks them periodically for drift. */
@@ -65,15 +70,17 @@ export class EtcdUserController {
       return removeUser(this.#dependencies, cached);
     }
     const finalizer = { name: FINALIZERS.user, isDesired: true };
-    const user = await setFinalizer(client, userKind, cached, finalizer, informers.users);
-    const observed = observeUser(this.#dependencies, user);
+    const finalized = await setFinalizer(client, userKind, cached, finalizer, informers.users);
+    // The record and the step must be based on the same role of the cluster.
+    const cluster = findUserCluster(this.#dependencies, finalized);
+    const user = await recordFromStandby(this.#dependencies, finalized, cluster);
+    const observed = observeUser(this.#dependencies, user, cluster);
     const observation = { ...observed, account: "AsWanted" } as const;
     const step = userStep(observation);
     // Do not query etcd if the user is already blocked, or was verified recently.
     const isBlocked = step.kind === "Wait" || step.kind === "Requeue";
-    if (isBlocked || !observed.cluster || this.#wasVerified(user, observed.cluster))
-      return this.#execute(observation, step);
-    const account = await observeAccount(this.#dependencies, user, observed.cluster);
+    if (isBlocked || !cluster || this.#wasVerified(user, cluster)) return this.#execute(observation, step);
+    const account = await observeAccount(this.#dependencies, user, cluster);
     return this.#execute(observation, userStep({ ...observed, account }));
   }
 
@@ -92,10 +99,14 @@ export class EtcdUserController {
         return this.#writeSecret(user, cluster);
       case "SetPassword":
         return this.#setPassword(user, cluster);
-      case "None":
+      case "ComparePassword":
+        return this.#comparePassword(user, cluster);
+      case "None": {
         this.#markVerified(user, cluster);
-        await this.#setReadyCondition(user, "UserReady", readyMessage(user, cluster));
+        const matching = await this.#recordMatch(user, cluster, "generation");
+        await this.#setReadyCondition(matching, "UserReady", readyMessage(user, cluster));
         return { requeueAfterMs: DRIFT_CHECK_INTERVAL_MS };
+      }
     }
   }
 
@@ -103,13 +114,29 @@ export class EtcdUserController {
     const password = storedPassword(this.#dependencies, user);
     const result = await setPassword(this.#dependencies, user, cluster, password);
     if (!result.ok) return this.#reportEtcdFailure(user, result.failure);
-    if (result.value === "Differs") {
-      const remedy = `copy the password from the primary's Secret ${user.metadata.name} into this site's`;
-      return this.#reportNotReady(user, "DiffersFromPrimary", `the user has another password: ${remedy}`);
-    }
     // The Secret may have changed meanwhile.
     if (password === storedPassword(this.#dependencies, user)) this.#markVerified(user, cluster);
     return { requeueAfterMs: 0 };
+  }
+
+  async #comparePassword(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
+    const password = storedPassword(this.#dependencies, user);
+    const result = await observePassword(this.#dependencies, user, cluster, password);
+    if (!result.ok) return this.#reportEtcdFailure(user, result.failure);
+    if (password !== storedPassword(this.#dependencies, user)) return { requeueAfterMs: 0 };
+    if (result.value === "Differs") {
+      const { reason, message } = reportDifference(user, cluster, "Password");
+      return this.#reportNotReady(user, reason, message);
+    }
+    const compared = result.value === "Matches" ? await this.#recordMatch(user, cluster, "password") : user;
+    if (password === storedPassword(this.#dependencies, user)) this.#markVerified(compared, cluster);
+    return { requeueAfterMs: 0 };
+  }
+
+  /** Lets the spec or the password apply from now on, because it has matched a primary's data. */
+  async #recordMatch(user: EtcdUser, cluster: EtcdCluster, part: "generation" | "password"): Promise<EtcdUser> {
+    if (followsPartner(cluster)) return user;
+    return writeFromStandby(this.#dependencies, user, withoutPart(user.status?.fromStandby, part));
   }
 
   #reportEtcdFailure(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
@@ -243,7 +270,7 @@ const DRIFT_DESCRIPTIONS = {
 
 /**
  * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec or
- * the password. It also changes after an in-place restore, which replaces the cluster's users.
+ * the password. It also changes after an in-place restore, which replaces the cluster's users, and with the site's role.
  */
 function verificationKey(
   dependencies: ControllerDependencies,
@@ -255,6 +282,9 @@ function verificationKey(
     uid,
     status?.clusterID,
     status?.partner?.role,
+    status?.partner?.switchovers,
+    // A password can be compared only while authentication is on.
+    user.status?.fromStandby?.password && String(status?.auth?.enabled),
     storedPassword(dependencies, user),
   ].join(" ");
 }

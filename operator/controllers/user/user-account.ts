@@ -11,8 +11,9 @@ import { clusterObjects, observedPod } from "../cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { clientEndpoint, observedMembers } from "../cluster/observe/probe-members.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { listMembers } from "../../etcd/member-operations.ts";
+
+type Request<T> = (client: ReturnType<MemberClients["clientFor"]>) => Promise<EtcdResult<T>>;
 
 /** Reads an EtcdUser's account, which is its user and its role, from etcd. */
 export async function observeAccount(
@@ -31,6 +32,41 @@ export function changeUser(
   cluster: EtcdCluster,
   changes: readonly AccountChange[],
 ): Promise<EtcdResult<void>> {
+  return withPrimary(dependencies, cluster, (client) => changeAccount(client, accountNames(user), changes));
+}
+
+/** Sets the user's password in etcd. */
+export function setPassword(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+  password: string,
+): Promise<EtcdResult<PasswordMatch>> {
+  // etcd would accept an empty password, and then any client could log in.
+  if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
+  return withPrimary(dependencies, cluster, (client) => ensurePassword(client, userName(user), password));
+}
+
+/** Compares a password with the user's in etcd. */
+export function observePassword(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+  password: string,
+): Promise<EtcdResult<PasswordMatch>> {
+  return withCluster(dependencies, cluster, (client) => comparePassword(client, userName(user), password));
+}
+
+function accountNames(user: EtcdUser): AccountNames {
+  return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
+}
+
+/** Runs a request that changes users, unless this site has become the standby. */
+function withPrimary<T>(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  request: Request<T>,
+): Promise<EtcdResult<T>> {
   if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
   return withCluster(dependencies, cluster, async (client) => {
     // The status may not show a switchover yet, and a site that is then deleted must not take the users with it.
@@ -43,33 +79,15 @@ export function changeUser(
       )
     )
       return failed("NotLeader", "this site has become the standby");
-    return changeAccount(client, accountNames(user), changes);
+    return request(client);
   });
-}
-
-/** Sets the user's password in etcd. A standby only compares it. */
-export function setPassword(
-  dependencies: ControllerDependencies,
-  user: EtcdUser,
-  cluster: EtcdCluster,
-  password: string,
-): Promise<EtcdResult<PasswordMatch>> {
-  if (!dependencies.isLeader()) throw new StepError("this operator has lost the leader lease");
-  // etcd would accept an empty password, and then any client could log in.
-  if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
-  const request = followsPartner(cluster) ? comparePassword : ensurePassword;
-  return withCluster(dependencies, cluster, (client) => request(client, userName(user), password));
-}
-
-function accountNames(user: EtcdUser): AccountNames {
-  return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
 }
 
 /** Runs a request against the cluster's members. Ready pods are tried first. */
 async function withCluster<T>(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  request: (client: ReturnType<MemberClients["clientFor"]>) => Promise<EtcdResult<T>>,
+  request: Request<T>,
 ): Promise<EtcdResult<T>> {
   const { statefulSet, pods } = clusterObjects(dependencies.informers, cluster);
   const endpoints = pods

@@ -13,8 +13,11 @@ import { hasUserSecret } from "./user-secret.ts";
  * Collects the state from which `userStep` chooses the next step, from the informer caches. The user and role in etcd
  * are not included.
  */
-export function observeUser(dependencies: ControllerDependencies, user: EtcdUser): Omit<UserObservation, "account"> {
-  const cluster = findUserCluster(dependencies, user);
+export function observeUser(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  cluster: EtcdCluster | undefined,
+): Omit<UserObservation, "account"> {
   const accountOwner = chooseUserOwner(dependencies.informers.users.byIndex(BY_ACCOUNT, accountKey(user)));
   return {
     user,

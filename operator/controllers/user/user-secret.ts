@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { evaluateCertificate } from "../../certificates/evaluate-certificate.ts";
 import { secretCertificate, isIssuedBy, secretText, secretTrustedCAs } from "../../certificates/secret-data.ts";
 import { newPassword } from "../../etcd/password.ts";
@@ -60,6 +61,13 @@ export function writeUserSecret(
 /** Returns the password in a user's Secret, or an empty string if there is none. */
 export function storedPassword(dependencies: Caches, user: EtcdUser): string {
   return secretText(findUserSecret(dependencies, user)?.data, "password") ?? "";
+}
+
+/** Returns a digest of that password. The Secret's UID is the salt, so that a reader of the status cannot test guesses. */
+export function passwordDigest(dependencies: Caches, user: EtcdUser): string | undefined {
+  const password = storedPassword(dependencies, user);
+  const salt = findUserSecret(dependencies, user)?.metadata.uid ?? "";
+  return password === "" ? undefined : hash("sha256", `${salt} ${password}`).slice(0, 16);
 }
 
 function desiredCertificate(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): DesiredCertificate {

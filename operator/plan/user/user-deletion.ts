@@ -1,6 +1,7 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
+import { userRole } from "../../types/user/user-names.ts";
 import { isUserRecorded } from "./user-step.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
 
@@ -33,8 +34,11 @@ export function userDeletionStep(
   if (!account) return { kind: "Observe" };
   if ("problem" in account)
     return { kind: "Wait", message: `cannot delete the user from EtcdCluster ${name}: ${account.problem}` };
+  // The former primary may have given the name to another user.
+  const isOwn =
+    user.status?.fromStandby?.generation === undefined || account.roles?.includes(userRole(user.metadata.name));
   const changes: readonly AccountChange[] = [
-    ...(account.roles ? [{ kind: "DeleteUser" } as const] : []),
+    ...(account.roles && isOwn ? [{ kind: "DeleteUser" } as const] : []),
     ...(account.permissions ? [{ kind: "DeleteRole" } as const] : []),
   ];
   return changes.length > 0 ? { kind: "Change", changes } : { kind: "Release" };

@@ -6,6 +6,7 @@ import { USER_ROLE_PREFIX, userName } from "../../types/user/user-names.ts";
 import type { UserReason } from "../../types/user/user-reason.ts";
 import { accountChanges, type DesiredAccount } from "./account-changes.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { reportDifference } from "./user-difference.ts";
 
 /** The observed state of an EtcdUser, and the only input of `userStep`. */
 export interface UserObservation {
@@ -45,6 +46,8 @@ export type UserStep =
   | { readonly kind: "WriteSecret"; readonly isLastStep: boolean }
   /** Set the password in etcd to the one in the Secret. Everything else matches the spec. */
   | { readonly kind: "SetPassword" }
+  /** The same, but a password that differs is only reported. */
+  | { readonly kind: "ComparePassword" }
   | { readonly kind: "None" };
 
 /** Chooses the next step for an EtcdUser: check its preconditions, update the etcd account, then write the Secret. */
@@ -52,10 +55,12 @@ export function userStep(observation: UserObservation): UserStep {
   return preconditionStep(observation) ?? accountStep(observation) ?? secretStep(observation);
 }
 
-function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
+function secretStep({ user, cluster, account, hasSecret }: UserObservation): UserStep {
   const hasPassword = user.spec.login === "Password";
   if (!hasSecret) return { kind: "WriteSecret", isLastStep: !hasPassword };
-  return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
+  if (!hasPassword || account === "AsWanted") return { kind: "None" };
+  const isStandby = cluster !== undefined && followsPartner(cluster);
+  return { kind: isStandby || user.status?.fromStandby?.password !== undefined ? "ComparePassword" : "SetPassword" };
 }
 
 /** Checks whether the status records that this EtcdUser manages the etcd user in this cluster. It may not exist yet. */
@@ -104,9 +109,11 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   if (account === "AsWanted" || !cluster) return undefined;
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
+    // A failover shows the last comparison, which a standby without its primary cannot repeat.
+    const wasChecked = wasReady || hasReason(user, "DiffersFromPrimary", "Stale");
     // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
-    if (!hasSecret && wasReady && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isLastStep: false };
-    return wasReady ? { kind: "Requeue" } : wait("ClusterUnavailable", account.problem);
+    if (!hasSecret && wasChecked && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isLastStep: false };
+    return wasChecked ? { kind: "Requeue" } : wait("ClusterUnavailable", account.problem);
   }
   const name = userName(user);
   if (!isUserRecorded(user, cluster)) {
@@ -118,9 +125,9 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
     return wait("UserExists", `user ${name} already exists in etcd and was not created by an EtcdUser: ${remedy}`);
   }
   const changes = accountChanges(desired, account);
-  if (changes.length > 0 && followsPartner(cluster)) {
-    const message = `user ${name} is missing or differs, and a standby changes no users: apply the same EtcdUser to the primary`;
-    return hasSecret ? wait("DiffersFromPrimary", message) : { kind: "WriteSecret", isLastStep: false };
+  if (changes.length > 0 && (followsPartner(cluster) || user.status?.fromStandby?.generation !== undefined)) {
+    const { reason, message } = reportDifference(user, cluster, account.roles ? "Access" : "Missing");
+    return hasSecret ? wait(reason, message) : { kind: "WriteSecret", isLastStep: false };
   }
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
@@ -136,6 +143,11 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
 function wasReconciled({ metadata, status }: EtcdUser): boolean {
   const ready = findCondition(status?.conditions, "Ready");
   return (ready?.status === "True" || ready?.reason === "Drifted") && ready.observedGeneration === metadata.generation;
+}
+
+function hasReason({ metadata, status }: EtcdUser, ...reasons: readonly UserReason[]): boolean {
+  const ready = findCondition(status?.conditions, "Ready");
+  return reasons.some((reason) => ready?.reason === reason && ready.observedGeneration === metadata.generation);
 }
 
 function wait(reason: UserReason, message: string): UserStep {

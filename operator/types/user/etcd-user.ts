@@ -7,7 +7,7 @@ import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { int64, text } from "../schema/status-fields.ts";
-import { MEMBER_NAME_PREFIX, ROOT_USER, USER_ROLE_PREFIX } from "./user-names.ts";
+import { APPLY_ANNOTATION, MEMBER_NAME_PREFIX, ROOT_USER, USER_ROLE_PREFIX } from "./user-names.ts";
 
 const MAX_KEY_LENGTH = 1024;
 
@@ -126,6 +126,19 @@ export const ETCD_USER_SPEC = {
   ],
 } as const satisfies Schema;
 
+const FROM_STANDBY = {
+  type: "object",
+  description:
+    "The spec and the password that this EtcdUser had while its cluster was a standby. The operator does not apply them, even after a failover. Each is removed once it has matched the new primary's data, or has been changed.",
+  required: ["clusterUID"],
+  properties: {
+    clusterUID: text("The UID of the EtcdCluster that has the standby's data."),
+    generation: int64("The metadata.generation of the spec."),
+    password: text("A salted digest of the password, or none if the Secret had no password."),
+    apply: text(`The value of the annotation ${APPLY_ANNOTATION}. Any other value applies the spec and the password.`),
+  },
+} as const satisfies Schema;
+
 /** `EtcdUser.status`. */
 export const ETCD_USER_STATUS = {
   type: "object",
@@ -138,6 +151,7 @@ export const ETCD_USER_STATUS = {
       "The user name in etcd. The operator records it before creating the user, and manages that user from then on.",
     ),
     clusterUID: text("The UID of the EtcdCluster that the user was created in."),
+    fromStandby: FROM_STANDBY,
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -153,6 +167,9 @@ export type UserPermission = FromSchema<typeof PERMISSION>;
 
 /** The observed state of an EtcdUser. */
 export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
+
+/** `EtcdUser.status.fromStandby`. */
+export type FromStandby = FromSchema<typeof FROM_STANDBY>;
 
 /** A user of a cluster, with a dedicated role and certificate. */
 export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;

@@ -10,6 +10,9 @@ export const ROOT_USER = "root";
  */
 export const MEMBER_NAME_PREFIX = "member of ";
 
+/** The annotation of an EtcdUser whose every new value makes a stale spec and password apply. */
+export const APPLY_ANNOTATION = "kvorum.io/apply";
+
 /** Returns the dedicated role of an EtcdUser. An etcd user that has this role was created by the operator. */
 export function userRole(etcdUser: string): string {
   return `${USER_ROLE_PREFIX}${etcdUser}`;

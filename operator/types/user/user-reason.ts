@@ -19,6 +19,7 @@ export const USER_REASONS = {
   ChangeRefused: "etcd rejects a change to the user or its role; the operator retries",
   Drifted: "the user or its role was changed in etcd, and spec.drift is Report",
   DiffersFromPrimary: "the cluster is a standby, and the primary has not given the user this spec and password",
+  Stale: "the spec or the password dates from when the cluster was a standby, differs from etcd, and is not applied",
   Deleting: "the user is being deleted",
 } as const;
 

@@ -1,0 +1,29 @@
+import { userKind } from "../../kube/kvorum-kinds.ts";
+import { fromStandby, NO_PASSWORD } from "../../plan/user/from-standby.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdUser, FromStandby } from "../../types/user/etcd-user.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { writeStatus } from "../write-status.ts";
+import { passwordDigest } from "./user-secret.ts";
+
+/** Brings `status.fromStandby` up to date, and returns the written EtcdUser. */
+export function recordFromStandby(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  cluster: EtcdCluster | undefined,
+): Promise<EtcdUser> {
+  const password = passwordDigest(dependencies, user) ?? NO_PASSWORD;
+  return writeFromStandby(dependencies, user, fromStandby(user, cluster, password));
+}
+
+/** Replaces `status.fromStandby`, and returns the written EtcdUser. */
+export async function writeFromStandby(
+  dependencies: ControllerDependencies,
+  user: EtcdUser,
+  record: FromStandby | undefined,
+): Promise<EtcdUser> {
+  const { fromStandby: previous, ...others } = user.status ?? {};
+  if (!previous && !record) return user;
+  const status = { ...others, ...(record && { fromStandby: record }) };
+  return writeStatus(dependencies, userKind, user, status, dependencies.informers.users);
+}
