@@ -102,8 +102,12 @@ function issuePassword(site, text, uid = site.objects.get("users", "app").metada
   createSecret(site, "app", secretData({ password: text }), { ownerReferences: [{ uid }] });
 }
 
-const reportUser = (status, reason) =>
-  west.objects.setStatus("users", "app", { conditions: [condition("Ready", status, reason)] });
+function reportUser(status, reason, site = west) {
+  const observedGeneration = site.objects.get("users", "app").metadata.generation;
+  site.objects.setStatus("users", "app", {
+    conditions: [{ ...condition("Ready", status, reason), observedGeneration }],
+  });
+}
 
 const password = () => secretText(west.objects.get("secrets", "app").data, "password");
 
@@ -114,6 +118,10 @@ function createPair(westRole = "Standby") {
   east.objects.create("users", etcdUser({ clusterRef: { name: "other" } }, "unrelated"));
   issuePassword(east, "right");
 }
+
+const createCopy = (spec, name = "app") =>
+  west.objects.create("users", etcdUser({ clusterRef: { name: "west" }, login: "Password", ...spec }, name));
+const copies = () => west.objects.list("users").map(({ metadata }) => metadata.name);
 
 describe("copy-users", () => {
   const COPY = `copy-users east ${BOTH} --timeout 1ms`;
@@ -133,6 +141,48 @@ describe("copy-users", () => {
     issuePassword(west, "theirs", "another");
     west.after("create", () => reportUser("False", "SecretExists"));
     expect([(await run(COPY)).stderr, password()]).toEqual([expect.stringMatching(/^error: EtcdUser app/m), "theirs"]);
+  });
+
+  test("updates a spec that has changed in the primary, and waits for the new comparison", async () => {
+    createPair();
+    createCopy({ roles: ["revoked"] });
+    issuePassword(west, "right");
+    reportUser("True", "UserReady");
+    expect((await run(COPY)).code).toBe(1);
+    expect(west.objects.get("users", "app").spec).not.toHaveProperty("roles");
+    reportUser("True", "UserReady");
+    expect((await run(COPY)).code).toBe(0);
+  });
+
+  test("names an EtcdUser that the primary lacks, and deletes it with --prune", async () => {
+    createPair();
+    createCopy({}, "gone");
+    createCopy({ clusterRef: { name: "other" } }, "unrelated");
+    expect((await run(COPY)).stderr).toMatch(/^warning: .* gone.*--prune/m);
+    expect(copies()).toContain("gone");
+    await run(`${COPY} --prune`);
+    expect(copies().toSorted()).toEqual(["app", "unrelated"]);
+  });
+
+  test("replaces an EtcdUser whose immutable fields differ only with --prune", async () => {
+    createPair();
+    createCopy({ login: "Certificate" });
+    expect([(await run(COPY)).stderr, west.writes]).toEqual([expect.stringMatching(/^error: .*--prune/m), []]);
+    await run(`${COPY} --prune`);
+    expect(west.objects.get("users", "app").spec.login).toBe("Password");
+  });
+
+  test("leaves an EtcdUser of another cluster unchanged", async () => {
+    createPair();
+    createCopy({ clusterRef: { name: "other" } });
+    expect([(await run(`${COPY} --prune`)).code, west.writes]).toEqual([1, []]);
+  });
+
+  test("does not replace a copy with an EtcdUser that is stale in the primary", async () => {
+    createPair();
+    createCopy({ roles: ["current"] });
+    reportUser("False", "Stale", east);
+    expect([(await run(COPY)).stderr, west.writes]).toEqual([expect.stringContaining("the message of Stale"), []]);
   });
 
   test("writes nothing to a primary", async () => {
