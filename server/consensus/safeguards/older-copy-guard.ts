@@ -124,6 +124,8 @@ export class OlderCopyGuard implements LogComparison {
     if (!members.isKnown(peer) && !isPeerStandby && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(soleVoterMessage(peer)));
     if (applied <= log.lastIndex() || this.#reporters.size >= MAX_REPORTERS) return;
+    // No other voter could end a sole voter's wait.
+    if (isPeerStandby && this.#otherVoters().length === 0) return;
     if (!this.#isActive) {
       if (this.#hasCaughtUp()) return;
       logger.warn(

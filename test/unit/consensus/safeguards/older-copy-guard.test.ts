@@ -167,3 +167,13 @@ test("an older copy that has elected itself as sole voter exits when an unknown 
   guards.get(1n)?.onRecordedIndex(6n, 1, true);
   expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
 });
+
+test.each([
+  ["another voter's", false, []],
+  ["a standby's", true, [1n]],
+])("after %s report, a sole voter on an older copy is elected: %s", (_, isStandby, leaders) => {
+  const { guards, removed, run: runElections } = groupWithOlderCopies([1n], [1n]);
+  removed.add(REPORTING_PEER);
+  guards.get(1n)?.onRecordedIndex(6n, 100, isStandby);
+  expect(runElections([])).toEqual(leaders);
+});
