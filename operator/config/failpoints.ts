@@ -25,6 +25,7 @@ export const FAILPOINTS = {
   "after-delete-restore-job": "the deletion of the restore Job is requested",
   "after-grant-adopt": "a retained member has its permit, but its PVC is not adopted yet",
   "after-take-claim": "a retained PVC is adopted",
+  "after-mark-claim": "a PVC is marked as kept or as replaced, or has the partner's role",
   "after-latch-seed": "status.seed is written, but the seed has no permit yet",
   "after-grant-seed": "the seed has its permit",
   "after-latch-seed-started": "status.seed.started is written",

@@ -26,11 +26,12 @@ import { giveBackBeforeDeletion, noDataMessage } from "./cluster/takeover/give-b
 import { takeOver } from "./cluster/takeover/take-over.ts";
 import { dependsOnPartner } from "./cluster/partner/observed-partner.ts";
 import { followPartner, STANDBY_OVERRIDES } from "./cluster/partner/follow-partner.ts";
-import { keepUnknownVolume } from "./cluster/partner/keep-unknown-volume.ts";
 import { dropStandby, leaveBeforeDeletion } from "./cluster/partner/leave-partner.ts";
 import { keepOldCopy } from "./cluster/partner/old-copy.ts";
 import { unlessSecondPrimary } from "./cluster/partner/second-primary.ts";
 import { switchOver } from "./cluster/partner/switch-over.ts";
+import { markClaimsFirst } from "./cluster/storage/claim-marks.ts";
+import { unlessLastCopy } from "./cluster/storage/volume-deletion.ts";
 
 /**
  * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
@@ -43,9 +44,14 @@ export function plan(observation: Observation): Decision {
   const decision =
     giveBackBeforeDeletion(observation) ??
     leaveBeforeDeletion(observation, planLiving) ??
-    planDeletion(observation, noDataMessage(observation)) ??
+    planDeleted(observation) ??
     planLiving(observation);
-  return waitIfBackingOff(observation, decision);
+  return markClaimsFirst(observation, waitIfBackingOff(observation, decision));
+}
+
+function planDeleted(observation: Observation): Decision | undefined {
+  const decision = planDeletion(observation, noDataMessage(observation));
+  return decision && unlessLastCopy(observation, decision);
 }
 
 /** Applies the rules for a cluster that is not being deleted. */
@@ -53,10 +59,11 @@ function planLiving(observation: Observation): Decision {
   return pause(observation) ?? addFinalizer(observation) ?? planGuarded(observation);
 }
 
-/** Applies the remaining rules. None of them may make this site a second primary. */
+/** Applies the remaining rules. None of them may make this site a second primary, or delete the last copy of a write. */
 function planGuarded(observation: Observation): Decision {
   const adoption = adoptObjects(observation);
-  const decision = unlessSecondPrimary(observation, adoption ?? planPodsAndMembers(observation));
+  const proposal = adoption ?? unlessLastCopy(observation, planPodsAndMembers(observation));
+  const decision = unlessSecondPrimary(observation, proposal);
   return adoption ? decision : applyObjectsFirst(observation, decision);
 }
 
@@ -119,9 +126,7 @@ function planStandby(observation: QuorateObservation): Decision {
     renewVolumes(observation) ??
     rollout(observation) ??
     planSteadyState(observation);
-  return decision.reason === "AsWanted"
-    ? (switchOver(observation) ?? decision)
-    : keepUnknownVolume(observation, decision);
+  return decision.reason === "AsWanted" ? (switchOver(observation) ?? decision) : decision;
 }
 
 /** Reports the steady state. A cluster matches its spec only once its volumes have reached the desired size. */

@@ -99,7 +99,8 @@ function print({ streams }: Session, objects: readonly KubeObject[], format: Out
   streams.stdout.write(serialize(items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items }, format));
 }
 
-async function confirm({ streams }: Session): Promise<void> {
+/** Asks whether to continue, and throws unless the answer is yes. */
+export async function confirm({ streams }: Session): Promise<void> {
   streams.stderr.write("Continue? [y/N] ");
   const lines = createInterface({ input: streams.stdin, terminal: false });
   const answer = await lines[Symbol.asyncIterator]().next();

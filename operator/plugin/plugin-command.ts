@@ -6,6 +6,7 @@ import { addAudit } from "./commands/audit.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addCopyUsers } from "./commands/copy-users.ts";
 import { addEtcdctl } from "./commands/etcdctl.ts";
+import { addFailover } from "./commands/failover.ts";
 import { addImport } from "./commands/import.ts";
 import { addLink } from "./commands/link.ts";
 import { addRecover } from "./commands/recover.ts";
@@ -38,6 +39,7 @@ const COMMANDS = [
   addLink,
   addCopyUsers,
   addSwitchover,
+  addFailover,
   addRejoin,
   addRestart,
   addRenew,

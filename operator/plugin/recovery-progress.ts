@@ -40,6 +40,9 @@ function cancellation(original: EtcdCluster, current: EtcdCluster, request: obje
   if (!covers(spec.recovery, request) && (isUnchanged || (spec.recovery && clusterID !== undefined)))
     return "spec.recovery was removed, or replaced by another recovery";
   if (!isUnchanged || quorumLostAt === original.status?.quorumLostAt) return undefined;
+  const possible = findCondition(current.status?.conditions, "RecoveryPossible");
+  if (possible?.reason === "PartnerIsPrimary")
+    return `the operator has refused and canceled the request: ${possible.message}`;
   return followsPartner(current)
     ? `the failover was canceled, because ${String(partner?.name)} has returned, and ${metadata.name} is still the standby`
     : "the recovery was canceled, because the quorum has returned";

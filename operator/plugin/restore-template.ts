@@ -15,7 +15,8 @@ const VOLUME_TO_SNAPSHOT_RATIO = 2.5;
 const MAX_SNAPSHOT_BYTES_FOR_DEFAULTS = 4 * GIBIBYTE;
 
 /** The spec's fields that a restored cluster does not inherit. The compiler requires `restoreTemplate` to set all others. */
-type OmittedField = "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "partner" | "recovery" | "paused";
+type OmittedField =
+  "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "partner" | "recovery" | "paused" | "ignoreSuccessor";
 
 /**
  * Returns the spec of a restored cluster. If the original cluster still exists, the spec copies its settings. The

@@ -39,12 +39,15 @@ export class Session {
   readonly connection: Connection;
   readonly client: KubeClient;
   readonly namespace: string;
+  /** The name of the kubeconfig context, if it is known. */
+  readonly context: string | undefined;
   readonly streams: Streams;
   /** The flags that make kubectl use the same API server. */
   readonly kubectlFlags: readonly string[];
 
-  private constructor(connection: Connection, flags: ConnectionFlags, streams: Streams) {
+  private constructor(connection: Connection, flags: ConnectionFlags, streams: Streams, context: string | undefined) {
     this.connection = connection;
+    this.context = context;
     this.client = new KubeClient({
       connection,
       clock: systemClock,
@@ -68,7 +71,7 @@ export class Session {
     const connection = await (context
       ? KubectlProxy.start(kubectlFlags(flags), context, streams.stderr)
       : connectWithoutKubectl(flags));
-    return new Session(connection, flags, streams);
+    return new Session(connection, flags, streams, context?.name ?? flags.context);
   }
 
   /** Whether another kubectl process may need input from the user to log in. */

@@ -146,6 +146,12 @@ export const ANNOTATIONS = {
   restricted: "kvorum.io/restricted",
   /** On a claim: whether its member belongs to a standby, and is not about to get a vote. */
   standby: "kvorum.io/standby",
+  /** On a claim, with the value "true": it may hold the last copy of a write, so it stays until a person deletes it. */
+  keptCopy: "kvorum.io/kept-copy",
+  /** On a claim: the role that the partner had when both sites last belonged to one cluster. */
+  partnerRole: "kvorum.io/partner-role",
+  /** On a claim: the ID of the cluster that has replaced this site in a failover. */
+  successor: "kvorum.io/successor",
   /** Set by a user on a copy of an EtcdBackup, to the copy's own UID: allows the copy to delete the snapshot. */
   ownsSnapshot: "kvorum.io/owns-snapshot",
   /** On a claim: a digest of the cluster's CA certificate. */

@@ -16,7 +16,7 @@ const SEARCHES = [
   ["task", "etcd is out of space", "docs/runbooks/no-space.md"],
   ["task", "our region is down", "docs/operator/lost-region.md"],
   ["task", "switch kubeadm from etcd to kvorum", "docs/server/replace-etcd.md"],
-  ["task", "failover", "docs/runbooks/partner-unreachable.md"],
+  ["task", "failover", "docs/operator/failover.md"],
   ["task", "undo accidental delete", "docs/operator/point-in-time.md"],
   ["error", "database space exceeded", "docs/runbooks/no-space.md"],
 ] as const;

@@ -201,6 +201,7 @@ const verify: readonly Step[] = [
   { name: "large-store", command: suite("e2e", "--scenario", "large-store"), notNightly: "judges time" },
   { name: "standby", command: suite("e2e", "--scenario", "standby") },
   { name: "standby-disasters", command: suite("e2e", "--scenario", "standby-disasters") },
+  { name: "standby-copies", command: suite("e2e", "--scenario", "standby-copies") },
   { name: "large-failover", command: suite("e2e", "--scenario", "large-failover"), notNightly: "judges time" },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "image-trust", command: testFiles("test/package/image-trust") },

@@ -22,6 +22,7 @@ import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
 import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
+import { ordinalsForMembers, type CopyOrdinals } from "../../types/cluster/ordinal-limit.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
 export type StoredClaim = NonNullable<(typeof claimKind)["objects"]>;
@@ -150,9 +151,34 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     ...(!isOwned && owner !== undefined && { formerUid: owner }),
     isRestored: annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster),
     ...(isStandbyClaim(claim) && { isStandby: true }),
+    ...claimMarks(claim),
     ...(size !== undefined && { size }),
     ...(capacity !== undefined && { capacity }),
   };
+}
+
+function claimMarks({ metadata }: StoredClaim): Pick<Claim, "isKept" | "partnerRole" | "successor"> {
+  const { annotations = {} } = metadata;
+  const [partnerRole, successor] = [annotations[ANNOTATIONS.partnerRole], annotations[ANNOTATIONS.successor]];
+  return {
+    ...(annotations[ANNOTATIONS.keptCopy] === "true" && { isKept: true }),
+    ...((partnerRole === "Primary" || partnerRole === "Standby") && { partnerRole }),
+    ...(successor !== undefined && { successor }),
+  };
+}
+
+/** Returns the ordinals of the claims that hold earlier data. */
+export function copyOrdinals({ status }: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): CopyOrdinals {
+  const staying = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
+  return {
+    kept: staying.filter(({ claim }) => claimMarks(claim).isKept).map(({ ordinal }) => ordinal),
+    old: staying.find(({ claim }) => claim.metadata.uid === status?.oldCopyUID)?.ordinal,
+  };
+}
+
+/** Returns the first ordinal at which no member belongs. */
+export function memberOrdinals(cluster: EtcdCluster, objects: Pick<ClusterObjects, "claims">): number {
+  return ordinalsForMembers(cluster.spec.replicas, copyOrdinals(cluster, objects));
 }
 
 /**

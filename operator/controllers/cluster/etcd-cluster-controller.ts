@@ -140,11 +140,14 @@ export class EtcdClusterController {
     });
   }
 
-  /** Whether to refresh sizes and Raft indexes in the status. They change constantly, so once a minute is enough. */
-  #shouldRefreshStats({ metadata: { uid } }: EtcdCluster): boolean {
+  /**
+   * Whether to refresh sizes and Raft indexes in the status. They change constantly, so once a minute is enough. A change of
+   * the spec refreshes them too, because it may stop the members.
+   */
+  #shouldRefreshStats({ metadata: { uid, generation }, status }: EtcdCluster): boolean {
     const nowMs = this.#dependencies.clock.monotonicMs();
     const lastMs = this.#statsRefreshedMs.get(uid) ?? -Infinity;
-    if (nowMs - lastMs < STATS_REFRESH_MS) return false;
+    if (nowMs - lastMs < STATS_REFRESH_MS && status?.observedGeneration === generation) return false;
     this.#statsRefreshedMs.set(uid, nowMs);
     return true;
   }

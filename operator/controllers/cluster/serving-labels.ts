@@ -3,7 +3,7 @@ import type { Pod } from "../../plan/cluster/observation.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
-import type { ClusterObjects } from "./cluster-objects.ts";
+import { memberOrdinals, type ClusterObjects } from "./cluster-objects.ts";
 
 /**
  * Computes each pod's serving label, by which the client Service selects pods. A member is taken out of the Service
@@ -13,14 +13,15 @@ import type { ClusterObjects } from "./cluster-objects.ts";
  */
 export function desiredServingLabels(
   cluster: EtcdCluster,
-  { pods }: ClusterObjects,
+  { pods, claims }: ClusterObjects,
   observed: readonly Pod[],
   nowMs: number,
 ): readonly DesiredObject[] {
   const { type, phase, target } = cluster.status?.operation ?? {};
   const replacedOrdinal =
     type === "Renew" && phase === "RemoveMember" ? ordinalOfPod(cluster.metadata.name, target ?? "") : undefined;
-  const isRemaining = (ordinal: number): boolean => ordinal < cluster.spec.replicas && ordinal !== replacedOrdinal;
+  const limit = memberOrdinals(cluster, { claims });
+  const isRemaining = (ordinal: number): boolean => ordinal < limit && ordinal !== replacedOrdinal;
   const isShrinking =
     pods.some(({ ordinal }) => !isRemaining(ordinal)) &&
     observed.some(({ ordinal, ready }) => isRemaining(ordinal) && ready);

@@ -16,7 +16,7 @@ import { podSecretLayout } from "../../resources/tls/tls-mode.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, ordinalOfPod } from "../../types/names.ts";
 import { certificateData, certificateSecret, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
-import { clusterObjects, type ClusterObjects } from "../cluster/cluster-objects.ts";
+import { clusterObjects, memberOrdinals, type ClusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
@@ -93,7 +93,7 @@ function layoutState(
   cluster: EtcdCluster,
   { statefulSet, pods, claims }: ClusterObjects,
 ): LayoutState {
-  const { metadata, spec, status } = cluster;
+  const { metadata, status } = cluster;
   // Count pods, claims and status entries. A hibernated member has only its claim, and a member that has also lost its
   // claim is still in the status.
   //
@@ -106,7 +106,7 @@ function layoutState(
     ...members.flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
   // The entries in `status.members` disappear with the pods, but `status.voters` remains.
-  const counts = [spec.replicas, statefulSet?.spec?.replicas ?? 0, status?.voters ?? 0];
+  const counts = [memberOrdinals(cluster, { claims }), statefulSet?.spec?.replicas ?? 0, status?.voters ?? 0];
   const shared = certificateSecret(dependencies, cluster, "Members");
   return {
     template: podSecretLayout(statefulSet?.spec?.template),

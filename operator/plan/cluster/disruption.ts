@@ -21,6 +21,7 @@ export function readyPodsToKeep(
   members: readonly Member[],
   desiredReplicas: number,
   isReplacingVolume = false,
+  ordinalLimit = desiredReplicas,
 ): number {
   const voting = members.filter(({ isLearner }) => !isLearner);
   const hasVoter = (ordinal: number | undefined): boolean => voting.some((voter) => voter.ordinal === ordinal);
@@ -32,7 +33,7 @@ export function readyPodsToKeep(
   });
   const readyNonVoters = pods.filter(({ ready, ordinal }) => ready && !hasVoter(ordinal));
   const isLeaving = pods.some(
-    ({ ready, ordinal }) => ready && desiredReplicas > 0 && ordinal >= desiredReplicas && hasVoter(ordinal),
+    ({ ready, ordinal }) => ready && desiredReplicas > 0 && ordinal >= ordinalLimit && hasVoter(ordinal),
   );
   const size = voting.length + (isJoining ? 1 : 0);
   const minAvailable = Math.max(votersToKeep(size), isLeaving ? votersToKeep(size - 1) + 1 : 0) + readyNonVoters.length;

@@ -16,6 +16,7 @@ import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
 import type { Partner } from "./partner/observed-partner.ts";
+import type { Promotion } from "./promotion.ts";
 
 /**
  * The observed state of one EtcdCluster, and the only input of `plan`.
@@ -94,6 +95,8 @@ export interface InPlaceRestore {
   readonly isFromSurvivor?: boolean;
   /** Set while the restore is in progress. */
   readonly inProgress?: {
+    /** A failover is the recovery of a site that has depended on its partner. */
+    readonly kind: "Restore" | "Recovery" | "Failover";
     /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
     readonly isAbandoned: boolean;
     /**
@@ -104,14 +107,6 @@ export interface InPlaceRestore {
     /** Set for a failover in place, which needs no snapshot. */
     readonly promotion?: Promotion;
   };
-}
-
-/** The volumes that a failover in place keeps. */
-export interface Promotion {
-  /** The member that becomes the seed. */
-  readonly ordinal: number;
-  /** The member whose volume stays until the new cluster has verified its data. */
-  readonly keptOrdinal?: number;
 }
 
 /** The progress of restoring a backup into the volume of the seed, which is the first member of a new cluster. */
@@ -160,6 +155,8 @@ export interface Cluster {
   readonly restore: boolean;
   /** The UID of the deleted EtcdCluster whose volumes this one adopts. */
   readonly adopt?: string;
+  /** `spec.ignoreSuccessor`. */
+  readonly ignoredSuccessor?: HexId;
   /** Set once the EtcdCluster has a deletion timestamp. */
   readonly deletion?: Deletion;
 }
@@ -262,6 +259,8 @@ export interface RecordedState {
   readonly quorumLostAt?: string;
   /** `status.oldCopyUID`. */
   readonly oldCopyUid?: string;
+  /** `status.highestRevision`. */
+  readonly highestRevision?: number;
   /** `status.voters`. */
   readonly voters?: number;
   /** `status.learners`. */
@@ -422,6 +421,12 @@ export interface Claim {
   readonly isRestored?: boolean;
   /** Whether the claim records that its member belongs to a standby. */
   readonly isStandby?: boolean;
+  /** Whether the claim records that it may hold the last copy of a write. */
+  readonly isKept?: boolean;
+  /** The role that the partner had when both sites last belonged to one cluster. */
+  readonly partnerRole?: "Primary" | "Standby";
+  /** The ID of the cluster that has replaced this site in a failover. */
+  readonly successor?: HexId;
   /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
   /** The size that the volume has. Undefined until the claim is bound. */

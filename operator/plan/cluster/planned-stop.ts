@@ -1,21 +1,25 @@
 import { stalledForMs } from "./member-progress.ts";
 import type { Observation } from "./observation.ts";
+import { fenceMessage } from "./partner/fence.ts";
+import { memberReplicas } from "./storage/kept-copies.ts";
 
 /** How long a member that the operator has stopped may make no progress in starting before that counts as a failure. */
 const RESTART_LIMIT_MS = 120_000;
 
 /** The operation for which the operator has taken the quorum away. */
 export interface PlannedStop {
-  readonly reason: "Hibernating" | "Deleting" | "RolloutInProgress";
+  readonly reason: "Hibernating" | "Deleting" | "RolloutInProgress" | "Fenced";
   readonly message: string;
 }
 
 /**
  * Explains a missing quorum that the operator has caused on purpose, and that is therefore not reported as a failure.
- * An outage that began earlier stays one.
+ * An outage that began earlier stays one, unless the site is fenced.
  */
 export function plannedStop(observation: Observation): PlannedStop | undefined {
   const { cluster, statefulSet, recorded } = observation;
+  const fence = fenceMessage(observation);
+  if (fence !== undefined) return { reason: "Fenced", message: fence };
   if (recorded.quorumLostAt !== undefined) return undefined;
   if ((statefulSet?.replicas ?? 0) > 0) return plannedRestart(observation);
   if (cluster.deletion) return { reason: "Deleting", message: "the members stop, because the cluster is deleted" };
@@ -37,10 +41,10 @@ export function isResuming(observation: Observation): boolean {
 }
 
 function plannedRestart(observation: Observation): PlannedStop | undefined {
-  const { statefulSet, pods } = observation;
+  const { pods } = observation;
   const { operation } = observation.recorded;
   if (operation?.type !== "Rollout" || operation.phase !== "DeletePod") return undefined;
-  const size = statefulSet?.replicas ?? 0;
+  const size = memberReplicas(observation) ?? 0;
   const others = pods.filter(({ name, process }) => name !== operation.target && "healthy" in process);
   if (size > 2 || others.length < size - 1) return undefined;
   const restarted = pods.find(({ name }) => name === operation.target);

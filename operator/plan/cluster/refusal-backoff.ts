@@ -19,7 +19,7 @@ const EXPANSION_UNSUPPORTED_TEXT = "must support resize";
 export function refusalKey(step: Step): string {
   if (step.kind === "ApplyObject") return `${step.kind} ${step.object} ${step.name}`;
   if (step.kind === "DeletePod") return `${step.kind} ${step.name}`;
-  return step.kind === "DeleteClaim" ? `${step.kind} ${String(step.ordinal)}` : step.kind;
+  return step.kind === "DeleteClaim" || step.kind === "MarkClaim" ? `${step.kind} ${String(step.ordinal)}` : step.kind;
 }
 
 /** Checks whether the step was refused and its retry time has not been reached. */

@@ -6,6 +6,7 @@ import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
 import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
 import { stalledForMs } from "./member-progress.ts";
+import { keptCopies, oldCopy } from "./storage/kept-copies.ts";
 
 /** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;
@@ -29,6 +30,10 @@ export function steadyState(observation: QuorateObservation): Decision {
   if (leaving.length > 0) {
     const stopping = `waiting for ${leaving.map((pod) => pod.name).join(", ")} to stop`;
     return wait("ScalingDown", stopping, RETRY_MS.pod, recorded.operation);
+  }
+  if (voters(observation).length < cluster.desired && keptCopies(observation).length > 0 && !oldCopy(observation)) {
+    const cause = `the kept volumes leave room for only ${String(voters(observation).length)} members`;
+    return wait("MembershipBlocked", `${cause}: release one, as the condition VolumesKept says`, RETRY_MS.manualFix);
   }
   const message = `${String(cluster.desired)} members, all healthy`;
   return waitForPrecedingUpgrade(observation) ?? { step: { kind: "None" }, reason: "AsWanted", message };

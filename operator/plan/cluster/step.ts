@@ -1,6 +1,7 @@
 import type { TakeOverTls } from "../../types/cluster-spec/takeover-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
+import type { Promotion } from "./promotion.ts";
 
 /**
  * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it. Its `kind` is public: it
@@ -33,6 +34,7 @@ export type Step =
   | GrantAdopt
   | TakeObjects
   | TakeClaim
+  | MarkClaim
   | GrantSeed
   | RecordSeedStarted
   | ForgetSeed
@@ -115,8 +117,8 @@ export interface BeginReplacement {
   readonly survivor?: number;
   /** In a recovery: the ordinals whose volumes are backed up when all pods have stopped. */
   readonly volumes?: readonly number[];
-  /** In a failover in place: the ordinal that is promoted, and the one whose volume stays as the old copy. */
-  readonly promotion?: { readonly ordinal: number; readonly keptOrdinal?: number };
+  /** In a failover in place: what becomes of each volume. */
+  readonly promotion?: Promotion;
 }
 
 /** Ask a waiting pod to build a new cluster beside the data of this member of a standby. That data stays unchanged. */
@@ -192,6 +194,14 @@ export interface TakeClaim {
   readonly kind: "TakeClaim";
   readonly ordinal: number;
   readonly uid: string;
+}
+
+/** Set annotations of a claim, by their names in `ANNOTATIONS`. A null removes one. */
+export interface MarkClaim {
+  readonly kind: "MarkClaim";
+  readonly ordinal: number;
+  readonly uid: string;
+  readonly marks: Readonly<Partial<Record<"keptCopy" | "partnerRole" | "successor", string | null>>>;
 }
 
 /**

@@ -7,7 +7,14 @@ import { follow, type Progress } from "../follow.ts";
 import { serialize } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
-import { LINK_LABEL, linkHosts, linkService, linkServiceName, type StoredService } from "../standby/link-service.ts";
+import {
+  LINK_LABEL,
+  linkedPods,
+  linkHosts,
+  linkService,
+  linkServiceName,
+  type StoredService,
+} from "../standby/link-service.ts";
 
 const DEFAULT_REPLICAS = 3;
 
@@ -39,7 +46,7 @@ function collectAnnotation(text: string, previous: Flags["annotation"]): Flags["
 
 async function link(session: Session, name: string, flags: Flags): Promise<void> {
   const cluster = await session.client.find(clusterKind, session.key(name));
-  const count = flags.replicas ?? (cluster?.spec.replicas || DEFAULT_REPLICAS);
+  const count = flags.replicas ?? ((cluster && linkedPods(cluster)) || DEFAULT_REPLICAS);
   if (count > MAX_REPLICAS) throw new PluginError(`--replicas must be at most ${String(MAX_REPLICAS)}`);
   const address = { name, namespace: session.namespace };
   const items = Array.from({ length: count }, (_, ordinal) => linkService(address, ordinal, flags.annotation ?? {}));

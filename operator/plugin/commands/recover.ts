@@ -1,107 +1,60 @@
 import type { Command } from "commander";
-import { clusterKind } from "../../kube/kvorum-kinds.ts";
-import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { addChangeFlags, makeChange, type ChangeFlags } from "../change.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { addChangeFlags, makeChange } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { requireActive } from "../follow.ts";
-import { PluginError } from "../plugin-error.ts";
-import type { OpenSession } from "../session.ts";
-import { warnIfStale } from "../status/stale-status.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { relativeTime } from "../output.ts";
-import { recoveryProgress } from "../recovery-progress.ts";
+import { chooseSurvivor, recoveryChange, type RecoveryFlags, type Survivor } from "../recovery-request.ts";
+import type { OpenSession, Session } from "../session.ts";
+import { failoverWarning } from "../standby/failover-warning.ts";
 import { unseenPartner } from "../standby/unseen-partner.ts";
-import { userAgreement } from "../standby/user-agreement.ts";
-
-interface Flags extends ChangeFlags {
-  readonly member?: string;
-  readonly store?: string;
-}
+import { warnIfStale } from "../status/stale-status.ts";
 
 /** Registers `kubectl kvorum recover CLUSTER`. */
 export function addRecover(program: Command, open: OpenSession): void {
   const command = program
     .command("recover")
-    .description(
-      "rebuild a cluster that has lost its quorum for good, from one surviving member; or fail over to a standby",
-    )
+    .description("rebuild a cluster that has lost its quorum for good, from one surviving member")
     .argument("<cluster>")
     .option("--member <pod>", "the survivor whose data is kept (default: the most recent intact one)")
     .option("--store <name>", `${STORE_HELP}; without it, a standby fails over in place`);
-  addChangeFlags(command).action(async (name: string, flags: Flags) => {
+  addChangeFlags(command).action(async (name: string, flags: RecoveryFlags) => {
     const session = await open();
     const cluster = await session.cluster(name);
     await warnIfStale(session, cluster);
     requireActive(cluster);
-    const { member, description } = chooseSurvivor(cluster, flags.member);
-    const isInPlace = followsPartner(cluster) && flags.store === undefined;
+    const survivor = chooseSurvivor(cluster, flags.member);
+    // A survivor without a running member is a copy that a failover has kept.
+    const isCopy = cluster.status?.members?.some((row) => row.name === survivor.member && row.phase === "Waiting");
+    const isInPlace = (followsPartner(cluster) || isCopy === true) && flags.store === undefined;
     const store = isInPlace ? undefined : await chooseStore(session, name, flags.store);
-    const { quorumLostAt } = cluster.status ?? {};
-    const previous = cluster.spec.recovery;
-    // A higher attempt number makes the operator take new snapshots.
-    const attempt = previous && previous.quorumLostAt === quorumLostAt ? previous.attempt + 1 : 1;
-    const recovery = { member, quorumLostAt, ...(store !== undefined && { storeRef: { name: store } }), attempt };
-    const object = { ...cluster, spec: { ...cluster.spec, recovery } };
-    const backup = store === undefined ? "without a backup" : `after a backup to ${store}`;
     await makeChange(session, flags, {
-      // The null removes the store of an earlier request.
-      writes: [{ kind: clusterKind, object, patch: { spec: { recovery: { storeRef: null, ...recovery } } } }],
-      dataLossWarning: [
-        `This rebuilds ${name} from one member, and deletes the other members' volumes ${backup}.`,
-        `${description}.`,
-        "Acknowledged writes can be among them.",
-        ...(followsPartner(cluster) ? await userAgreement(session, cluster) : []),
-        ...preconditions(cluster),
-      ].join("\n"),
-      progress: () => recoveryProgress(session, cluster, recovery),
+      ...recoveryChange(session, cluster, survivor, store),
+      dataLossWarning: (await warning(session, cluster, survivor, store)).join("\n"),
     });
   });
 }
 
-function preconditions(cluster: EtcdCluster): readonly string[] {
+async function warning(
+  session: Session,
+  cluster: EtcdCluster,
+  { member, description }: Survivor,
+  store: string | undefined,
+): Promise<readonly string[]> {
+  const { name } = cluster.metadata;
   const unseen = unseenPartner(cluster);
-  if (!followsPartner(cluster))
-    return ["Continue only if the other members cannot return.", ...(unseen === undefined ? [] : [unseen])];
-  const { name, lastSyncTime } = cluster.status?.partner ?? {};
-  const age = lastSyncTime === undefined ? "at an unknown time" : relativeTime(lastSyncTime, Date.now());
-  const possible = findCondition(cluster.status?.conditions, "FailoverPossible");
+  if (followsPartner(cluster))
+    return [
+      `This is a failover, which makes ${name} the primary with the data of ${member}.`,
+      ...(await failoverWarning(session, cluster)),
+      unseen ?? `Fence ${String(cluster.status?.partner?.name)} first: see docs/operator/failover.md.`,
+    ];
+  const others = store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`;
   return [
-    `This is a failover, and the standby was last level ${age}.`,
-    ...(possible ? [`FailoverPossible is ${possible.status}: ${possible.message}.`] : []),
-    unseen ?? `Fence ${String(name)} first: see docs/runbooks/partner-unreachable.md.`,
+    `This rebuilds ${name} from one member${others}.`,
+    `${description}.`,
+    "Acknowledged writes can be among them.",
+    "Continue only if the other members cannot return.",
+    ...(unseen === undefined ? [] : [unseen]),
   ];
-}
-
-interface Survivor {
-  readonly member: string;
-  readonly description: string;
-}
-
-/** Chooses the surviving member to recover from: the requested one, or else the one with the most recent data. */
-function chooseSurvivor({ metadata: { name }, status }: EtcdCluster, requestedMember: string | undefined): Survivor {
-  const condition = findCondition(status?.conditions, "RecoveryPossible");
-  if (condition?.status !== "True")
-    throw new PluginError(`cannot recover ${name}: ${condition?.message ?? "the operator has not seen it yet"}`);
-  const ranked = (status?.members ?? [])
-    .flatMap(({ name: member, survivor }) =>
-      survivor ? [{ member, description: survivor.message, rank: survivor.rank }] : [],
-    )
-    .toSorted((a, b) => a.rank - b.rank);
-  const survivors = ranked.length > 0 ? ranked : survivorsInMessage(condition.message);
-  const chosen = survivors.find(({ member }) => member === (requestedMember ?? member));
-  if (chosen) return chosen;
-  const names = survivors.map(({ member }) => member).join(", ");
-  throw new PluginError(`${requestedMember ?? "it"} is not a survivor: set --member to one of ${names}`);
-}
-
-/**
- * The fallback for an operator or a CRD that predates `status.members[].survivor`. The message of RecoveryPossible has
- * one sentence for each survivor, with the best candidate first.
- */
-function survivorsInMessage(message: string): readonly Survivor[] {
-  return message.split(". ").flatMap((description) => {
-    const member = /^(\S+) has revision /.exec(description)?.[1];
-    return member === undefined ? [] : [{ member, description }];
-  });
 }

@@ -12,7 +12,7 @@ import { serialize } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { addPartnerContext, openPartner, readPartner, type PartnerFlags, type Site } from "../standby/partner-site.ts";
-import { onlyCopyRisk, requireDispensable, requireServingPrimary } from "../standby/rejoin-checks.ts";
+import { onlyCopyRisk, requireDispensable, requireHosts, requireServingPrimary } from "../standby/rejoin-checks.ts";
 import { removeSite, siteClaims } from "../standby/remove-site.ts";
 import { sharedCAData, writeSharedCA } from "../standby/shared-ca.ts";
 
@@ -40,7 +40,7 @@ async function rejoin(open: OpenSession, name: string, flags: Flags): Promise<vo
   await makeChange(session, flags, {
     dataLossWarning:
       `This deletes ${describeData(cluster)} with its PVCs (${claims || "none"}), and creates it again as a standby.\n` +
-      `It gets the data and the CA of ${describeData(primary.cluster)} in the context ${flags.partnerContext}. All other writes are lost.`,
+      `It gets the data and the CA of ${describeData(primary.cluster)} in the context ${flags.partnerContext}.\n${describeLoss(cluster, primary.cluster)}`,
     prepare: async () => {
       // The question may have been open for a long time.
       const site = { session, cluster: await reread(session, clusterKind, cluster) };
@@ -63,8 +63,9 @@ async function checkSites(site: Site, other: Session, { discardWrites }: Flags):
   const primary = await readPartner(other, site.cluster);
   await requireServingPrimary(primary);
   await requireDispensable(site, primary.cluster);
+  requireHosts(site.cluster, primary.cluster);
   const claims = await siteClaims(site.session, site.cluster.metadata.name);
-  const risk = onlyCopyRisk(site.cluster, primary.cluster, claims.length > 0);
+  const risk = onlyCopyRisk(site.cluster, primary.cluster, claims);
   if (risk === undefined || discardWrites) return primary;
   throw new PluginError(
     `${site.cluster.metadata.name} may hold the only copy of writes, because ${risk}. ` +
@@ -73,7 +74,16 @@ async function checkSites(site: Site, other: Session, { discardWrites }: Flags):
 }
 
 function describeData({ metadata: { name }, status: { clusterID, highestRevision } = {} }: EtcdCluster): string {
-  return `${name} (cluster ID ${clusterID ?? "unknown"}, revision ${String(highestRevision ?? "unknown")})`;
+  return `${name} (cluster ID ${clusterID ?? "unknown"}, last seen revision ${String(highestRevision ?? "unknown")})`;
+}
+
+/** The operator records revisions from time to time, so the count is a lower bound. */
+function describeLoss({ metadata: { name }, status }: EtcdCluster, primary: EtcdCluster): string {
+  const { formerClusterID, revision } = primary.status?.lastFailover ?? {};
+  if (revision === undefined || formerClusterID !== status?.clusterID) return "All other writes are lost.";
+  const later = (status?.highestRevision ?? 0) - revision;
+  const count = later > 0 ? `at least ${String(later)}` : "none observed";
+  return `The failover has kept the writes up to revision ${String(revision)}. The later writes of ${name} are lost (${count}).`;
 }
 
 /** The primary's CA may have been replaced while the site was away. */
@@ -86,7 +96,8 @@ async function copyCA(primary: Site, { session, cluster: { metadata, spec } }: S
 /** Returns the EtcdCluster without its fence, and without the requests that concerned its old data. */
 function standbyManifest({ apiVersion, kind, metadata, spec, status }: EtcdCluster): Write["object"] {
   const { name, namespace, labels, annotations, ownerReferences }: KubeMeta = metadata;
-  const { paused: _paused, recovery: _recovery, bootstrap: { adopt: _adopt, ...bootstrap } = {}, ...rest } = spec;
+  const { paused: _paused, recovery: _recovery, ignoreSuccessor: _ignored, bootstrap: request, ...rest } = spec;
+  const { adopt: _adopt, ...bootstrap } = request ?? {};
   const manifest = {
     apiVersion,
     kind,

@@ -8,8 +8,9 @@ import { kubectlFlags, type ConnectionFlags } from "./kubectl-flags.ts";
 const SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount";
 const MAX_KUBECONFIG_BYTES = 64 * 2 ** 20;
 
-/** The server and namespace of the selected kubeconfig context. */
+/** The name, server and namespace of the selected kubeconfig context. */
 export interface KubectlContext {
+  readonly name: string | undefined;
   readonly server: string | undefined;
   readonly namespace: string | undefined;
 }
@@ -36,6 +37,7 @@ export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlCon
     throw new PluginError(`the kubeconfig has no context "${name}" (contexts: ${contextNames || "none"})`);
   }
   return {
+    name,
     server: config.clusters?.find((entry) => entry.name === context?.cluster)?.cluster.server,
     namespace: context?.namespace || podNamespace(process.env, SERVICE_ACCOUNT_FOLDER),
   };

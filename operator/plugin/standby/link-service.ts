@@ -1,6 +1,8 @@
 import type { serviceKind } from "../../kube/kinds.ts";
 import type { DesiredKubeObject } from "../../kube/kube-object.ts";
-import { podName, PORTS, type ClusterAddress } from "../../types/names.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { isTrue } from "../../types/condition.ts";
+import { ordinalOfPod, podName, PORTS, type ClusterAddress } from "../../types/names.ts";
 
 /** On a link Service: the cluster whose pod it leads to. The operator does not own these Services. */
 export const LINK_LABEL = "kvorum.io/link-of";
@@ -53,4 +55,10 @@ export function linkHosts(cluster: string, count: number, services: readonly Sto
     const [ingress] = service?.status?.loadBalancer?.ingress ?? [];
     return ingress?.ip ?? ingress?.hostname;
   });
+}
+
+/** Returns the number of pods that need a link. A kept volume moves a member beyond `spec.replicas`. */
+export function linkedPods({ metadata, spec, status }: EtcdCluster): number {
+  const members = isTrue(status?.conditions, "VolumesKept") ? (status?.members ?? []) : [];
+  return Math.max(spec.replicas, ...members.map(({ name }) => (ordinalOfPod(metadata.name, name) ?? 0) + 1));
 }

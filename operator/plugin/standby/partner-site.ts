@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import type { CallLimits } from "../../kube/api-call.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -26,10 +27,10 @@ export function openPartner(open: OpenSession, cluster: EtcdCluster, flags: Part
 }
 
 /** Reads a cluster's partner. Throws unless the two name each other. */
-export async function readPartner(session: Session, cluster: EtcdCluster): Promise<Site> {
+export async function readPartner(session: Session, cluster: EtcdCluster, limits?: CallLimits): Promise<Site> {
   const { name, namespace } = cluster.metadata;
   const key = session.key(requirePartner(cluster).name);
-  const partner = await session.client.find(clusterKind, key);
+  const partner = await session.client.find(clusterKind, key, limits);
   if (!partner)
     throw new PluginError(`the other site has no EtcdCluster ${key.namespace}/${key.name}: check --partner-context`);
   if (partner.spec.partner?.name !== name || partner.spec.partner.namespace !== namespace)

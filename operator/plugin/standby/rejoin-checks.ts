@@ -1,13 +1,15 @@
+import type { KubeObject } from "../../kube/kube-object.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { findCondition } from "../../types/condition.ts";
+import { ANNOTATIONS } from "../../types/names.ts";
 import { collectStatusInputs } from "../commands/status.ts";
 import { PluginError } from "../plugin-error.ts";
 import { clusterSummary } from "../status/cluster-summary.ts";
+import { linkedPods } from "./link-service.ts";
 import type { Site } from "./partner-site.ts";
 
-const RUNBOOK = "docs/runbooks/partner-diverged.md";
+const PAGE = "docs/operator/failover.md";
 
 /** Throws unless the site is a primary that serves now. Its status alone may be older than its pods. */
 export async function requireServingPrimary({ session, cluster }: Site): Promise<void> {
@@ -40,7 +42,7 @@ export async function requireDispensable({ session, cluster }: Site, primary: Et
   const hasData = wasBootstrapped(cluster) || (cluster.spec.bootstrap?.adopt !== undefined && !isRefused);
   if (status?.partner?.role === "Standby" || !hasData || (await session.pods(metadata.name)).length === 0) return;
   throw new PluginError(
-    `${metadata.name} has pods that may serve as a primary: check which site to keep, and fence the other, as in ${RUNBOOK}`,
+    `${metadata.name} has pods that may serve as a primary: check which site to keep, and fence the other, as in ${PAGE}`,
   );
 }
 
@@ -51,11 +53,25 @@ export async function requireDispensable({ session, cluster }: Site, primary: Et
 export function onlyCopyRisk(
   cluster: EtcdCluster,
   { metadata: { name }, status }: EtcdCluster,
-  hasClaims: boolean,
+  claims: readonly KubeObject[],
 ): string | undefined {
   const { highestRevision = 0 } = cluster.status ?? {};
-  if (wasBootstrapped(cluster) && followsPartner(cluster)) return `it is a standby that has stopped following ${name}`;
-  if (!wasBootstrapped(cluster) && hasClaims) return "the age of its retained PVCs is unknown";
+  const kept = claims.find(({ metadata }) => metadata.annotations?.[ANNOTATIONS.keptCopy] === "true");
+  if (kept) return `${kept.metadata.name} is a kept copy`;
+  if (wasBootstrapped(cluster) && cluster.status?.partner?.role === "Standby")
+    return `it is a standby that has stopped following ${name}`;
+  if (!wasBootstrapped(cluster) && claims.length > 0) return "the age of its retained PVCs is unknown";
   if (highestRevision > (status?.highestRevision ?? 0)) return `its revision is higher than that of ${name}`;
   return status?.life === undefined ? `${name} has not failed over from it` : undefined;
+}
+
+/** Throws if the site has no host for a member of the primary. Such a member may become the leader. */
+export function requireHosts({ metadata, spec }: EtcdCluster, primary: EtcdCluster): void {
+  const [hosts, needed] = [spec.partner?.hosts?.length, linkedPods(primary)];
+  if (hosts === undefined || hosts >= needed || needed === primary.spec.replicas) return;
+  const { name } = primary.metadata;
+  const link = `put the output of "kubectl kvorum link ${name}" in spec.partner.hosts of ${metadata.name}`;
+  throw new PluginError(
+    `kept volumes have moved members of ${name} to pods for which ${metadata.name} has no host: ${link}, or release the copies, as in docs/runbooks/copy-kept.md`,
+  );
 }

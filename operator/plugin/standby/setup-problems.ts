@@ -7,7 +7,7 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { Session } from "../session.ts";
 import type { Problem } from "../status/problems.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
-import { LINK_LABEL, linkHosts, linkServiceName, type StoredService } from "./link-service.ts";
+import { LINK_LABEL, linkedPods, linkHosts, linkServiceName, type StoredService } from "./link-service.ts";
 
 /** Lists the steps of the standby's page that a site with a partner still lacks. */
 export async function setupProblems(session: Session, cluster: EtcdCluster): Promise<readonly Problem[]> {
@@ -36,8 +36,9 @@ function firstContactProblems({ spec: { partner, access }, status }: EtcdCluster
   return [...(partner.hosts ? [] : [noHosts]), ...(isBlocked ? [noPeers] : [])];
 }
 
-function linkProblems({ metadata, spec }: EtcdCluster, services: readonly StoredService[]): readonly Problem[] {
-  const missing = linkHosts(metadata.name, spec.replicas, services).flatMap((host, ordinal) =>
+function linkProblems(cluster: EtcdCluster, services: readonly StoredService[]): readonly Problem[] {
+  const { metadata } = cluster;
+  const missing = linkHosts(metadata.name, linkedPods(cluster), services).flatMap((host, ordinal) =>
     host === undefined ? [linkServiceName(metadata.name, ordinal)] : [],
   );
   // Without any such Service, the sites are connected in another way.

@@ -8,6 +8,6 @@ export function unseenPartner({ metadata, spec, status }: EtcdCluster): string |
   if (!partner || (inSync && inSync.reason !== "PartnerUnreachable")) return undefined;
   return (
     `${metadata.name} cannot see whether ${partner.name} serves as a primary. ` +
-    "Check that site, and fence it first: see docs/runbooks/partner-unreachable.md."
+    "Check that site, and fence it first: see docs/operator/failover.md."
   );
 }

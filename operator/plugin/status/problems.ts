@@ -31,6 +31,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["StandbyInSync", "Unknown"],
   ["FailoverPossible", "False"],
   ["SpaceLow", "True"],
+  ["VolumesKept", "True"],
   ["PolicyApplied", "False"],
   ["BackupReady", "False"],
   ["MajorityColocated", "True"],
@@ -82,11 +83,14 @@ function recordedProblems(cluster: EtcdCluster): readonly Problem[] {
   const reason = "PartnerIsPrimary" satisfies ClusterReason;
   const conditions = cluster.status?.conditions;
   const guard = conditions?.find((condition) => condition.reason === reason);
+  // Its message has the remedies, of which the end of the pause is only one.
+  if (!guard && problems.some((problem) => problem.reason === "Fenced"))
+    return problems.filter((problem) => problem.reason !== "Paused");
   if (!guard || findCondition(conditions, "Available")?.status === "True") return problems;
   const message = guard.message.replaceAll(runbookSuffix(reason), "");
   return [
     { reason, message, remedy: `Follow docs/runbooks/${String(RUNBOOKS[reason])}.` },
-    ...problems.filter((problem) => !["QuorumLost", "PartnerUnreachable"].includes(problem.reason)),
+    ...problems.filter((problem) => !["QuorumLost", "PartnerUnreachable", "Paused"].includes(problem.reason)),
   ];
 }
 
@@ -111,8 +115,9 @@ function conditionProblems(cluster: EtcdCluster): readonly Problem[] {
 
 function recoveryAdvice(cluster: EtcdCluster): string {
   const { name, namespace } = cluster.metadata;
-  const lost = followsPartner(cluster) ? "the primary is lost and fenced" : "the other members cannot return";
-  const advice = `If ${lost}, run "kubectl kvorum recover ${name} -n ${namespace}".`;
+  if (followsPartner(cluster))
+    return `If the primary cannot return in time, run "kubectl kvorum failover ${name} -n ${namespace}", as in docs/operator/failover.md.`;
+  const advice = `If the other members cannot return, run "kubectl kvorum recover ${name} -n ${namespace}".`;
   return [unseenPartner(cluster) ?? [], advice].flat().join(" ");
 }
 

@@ -32,6 +32,7 @@ type UnhashedField =
   | "access"
   | "deletionPolicy"
   | "finalBackup"
+  | "ignoreSuccessor"
   | "paused";
 
 /**

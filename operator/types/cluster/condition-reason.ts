@@ -39,7 +39,9 @@ export const CLUSTER_REASONS = {
   PartnerUnreachable: "the other site does not respond, or has no quorum",
   PartnerDiverged:
     "the sites have different histories, as after a failover, a restore, or the primary's return from older volumes",
-  PartnerIsPrimary: "the other site is the primary, so this one must not become a second one",
+  PartnerIsPrimary: "the other site is the primary, or has replaced this one, so this one must not become a second one",
+  Fenced: "the members of this site are stopped, so that the other site can be the primary",
+  CopyKept: "a volume could not be compared, so it stays until a person deletes it",
   TwoPrimaries: "both sites accept writes",
   FailoverReady: "a member of the standby can become the primary on its own volume",
   FailoverImpeded:

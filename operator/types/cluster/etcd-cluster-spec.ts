@@ -246,6 +246,13 @@ export const ETCD_CLUSTER_SPEC = {
     bootstrap: BOOTSTRAP,
     partner: PARTNER,
     recovery: RECOVERY,
+    ignoreSuccessor: {
+      type: "string",
+      description:
+        "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes.",
+      maxLength: 16,
+      pattern: "^[0-9a-f]+$",
+    },
     paused: {
       type: "boolean",
       description: "If true, the operator makes no changes to the cluster. It still updates the status.",

@@ -45,7 +45,15 @@ const RESTORING = {
       "x-kubernetes-list-type": "atomic",
     },
     promotes: text("For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then."),
-    keeps: text("For a failover in place, the pod whose old volume stays until the new cluster has verified its data."),
+    keeps: text("For a failover in place, the pod whose old volume stays until a second member has the data."),
+    compared: {
+      type: "array",
+      description:
+        "For a failover in place, the ordinals whose volumes have no write that the promoted member lacks. All other volumes are kept.",
+      maxItems: 32,
+      items: int64("A pod ordinal."),
+      "x-kubernetes-list-type": "atomic",
+    },
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
     key: text("The snapshot's key in the store."),
     sha256: text("The SHA-256 checksum of the stored snapshot."),
@@ -171,7 +179,7 @@ export const ETCD_CLUSTER_STATUS = {
   default: { observedGeneration: -1 },
   properties: {
     observedGeneration: int64("The metadata.generation that this status is based on."),
-    replicas: int32("The number of pods."),
+    replicas: int32("The number of pods, without those that only hold a kept volume."),
     readyReplicas: int32("The number of pods that serve clients."),
     selector: text("The label selector of the pods, for the scale subresource."),
     voters: int32("The number of voting members. A standby counts the members that a switchover would make voters."),
@@ -191,8 +199,17 @@ export const ETCD_CLUSTER_STATUS = {
     ),
     restoring: RESTORING,
     oldCopyUID: text(
-      "After a failover in place, the UID of the PVC that keeps the standby's data until the new cluster has verified its own.",
+      "After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.",
     ),
+    lastFailover: {
+      type: "object",
+      description: "The last failover that has made this site the primary.",
+      required: ["formerClusterID"],
+      properties: {
+        formerClusterID: text("The ID of the cluster whose standby this site was, in hex."),
+        revision: int64("The highest revision that the standby had seen. Absent after a failover through a store."),
+      },
+    },
     takeOver: TAKE_OVER_STATUS,
     partner: PARTNER_STATUS,
     highestRevision: int64(

@@ -22,9 +22,9 @@ export const scenario: Scenario = {
       const schedule = { clusterRef: { name: "west" }, storeRef: { name: "s3" }, schedule: "0 0 29 2 *" };
       await test.applyKvorum("EtcdBackupSchedule", "rare", schedule);
       await two.waitForReason("west", "FailoverPossible", "FailoverReady");
-      await two.follow("partner-unreachable.md#fence-the-old-site");
+      await two.follow("Fence a site by hand");
       await two.waitForReason("west", "RecoveryPossible", "SurvivorFound");
-      await Promise.all([two.follow("partner-unreachable.md#fail-over"), timeFailover(two)]);
+      await Promise.all([two.failOver(), timeFailover(two)]);
       const { clusterID } = (await two.cluster("west")).status;
       const findBackup = async () => (await test.objects.backups()).find(({ status }) => status?.phase === "Verified");
       const { status } = await waitUntil("a backup is verified", findBackup, WAIT);

@@ -93,8 +93,10 @@ async function receivedSnapshots({ sites }) {
 /** The old site is only cut off, which is the dangerous case. It returns before anyone could stop its members. */
 async function failOver(two) {
   const { test } = two;
-  const refusal = await two.follow("partner-diverged.md#rejoin-as-the-standby").catch(String);
+  const refusal = await two.follow("Rejoin as the standby").catch(String);
   test.check(refusal.includes("west is not the serving primary"), `without a failover, east cannot rejoin\n${refusal}`);
+  const advice = await two.follow("Fail over").catch(String);
+  test.check(advice.includes("kubectl kvorum switchover west"), `two healthy sites get another advice\n${advice}`);
   const [old, moved] = [await two.client("east"), await two.client("west")];
   const { header } = await put(moved)("before");
   await withCutLink(async () => {
@@ -104,8 +106,8 @@ async function failOver(two) {
       String(kvs[0].value),
       Date.now() - startMs,
     ]);
-    const [output, [value, tookMs]] = await Promise.all([two.follow("partner-unreachable.md#fail-over"), serves]);
-    test.check(/last level \d+.* ago/.test(output), `the command says how old the data is\n${output}`);
+    const [output, [value, tookMs]] = await Promise.all([two.failOver("east", { isFenced: false }), serves]);
+    test.check(/last level with the primary \d+.* ago/.test(output), `the command says how old the data is\n${output}`);
     test.check(value === "before", `the new primary has the write "${value}"`);
     test.checkFigure(tookMs < 120_000, `it served ${(tookMs / 1000).toFixed(0)} s after the loss`);
   });
@@ -114,8 +116,8 @@ async function failOver(two) {
   const { errors, summary } = await writeDuring(put(moved), async () => {
     for (const name of ["east", "west"]) await two.waitForReason(name, "StandbyInSync", "TwoPrimaries");
     test.check(String((await read(old)).kvs[0].value) === "lost", "no write reaches the old site after its return");
-    await two.follow("partner-unreachable.md#fence-the-old-site");
-    await two.follow("partner-diverged.md#rejoin-as-the-standby");
+    await two.follow("Fail over");
+    await two.follow("Rejoin as the standby");
   });
   test.check(errors.length === 0, `meanwhile, ${summary}`);
 }

@@ -2312,6 +2312,11 @@ spec:
                       format: int32
                       description: Increase this number to restart the recovery with new snapshots.
                       default: 1
+                ignoreSuccessor:
+                  type: string
+                  description: "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes."
+                  maxLength: 16
+                  pattern: ^[0-9a-f]+$
                 paused:
                   type: boolean
                   description: If true, the operator makes no changes to the cluster. It still updates the status.
@@ -2352,7 +2357,7 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: The number of pods.
+                  description: The number of pods, without those that only hold a kept volume.
                 readyReplicas:
                   type: integer
                   format: int32
@@ -2428,7 +2433,16 @@ spec:
                     keeps:
                       type: string
                       maxLength: 4096
-                      description: For a failover in place, the pod whose old volume stays until the new cluster has verified its data.
+                      description: For a failover in place, the pod whose old volume stays until a second member has the data.
+                    compared:
+                      type: array
+                      description: For a failover in place, the ordinals whose volumes have no write that the promoted member lacks. All other volumes are kept.
+                      maxItems: 32
+                      items:
+                        type: integer
+                        format: int64
+                        description: A pod ordinal.
+                      x-kubernetes-list-type: atomic
                     storeRef:
                       type: object
                       required:
@@ -2466,7 +2480,21 @@ spec:
                 oldCopyUID:
                   type: string
                   maxLength: 4096
-                  description: After a failover in place, the UID of the PVC that keeps the standby's data until the new cluster has verified its own.
+                  description: After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.
+                lastFailover:
+                  type: object
+                  description: The last failover that has made this site the primary.
+                  required:
+                    - formerClusterID
+                  properties:
+                    formerClusterID:
+                      type: string
+                      maxLength: 4096
+                      description: The ID of the cluster whose standby this site was, in hex.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The highest revision that the standby had seen. Absent after a failover through a store.
                 takeOver:
                   type: object
                   description: The state of the takeover. Absent until its checks have passed.

@@ -11,6 +11,7 @@ import type {
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
+import type { QuorateObservation } from "../../../plan/cluster/quorum.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
 import type { Step } from "../../../plan/cluster/step.ts";
 import type { TemplateChange } from "../../../resources/workload/template-change.ts";
@@ -22,7 +23,13 @@ import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
-import { observedPod, observedStatefulSet, type ClusterObjects, type StoredPod } from "../cluster-objects.ts";
+import {
+  memberOrdinals,
+  observedPod,
+  observedStatefulSet,
+  type ClusterObjects,
+  type StoredPod,
+} from "../cluster-objects.ts";
 import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { hasDefaultNetworkPolicy } from "../has-default-network-policy.ts";
@@ -97,7 +104,7 @@ export async function observeCluster(
   const listMembers = () => readMembers(clients, cluster.metadata, probes, recorded.clusterId);
   const own = { probes, probedMs, listMembers, members: await listMembers() };
   const observedTakeover = await observeTakeOver(dependencies, cluster, objects, own.members);
-  const observedPartner = await observePartner({ ...dependencies, prober }, cluster, own);
+  const observedPartner = await observePartner({ ...dependencies, prober }, cluster, { ...own, objects });
   const { members } = observedTakeover ?? observedPartner ?? own;
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
@@ -111,7 +118,7 @@ export async function observeCluster(
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstOrdinalWithoutCertificate);
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
-  const minAvailable = members && budgetMinimum(cluster, pods, members, recorded);
+  const minAvailable = members && budgetMinimum(cluster, objects, { pods, members, recorded });
   const isRestricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
   const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
@@ -172,7 +179,7 @@ function probePods(
 
 function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
-  const { replicas, paused, bootstrap, autoReplace } = cluster.spec;
+  const { replicas, paused, bootstrap, autoReplace, ignoreSuccessor } = cluster.spec;
   const nodeGoneForMs = durationMs(autoReplace?.nodeGoneFor ?? "");
   return {
     name,
@@ -187,6 +194,7 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     ...(autoReplace?.damagedData === true && { replacesDamaged: true }),
     restore: seedSnapshot(cluster) !== undefined || cluster.status?.restoring?.promotes !== undefined,
     ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
+    ...(ignoreSuccessor !== undefined && { ignoredSuccessor: ignoreSuccessor }),
   };
 }
 
@@ -239,7 +247,8 @@ function isRefusalObsolete(objects: readonly ClusterObject[], refusedKey: Refusa
 function recordedState(cluster: EtcdCluster, objects: ClusterObjects): RecordedState {
   const { status } = cluster;
   const autoGrowSize = status?.autoGrowSize ?? adoptedRecord(cluster, objects).autoGrowSize;
-  const { clusterID, seed, operation, quorumLostAt, oldCopyUID, voters, learners, members } = status ?? {};
+  const { clusterID, seed, operation, quorumLostAt, oldCopyUID, highestRevision, voters, learners, members } =
+    status ?? {};
   const ready = findCondition(status?.conditions, "Ready");
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
@@ -247,6 +256,7 @@ function recordedState(cluster: EtcdCluster, objects: ClusterObjects): RecordedS
     ...(operation && { operation: parseOperation(operation) }),
     ...(quorumLostAt !== undefined && { quorumLostAt }),
     ...(oldCopyUID !== undefined && { oldCopyUid: oldCopyUID }),
+    ...(highestRevision !== undefined && { highestRevision }),
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),
     ...(members && { members }),
@@ -270,12 +280,12 @@ function parseOperation(stored: NonNullable<NonNullable<EtcdCluster["status"]>["
 
 /** Computes `minAvailable` of the PodDisruptionBudget. */
 function budgetMinimum(
-  { spec, status }: EtcdCluster,
-  pods: Observation["pods"],
-  members: NonNullable<Observation["members"]>,
-  { operation }: Observation["recorded"],
+  cluster: EtcdCluster,
+  objects: ClusterObjects,
+  { pods, members, recorded: { operation } }: Pick<QuorateObservation, "pods" | "members" | "recorded">,
 ): number {
-  const { protectSurvivors = status?.protectSurvivors } = spec.disruption;
-  const forQuorum = readyPodsToKeep(pods, members, spec.replicas, operation?.type === "Renew");
+  const { protectSurvivors = cluster.status?.protectSurvivors } = cluster.spec.disruption;
+  const limit = memberOrdinals(cluster, objects);
+  const forQuorum = readyPodsToKeep(pods, members, cluster.spec.replicas, operation?.type === "Renew", limit);
   return Math.max(forQuorum, protectSurvivors ? readyPodsToKeepForDamage(pods, operation) : 0);
 }

@@ -7,6 +7,7 @@ import { ordinalOfPod } from "../../../types/names.ts";
 import type { EtcdRestore } from "../../../types/restore/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
 /**
  * Observes whether an in-place restore, which replaces the data of an existing cluster, is requested or in progress.
@@ -26,13 +27,17 @@ export function observeInPlaceRestore(
     restoring.recoveryID === undefined
       ? restore?.status?.phase === "Failed" || isDeleted(restore)
       : restoring.recoveryID !== recoveryId(cluster);
-  const { formerClusterID: formerClusterId, promotes = "", keeps = "" } = restoring;
+  const { formerClusterID: formerClusterId, promotes = "", keeps = "", compared = [] } = restoring;
   const [ordinal, keptOrdinal] = [promotes, keeps].map((pod) => ordinalOfPod(cluster.metadata.name, pod));
-  const inProgress = {
+  const recoveryKind = followsPartner(cluster) ? "Failover" : "Recovery";
+  const inProgress: InPlaceRestore["inProgress"] = {
+    kind: restoring.recoveryID === undefined ? "Restore" : recoveryKind,
     isAbandoned,
     canRollBack: formerClusterId !== undefined,
     ...(formerClusterId !== undefined && { formerClusterId }),
-    ...(ordinal !== undefined && { promotion: { ordinal, ...(keptOrdinal !== undefined && { keptOrdinal }) } }),
+    ...(ordinal !== undefined && {
+      promotion: { ordinal, compared, ...(keptOrdinal !== undefined && { keptOrdinal }) },
+    }),
   };
   return { isRequested, inProgress };
 }

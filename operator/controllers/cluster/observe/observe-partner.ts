@@ -12,12 +12,13 @@ import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
 import { isTakingOver } from "../../../types/cluster-spec/takeover-schema.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
-import { memberClientUrl, type ClusterAddress } from "../../../types/names.ts";
+import { memberClientUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { clusterPeers, partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import { observedMembers, peerEndpoint, type ProbedPod } from "./probe-members.ts";
 import { probePartner, type ProbedPartnerPod } from "./probe-partner.ts";
+import { copyOrdinals, type ClusterObjects } from "../cluster-objects.ts";
 
 /** The other site, and this site's part of the member list. */
 export interface ObservedPartner {
@@ -32,6 +33,7 @@ interface OwnProbes {
   readonly probes: readonly ProbedPod[];
   readonly members: readonly Member[] | undefined;
   readonly probedMs: number;
+  readonly objects: ClusterObjects;
   /** Reads `members` again. */
   readonly listMembers: () => Promise<readonly Member[] | undefined>;
 }
@@ -125,7 +127,14 @@ function compareSites(
 }
 
 /** Only the status knows the member of a silent pod. That suffices if the primary lists its removals. */
-function ownVolumes({ status }: EtcdCluster, { probes }: OwnProbes, listsRemovals: boolean): readonly StandbyVolume[] {
+function ownVolumes(
+  cluster: EtcdCluster,
+  { probes, objects }: OwnProbes,
+  listsRemovals: boolean,
+): readonly StandbyVolume[] {
+  const { metadata, status } = cluster;
+  // The primary need not know the member on a kept copy.
+  const { kept } = copyOrdinals(cluster, objects);
   const reported = probes.flatMap(({ pod, process }) => standbyVolume(pod.metadata.name, process) ?? []);
   const silent = (status?.members ?? []).filter(({ name }) => {
     return (
@@ -136,7 +145,7 @@ function ownVolumes({ status }: EtcdCluster, { probes }: OwnProbes, listsRemoval
   return [
     ...reported,
     ...silent.map(({ name, id }) => ({ pod: name, memberId: id, isDiverged: false, wasToldOfRemoval: false })),
-  ];
+  ].filter(({ pod, isDiverged }) => isDiverged || !kept.some((ordinal) => pod === podName(metadata.name, ordinal)));
 }
 
 async function findUnfitPod(

@@ -16,6 +16,8 @@ import { StepError } from "./step-error.ts";
 import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
 import { promoteVolume, verifyData } from "./pod-requests.ts";
 import { requestBackup } from "./request-backup.ts";
+import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
+import type { HexId } from "../../../types/hex-id.ts";
 
 /**
  * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
@@ -45,6 +47,7 @@ export async function executeStep(
     case "DeletePod":
     case "TakeObjects":
     case "TakeClaim":
+    case "MarkClaim":
     case "DeleteBackup":
     case "DeleteClaim":
     case "RemoveFinalizer":
@@ -60,10 +63,7 @@ export async function executeStep(
       await failpoint("after-latch-seed-started");
       return DONE;
     case "LatchCluster":
-      await recordStatus(dependencies, cluster, {
-        clusterID: step.clusterId,
-        ...(cluster.status?.seed && seedStartedStatus(cluster)),
-      });
+      await recordStatus(dependencies, cluster, bootstrappedStatus(cluster, step.clusterId));
       await failpoint("after-latch-cluster");
       return DONE;
     case "BeginTakeOver":
@@ -118,14 +118,17 @@ async function bootstrapCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: GrantSeed,
-  { objects }: Observed,
+  { objects, observation }: Observed,
 ): Promise<StepOutcome> {
   const seed = { podUid: step.podUid, grantedAt: timestamp(dependencies.clock.unixMs()), started: false };
   // The member may serve clients and lose its disk before the operator observes its revision.
   const { revision: highestRevision } = step;
+  const { kind, formerClusterId: formerClusterID } = observation.inPlaceRestore?.inProgress ?? {};
+  const revision = highestRevision !== undefined && { revision: highestRevision - REVISION_BUMP };
   const recorded = await recordStatus(dependencies, cluster, {
     seed,
     ...(highestRevision !== undefined && { highestRevision }),
+    ...(kind === "Failover" && formerClusterID !== undefined && { lastFailover: { formerClusterID, ...revision } }),
   });
   await failpoint("after-latch-seed");
   await grantSeed(dependencies, recorded, step, objects);
@@ -149,4 +152,14 @@ async function permitJoin(
 function seedStartedStatus({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
   if (!status?.seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
   return { seed: { ...status.seed, started: true } };
+}
+
+/** A site that has failed over is the primary, even if its only member is lost before the next observation. */
+function bootstrappedStatus(cluster: EtcdCluster, clusterID: HexId): Partial<EtcdClusterStatus> {
+  const { seed, restoring, partner } = cluster.status ?? {};
+  return {
+    clusterID,
+    ...(seed && seedStartedStatus(cluster)),
+    ...(restoring && partner && { partner: { ...partner, role: "Primary" } }),
+  };
 }

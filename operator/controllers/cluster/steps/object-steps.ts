@@ -11,6 +11,7 @@ import type {
   DeleteClaim,
   DeletePod,
   DeleteStatefulSet,
+  MarkClaim,
   RemoveFinalizer,
   ScaleStatefulSet,
   TakeClaim,
@@ -26,7 +27,7 @@ import { podFailureReason } from "../../pod-failure-reason.ts";
 import { orphanedObjects } from "../observe/orphaned-objects.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
-import { patchClaim } from "./patch-claim.ts";
+import { markClaim, patchClaim } from "./patch-claim.ts";
 import { scaleStatefulSet } from "./scale-stateful-set.ts";
 
 /** A step that changes Kubernetes objects. */
@@ -38,6 +39,7 @@ export type ObjectStep =
   | DeletePod
   | TakeObjects
   | TakeClaim
+  | MarkClaim
   | DeleteBackup
   | DeleteClaim
   | RemoveFinalizer;
@@ -98,6 +100,10 @@ export async function changeObjects(
         labels: { [LABELS.clusterUid]: cluster.metadata.uid },
       });
       await failpoint("after-take-claim");
+      return DONE;
+    case "MarkClaim":
+      await markClaim(dependencies, observed, step);
+      await failpoint("after-mark-claim");
       return DONE;
     case "DeleteClaim":
       await deleteClaim(dependencies, step, observed);

@@ -3,7 +3,7 @@ import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
-import type { Promotion } from "../../../plan/cluster/observation.ts";
+import type { Promotion } from "../../../plan/cluster/promotion.ts";
 import type {
   AbandonReplacement,
   BeginReplacement,
@@ -58,7 +58,7 @@ export async function executeRestoreInPlace(
   { observation }: Observed,
 ): Promise<StepOutcome> {
   const promotion = step.kind === "EndReplacement" ? observation.inPlaceRestore?.inProgress?.promotion : undefined;
-  if (promotion) await backUpPromoted(dependencies, cluster);
+  if (promotion && observation.members) await backUpPromoted(dependencies, cluster);
   const oldCopyUID = claimAt(observation, promotion?.keptOrdinal)?.uid;
   const status = { ...statusAfter(dependencies, cluster, step), ...(oldCopyUID !== undefined && { oldCopyUID }) };
   await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
@@ -147,11 +147,11 @@ function sourceFromSurvivor(
   return { ...request, storeRef: backup.spec.storeRef, key, sha256 };
 }
 
-function sourceFromVolume(cluster: EtcdCluster, { ordinal, keptOrdinal }: Promotion): Source | undefined {
+function sourceFromVolume(cluster: EtcdCluster, { ordinal, keptOrdinal, compared }: Promotion): Source | undefined {
   const { name } = cluster.metadata;
   const request = recoveryRequest(cluster);
   const kept = keptOrdinal !== undefined && { keeps: podName(name, keptOrdinal) };
-  return request && { ...request, promotes: podName(name, ordinal), ...kept };
+  return request && { ...request, promotes: podName(name, ordinal), compared, ...kept };
 }
 
 /**
@@ -168,7 +168,10 @@ function recoveryRequest(cluster: EtcdCluster): Source | undefined {
 function endedStatus({ status }: EtcdCluster, kind: "AbandonReplacement" | "EndReplacement"): EtcdClusterStatus {
   const { restoring, life, ...otherFields } = status ?? {};
   if (!restoring) throw new StepError("no in-place restore is in progress");
-  if (kind === "EndReplacement") return { ...otherFields, ...(life !== undefined && { life }) };
+  if (kind === "EndReplacement") {
+    const { oldCopyUID: _replaced, ...remaining } = otherFields;
+    return { ...remaining, ...(life !== undefined && { life }) };
+  }
   const { formerClusterID, formerLife } = restoring;
   if (formerClusterID === undefined) throw new StepError("there is no previous data to roll back to");
   return { ...otherFields, clusterID: formerClusterID, ...(formerLife !== undefined && { life: formerLife }) };

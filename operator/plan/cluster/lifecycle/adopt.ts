@@ -7,6 +7,7 @@ import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
+import { memberPods } from "../storage/kept-copies.ts";
 
 /** How long the adoption of the first member waits for the other pods to respond. */
 const POD_WAIT_MS = 60_000;
@@ -48,11 +49,11 @@ export function adoptObjects(observation: Observation): Decision | undefined {
   return observation.cluster.adopt === undefined ? adviseAdoption(observation) : awaitAllPods(observation);
 }
 
-/** Labels a claim as belonging to this cluster once its member has resumed. */
+/** Labels a claim as belonging to this cluster once its member has resumed. A kept copy follows once the cluster serves. */
 function adoptClaim(observation: Observation): Decision | undefined {
   const { cluster, claims } = observation;
-  const claim = claims.find(({ formerUid, ordinal }) => {
-    return formerUid === cluster.adopt && hasResumed(podAt(observation, ordinal));
+  const claim = claims.find(({ formerUid, ordinal, isKept }) => {
+    return formerUid === cluster.adopt && (isKept ? observation.members : hasResumed(podAt(observation, ordinal)));
   });
   if (!claim) return undefined;
   const message = `adopting PVC ${claimName(cluster.name, claim.ordinal)}`;
@@ -70,7 +71,7 @@ function hasResumed(pod: Pod | undefined): boolean {
 }
 
 function adoptVolume(observation: Observation): Decision | undefined {
-  const step = observation.pods.flatMap((pod) => adoptionPermitStep(observation, pod) ?? [])[0];
+  const step = memberPods(observation).flatMap((pod) => adoptionPermitStep(observation, pod) ?? [])[0];
   return step && adoptionDecision(observation, step, `${step.pod} is resuming with its existing member identity`);
 }
 
@@ -151,8 +152,8 @@ function awaitAllPods(observation: Observation): Decision | undefined {
  * user can choose between them.
  */
 function blockOnMixedClusters(observation: Observation): Decision | undefined {
-  const { pods, recorded } = observation;
-  const clusterIds = pods.flatMap(({ name, ordinal, process }) => {
+  const { recorded } = observation;
+  const clusterIds = memberPods(observation).flatMap(({ name, ordinal, process }) => {
     const isCandidate =
       process.kind === "Waiting" && process.former && isAdoptionTarget(observation, claimAt(observation, ordinal));
     return isCandidate && process.former ? [{ name, id: process.former.clusterId }] : [];

@@ -1,9 +1,10 @@
 import { claimName, podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, podAt } from "../member-pod.ts";
+import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { runningMembers } from "./survivors.ts";
+import { isEmpty, keepStep } from "../storage/volume-deletion.ts";
 
 /**
  * Returns the ordinals whose volumes may hold data that the backups of the running members do not cover. Such a backup
@@ -16,18 +17,15 @@ export function volumesNeedingBackup(observation: Observation): readonly number[
       return (process.lastEntry?.index ?? Infinity) <= (backup?.raftIndex ?? 0);
     })
     .map(({ ordinal }) => ordinal);
-  return observation.claims.flatMap(({ ordinal }) => {
-    const process = podAt(observation, ordinal)?.process;
-    // Only the state Empty proves that there is no data. A member that has lost its log may still have its database.
-    const isEmpty = process?.kind === "Waiting" && process.volume === "Empty";
-    return covered.includes(ordinal) || isEmpty ? [] : [ordinal];
-  });
+  return observation.claims
+    .filter((claim) => !covered.includes(claim.ordinal) && !claim.isKept && !isEmpty(observation, claim))
+    .map(({ ordinal }) => ordinal);
 }
 
 /**
  * Backs up the volumes that `volumesNeedingBackup` chose when a recovery from a lost quorum began. A Job reads each
  * volume after all pods have stopped and before any volume is changed. An unreadable volume or a deleted claim is
- * skipped. Any other failure blocks the recovery.
+ * skipped, and a failover keeps such a volume unless it is the seed's. Any other failure blocks the recovery.
  */
 export function backUpVolumes(observation: Observation): Decision | undefined {
   const { recovery, cluster, recorded } = observation;
@@ -43,6 +41,9 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
         ...(inFlight && { operation: inFlight }),
       };
     const backupMessage = `EtcdBackup ${backup.name}: ${backup.message}`;
+    const isFailover = observation.inPlaceRestore?.inProgress?.kind === "Failover";
+    if (backup.state === "Unreadable" && isFailover && ordinal > 0 && !claim.isKept)
+      return act(keepStep(claim), "Recovering", `keeping ${name}, which has no backup. ${backupMessage}`, inFlight);
     const location = claim.node ? ` on the node ${claim.node.name}` : "";
     const lostDiskAdvice = `if that disk${location} is lost, run "kubectl delete pvc ${name} --wait=false"`;
     if (backup.state === "Pending")

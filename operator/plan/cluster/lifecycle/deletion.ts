@@ -4,6 +4,7 @@ import { finalBackup } from "./final-backup.ts";
 import type { Deletion, Observation } from "../observation.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
+import { keptCopies } from "../storage/kept-copies.ts";
 
 /**
  * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy requires that. A broken cluster never
@@ -69,8 +70,11 @@ function deleteClaims(observation: Observation): Decision {
   if (statefulSet && statefulSet.replicas > 0) {
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Deleting", "stopping the pods", deleting);
   }
-  const claim = claims.find(({ isOwned, terminating }) => isOwned && !terminating);
-  if (!claim) return removeFinalizer(observation, "Deleting", "the PVCs are deleted");
+  // The final backup does not have the writes of a kept copy.
+  const kept = cluster.deletion?.policy === "Delete" ? [] : keptCopies(observation);
+  const claim = claims.find((other) => other.isOwned && !other.terminating && !kept.includes(other));
+  const exception = kept.length > 0 ? ", except for the kept copies" : "";
+  if (!claim) return removeFinalizer(observation, "Deleting", `the PVCs are deleted${exception}`);
   const message = `deleting the PVCs: deletionPolicy is ${cluster.deletion?.policy ?? "Delete"}`;
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Deleting", message, deleting);
 }

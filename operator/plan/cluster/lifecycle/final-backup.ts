@@ -7,6 +7,7 @@ import { podAt } from "../member-pod.ts";
 import type { Claim, Deletion, DeletionBackup, Observation } from "../observation.ts";
 import { majority } from "../quorum.ts";
 import type { FinalBackup } from "../step.ts";
+import { holdsEarlierCopy } from "../storage/kept-copies.ts";
 
 /**
  * How long the deletion waits for pods to stop, for the API server to stop refusing a step, or for a backup to get its
@@ -55,7 +56,10 @@ export function finalBackup(observation: Observation, deletion: Deletion): Final
 
 function chooseVolume(observation: Observation, deletion: Deletion): FinalBackupProgress {
   const { volumeBackups } = deletion;
-  const claims = observation.claims.filter(({ isOwned, terminating }) => isOwned && !terminating);
+  // The log of an earlier copy belongs to another cluster, so its term and index say nothing about this one's writes.
+  const claims = observation.claims.filter(
+    ({ isOwned, terminating, ordinal }) => isOwned && !terminating && !holdsEarlierCopy(observation, ordinal),
+  );
   const best = volumeBackups
     .filter(({ state }) => state === "Whole")
     .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];

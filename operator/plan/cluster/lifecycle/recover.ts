@@ -9,7 +9,8 @@ import { stalledForMs } from "../member-progress.ts";
 import type { Observation, Recovery } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
 import { type Survivor, isAhead, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
-import { beginPromotion, promotionObstacle } from "../partner/promote-volume.ts";
+import { beginPromotion, promotableCopies, promotionObstacle } from "../partner/promote-volume.ts";
+import { keptSeedVolume } from "../storage/volume-deletion.ts";
 
 /** How long a starting member may make no progress. One that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
@@ -35,9 +36,16 @@ export function recover(observation: Observation, decision: Decision): Decision 
       observation,
       "a majority of the members is running, and no data is lost if they can reach each other",
     );
+  const copy = promotableCopies(observation).find(({ name }) => name === recovery.member);
+  if (copy)
+    return recovery.isInPlace
+      ? beginPromotion(observation, copy)
+      : blocked(observation, `${copy.name} can only be promoted on its volume: remove spec.recovery.storeRef`);
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
   if (recovery.isInPlace) return failOverInPlace(observation, chosen);
+  const [overwritten] = keptSeedVolume(observation);
+  if (overwritten !== undefined) return blocked(observation, overwritten);
   return (
     blockOnNewerDamaged(observation, chosen) ??
     backUpRunningMembers(observation, recovery) ??

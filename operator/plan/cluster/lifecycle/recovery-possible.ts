@@ -10,9 +10,11 @@ import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
-import { promotionObstacle } from "../partner/promote-volume.ts";
-import { blindSpot, partnerPrimary, secondPrimaryMessage } from "../partner/second-primary.ts";
+import { fenceMessage } from "../partner/fence.ts";
+import { promotableCopies, promotionObstacle } from "../partner/promote-volume.ts";
+import { blindSpot, secondPrimaryMessage } from "../partner/second-primary.ts";
 import { hasDiverged, isHistoryUnknown, partnerProblem, partnerRunning } from "../partner/site-members.ts";
+import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -25,8 +27,15 @@ const type = "RecoveryPossible";
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
   const { recorded, cluster, nowMs } = observation;
   if (mayHaveQuorum(observation) || plannedStop(observation) || isOvertaken(observation)) return undefined;
+  // A new timestamp cancels a refused request. It would otherwise proceed as soon as the partner is out of sight.
+  if (isRefused(observation)) return timestamp(nowMs);
   const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
   return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
+}
+
+function isRefused(observation: Observation): boolean {
+  const { recovery, inPlaceRestore } = observation;
+  return recovery?.isCurrent === true && !inPlaceRestore?.inProgress && secondPrimaryMessage(observation) !== undefined;
 }
 
 /**
@@ -36,7 +45,7 @@ export function quorumLostAt(observation: Observation, { reason }: Decision): st
 function isOvertaken(observation: Observation): boolean {
   const { inPlaceRestore, recorded } = observation;
   const canRollBack = inPlaceRestore?.inProgress?.canRollBack === true && recorded.seed?.started !== true;
-  return canRollBack && partnerPrimary(observation)?.running?.healthy === true;
+  return canRollBack && secondPrimaryMessage(observation) !== undefined;
 }
 
 /**
@@ -47,22 +56,17 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
   const lostAt = quorumLostAt(observation, decision);
   if (lostAt !== undefined && observation.inPlaceRestore?.inProgress)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
-  const rival = partnerPrimary(observation);
-  if (rival && (lostAt !== undefined || decision.reason === "PartnerIsPrimary"))
-    return { type, status: "False", reason: "PartnerIsPrimary", message: secondPrimaryMessage(observation, rival) };
+  const refusal = secondPrimaryMessage(observation);
+  const fence = fenceMessage(observation);
+  if (refusal !== undefined && (lostAt !== undefined || fence !== undefined || decision.reason === "PartnerIsPrimary"))
+    return { type, status: "False", reason: "PartnerIsPrimary", message: refusal };
+  if (fence !== undefined) return { type, status: "False", reason: "Fenced", message: fence };
   if (lostAt === undefined) return notNeeded(observation);
   const all = survivors(observation);
   const [best] = all;
   const unknown = silentMembers(observation, all.length);
   if (unknown && !majoritySurvives(observation)) return unknown;
-  if (!best)
-    return {
-      type,
-      status: "False",
-      reason: "NoSurvivor",
-      message:
-        newerPartner(observation, -1)[0] ?? [noSurvivorMessage(observation), ...blindSpot(observation)].join(". "),
-    };
+  if (!best) return withoutSurvivor(observation, lostAt);
   if (majoritySurvives(observation)) {
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
@@ -79,6 +83,22 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
 
+function withoutSurvivor(observation: Observation, lostAt: string): Update {
+  const [newer] = newerPartner(observation, -1);
+  const copies = newer === undefined ? promotableCopies(observation) : [];
+  if (!copies[0]) {
+    const message = newer ?? [noSurvivorMessage(observation), ...blindSpot(observation)].join(". ");
+    return { type, status: "False", reason: "NoSurvivor", message };
+  }
+  const advice = `If the members' volumes cannot return, set spec.recovery: {member: ${copies[0].name}, quorumLostAt: "${lostAt}"}`;
+  const sentences = [...copies.map(describeCopy), ...blindSpot(observation), advice];
+  return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+function describeCopy({ name }: Pod): string {
+  return `${name} has a copy from before the failover; all later revisions would be lost`;
+}
+
 /** Returns a sentence about the other site, if that has more data than this one. */
 function newerPartner(observation: Observation, ownRevision: number): readonly string[] {
   const revision = Math.max(...partnerRunning(observation).map((member) => member.revision));
@@ -91,12 +111,12 @@ function newerPartner(observation: Observation, ownRevision: number): readonly s
 /** Returns a sentence about the members of a standby that a failover would leave behind without a comparison. */
 function silentStandbyMembers(observation: Observation): readonly string[] {
   const silent = dependsOnPartner(observation)
-    ? observation.pods.filter(({ process }) => process.kind === "Unreachable")
+    ? memberPods(observation).filter(({ process }) => process.kind === "Unreachable")
     : [];
   return silent.length === 0
     ? []
     : [
-        `${silent.map(({ name }) => name).join(", ")} may have later writes, which a failover deletes, but the operator gets no response`,
+        `${silent.map(({ name }) => name).join(", ")} may have later writes, but the operator gets no response, so a failover keeps their volumes`,
       ];
 }
 
@@ -115,11 +135,11 @@ function notNeeded(observation: Observation): Update {
 
 /** Withholds the advice to recover or restore while silent members may complete the quorum, or hold the only data. */
 function silentMembers(observation: Observation, survivorCount: number): Update | undefined {
-  const { pods, recorded, statefulSet } = observation;
+  const pods = memberPods(observation);
   // The members of a standby cannot complete a quorum.
   if (dependsOnPartner(observation) && survivorCount > 0) return undefined;
   const silent = pods.filter(mayBeRunning);
-  const size = recorded.voters ?? statefulSet?.replicas ?? pods.length;
+  const size = observation.recorded.voters ?? memberReplicas(observation) ?? pods.length;
   if (silent.length === 0 || (survivorCount > 0 && survivorCount + silent.length <= size / 2)) return undefined;
   const message = [
     `${silent.map(({ name }) => name).join(", ")} may still run with the newest data: restore the connection, or fence the nodes that are off`,
@@ -146,11 +166,14 @@ export function withSurvivors(
 ): readonly MemberStatus[] {
   const lostAt = quorumLostAt(observation, decision);
   if (lostAt === undefined || recoveryPossible(observation, decision).status !== "True") return rows;
-  const ranked = survivors(observation);
+  const ranked = [
+    ...survivors(observation).map((pod) => ({ name: pod.name, message: describeSurvivor(observation, pod, lostAt) })),
+    ...promotableCopies(observation).map((pod) => ({ name: pod.name, message: describeCopy(pod) })),
+  ];
   return rows.map((row) => {
     const index = ranked.findIndex(({ name }) => name === row.name);
-    const pod = ranked[index];
-    return pod ? { ...row, survivor: { rank: index + 1, message: describeSurvivor(observation, pod, lostAt) } } : row;
+    const message = ranked[index]?.message;
+    return message === undefined ? row : { ...row, survivor: { rank: index + 1, message } };
   });
 }
 

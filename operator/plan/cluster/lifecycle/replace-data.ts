@@ -11,9 +11,22 @@ import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { finishPromotion } from "../partner/promote-volume.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { keptSeedVolume } from "../storage/volume-deletion.ts";
 
 /** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
 const JOB_DELETION_LIMIT_MS = 60_000;
+
+const ROLLBACKS = {
+  Restore: {
+    reason: "RestoreFailed",
+    message: "the restore was aborted, and the cluster resumes with its previous data",
+  },
+  Recovery: {
+    reason: "Recovering",
+    message: "the recovery was canceled, and the cluster resumes with its previous data",
+  },
+  Failover: { reason: "Recovering", message: "the failover was canceled, and the site resumes as the standby" },
+} as const;
 
 /**
  * Plans an in-place restore, which replaces the data of an existing cluster.
@@ -41,9 +54,13 @@ export function replaceData(
   }
   if (!inPlaceRestore.inProgress) return undefined;
   const { promotion } = inPlaceRestore.inProgress;
-  if (recorded.clusterId !== undefined && !hasQuorum(observation)) return planLifecycle(asSingleMember(observation));
-  if (recorded.clusterId !== undefined)
-    return promotion ? finishPromotion(observation, promotion) : deleteFormerClaims(observation, planLifecycle);
+  if (recorded.clusterId !== undefined) {
+    if (promotion && (hasQuorum(observation) || isRestoredDataLost(observation)))
+      return finishPromotion(observation, promotion);
+    return hasQuorum(observation)
+      ? deleteFormerClaims(observation, planLifecycle)
+      : planLifecycle(asSingleMember(observation));
+  }
   if (inPlaceRestore.inProgress.isAbandoned && canRollBack(observation)) return rollBack(observation);
   const revocation = inPlaceRestore.inProgress.isAbandoned ? revokePermit(observation) : undefined;
   if (revocation) return revocation;
@@ -60,9 +77,9 @@ export function replaceData(
 function obstaclesToBegin(observation: Observation): readonly string[] {
   if (dependsOnPartner(observation))
     return ["a standby with other data would be a second primary: restore the primary, or fail over first"];
-  const onNodes = obstaclesBeforeStop(observation);
+  const others = [...keptSeedVolume(observation), ...obstaclesBeforeStop(observation)];
   const unconfirmed = hasQuorum(observation) ? undefined : unconfirmedQuorum(observation);
-  return unconfirmed?.reason === "MembersUnreachable" ? [unconfirmed.message] : onNodes;
+  return unconfirmed?.reason === "MembersUnreachable" ? [unconfirmed.message] : others;
 }
 
 /**
@@ -105,13 +122,14 @@ function revokePermit(observation: Observation): Decision | undefined {
   const pod = podAt(observation, seedOrdinal(observation));
   if (!partner || !inPlaceRestore?.inProgress?.canRollBack || !pod) return undefined;
   if (pod.process.kind !== "Waiting" || pod.process.volume !== "Empty") return undefined;
+  const { reason } = ROLLBACKS[inPlaceRestore.inProgress.kind];
   const [message, operation] = [
     `the request has ended: revoking the permit of ${pod.name}`,
     bootstrapOperation(observation),
   ];
-  if (pod.uid !== recorded.seed?.podUid) return act({ kind: "ForgetSeed" }, "RestoreFailed", message, operation);
-  if (pod.terminating) return wait("RestoreFailed", message, RETRY_MS.pod, operation);
-  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RestoreFailed", message, operation);
+  if (pod.uid !== recorded.seed?.podUid) return act({ kind: "ForgetSeed" }, reason, message, operation);
+  if (pod.terminating) return wait(reason, message, RETRY_MS.pod, operation);
+  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, reason, message, operation);
 }
 
 /** Checks whether the restored data was lost before any other member could join and copy it. */
@@ -129,18 +147,18 @@ function isRestoredDataLost(observation: Observation): boolean {
  * either a former member, or a seed that has no permit and therefore cannot serve.
  */
 function rollBack(observation: Observation): Decision {
-  const { seedRestore, pods, statefulSet, cluster } = observation;
-  const message = "the restore was aborted, and the cluster resumes with its previous data";
+  const { seedRestore, inPlaceRestore, pods, statefulSet, cluster } = observation;
+  const { reason, message } = ROLLBACKS[inPlaceRestore?.inProgress?.kind ?? "Restore"];
   const resuming = operationFor(observation, "Resume", cluster.name);
   if (seedRestore && seedRestore.job.kind !== "Missing" && seedRestore.job.kind !== "Terminating")
-    return act({ kind: "DeleteRestoreJob" }, "RestoreFailed", message, resuming);
+    return act({ kind: "DeleteRestoreJob" }, reason, message, resuming);
   if ((statefulSet?.replicas ?? 0) > 0)
-    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoreFailed", message, resuming);
+    return act({ kind: "ScaleStatefulSet", replicas: 0 }, reason, message, resuming);
   const isJobStopping =
     seedRestore?.job.kind === "Terminating" && observation.nowMs - resuming.startedMs < JOB_DELETION_LIMIT_MS;
   if (isJobStopping || pods.some((pod) => !isLeftBehind(pod)))
-    return wait("RestoreFailed", `${message} once its last pod has stopped`, RETRY_MS.pod, resuming);
-  return act({ kind: "AbandonReplacement" }, "RestoreFailed", message, resuming);
+    return wait(reason, `${message} once its last pod has stopped`, RETRY_MS.pod, resuming);
+  return act({ kind: "AbandonReplacement" }, reason, message, resuming);
 }
 
 function isLeftBehind({ terminating, process, node }: Pod): boolean {
@@ -166,7 +184,7 @@ function stopFormerPods(observation: Observation): Decision | undefined {
  * Deletes the former claims once the restored data is being served, and before any pod exists that could mount them.
  */
 function deleteFormerClaims(observation: Observation, planLifecycle: (observation: Observation) => Decision): Decision {
-  const formerClaims = observation.claims.filter(({ ordinal }) => ordinal > 0);
+  const formerClaims = observation.claims.filter(({ ordinal, isKept }) => ordinal > 0 && !isKept);
   if (formerClaims.length === 0)
     return act(
       { kind: "EndReplacement" },

@@ -2,6 +2,7 @@ import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { memberDamage } from "../member-damage.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
 
 /** The pod of a running member, which can provide a snapshot even without a quorum. */
 export interface Survivor extends Pod {
@@ -49,7 +50,7 @@ function compareLogs({ lastEntry: a }: RunningMember, { lastEntry: b }: RunningM
 /** Checks whether enough voters are running to elect a leader, in which case no data is lost. */
 export function majoritySurvives(observation: Observation): boolean {
   if (dependsOnPartner(observation)) return false;
-  const { statefulSet, pods, recorded } = observation;
+  const size = memberReplicas(observation) ?? memberPods(observation).length;
   // Either count may be too small: lost members may have no pods, and the status may not record the newest voter yet.
-  return survivors(observation).length > Math.max(statefulSet?.replicas ?? pods.length, recorded.voters ?? 0) / 2;
+  return survivors(observation).length > Math.max(size, observation.recorded.voters ?? 0) / 2;
 }

@@ -7,6 +7,7 @@ import { nodeGoneSinceMs, nodeProblem } from "../node-problem.ts";
 import type { Claim } from "../observation.ts";
 import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
 import { replaceDamaged } from "./replace-damaged.ts";
+import { holdsEarlierCopy, ordinalLimit } from "../storage/kept-copies.ts";
 
 /**
  * Applies `spec.autoReplace`: deletes the claim of a volume whose Node has been gone for the stated time, or whose data
@@ -26,7 +27,7 @@ export function autoReplace(observation: QuorateObservation): Decision | undefin
 function recreatePod(observation: QuorateObservation): Decision | undefined {
   const pod = observation.pods.find(({ ordinal, isUnscheduled, terminating }) => {
     const hasClaim = claimAt(observation, ordinal)?.terminating === false;
-    return isUnscheduled === true && !terminating && !hasClaim && ordinal < observation.cluster.desired;
+    return isUnscheduled === true && !terminating && !hasClaim && ordinal < ordinalLimit(observation);
   });
   if (!pod) return undefined;
   const message = `re-creating ${pod.name}, so that it gets a new volume`;
@@ -54,7 +55,8 @@ function deleteStrandedClaim(observation: QuorateObservation): Decision | undefi
 
 /** Checks that no pod uses the claim. A pod that is bound to a node may still run, even if its Node was deleted. */
 function isStranded(observation: QuorateObservation, { ordinal, isOwned, terminating }: Claim): boolean {
-  return isOwned && !terminating && ordinal < observation.cluster.desired && !podAt(observation, ordinal)?.node;
+  const isForMember = ordinal < ordinalLimit(observation) && !holdsEarlierCopy(observation, ordinal);
+  return isOwned && !terminating && isForMember && !podAt(observation, ordinal)?.node;
 }
 
 /**

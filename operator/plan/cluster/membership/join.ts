@@ -6,6 +6,7 @@ import { unhealthyPodMessage, hasFreshVolume, podAt } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import { joinOperationType, nextAttempt } from "./joining.ts";
 import { type QuorateObservation, keepsQuorumWithOneMore } from "../quorum.ts";
+import { earlierCopies, ordinalLimit } from "../storage/kept-copies.ts";
 
 /**
  * How long a renewal waits for a pod to start on its new volume before the renewal is reported as blocked. A renewal
@@ -38,9 +39,10 @@ export function join(observation: QuorateObservation): Decision | undefined {
   return act({ kind: "AddLearner", ordinal }, REASONS[type], message, nextAttempt(observation, type, name));
 }
 
-function missingOrdinals({ cluster, members }: QuorateObservation): readonly number[] {
-  const taken = new Set(members.map((member) => member.ordinal));
-  return Array.from({ length: cluster.desired }, (_, ordinal) => ordinal).filter((ordinal) => !taken.has(ordinal));
+function missingOrdinals(observation: QuorateObservation): readonly number[] {
+  const taken = new Set([...observation.members, ...earlierCopies(observation)].map(({ ordinal }) => ordinal));
+  const ordinals = Array.from({ length: ordinalLimit(observation) }, (_, ordinal) => ordinal);
+  return ordinals.filter((ordinal) => !taken.has(ordinal));
 }
 
 function isPodWaitingToJoin(observation: QuorateObservation, ordinal: number): boolean {

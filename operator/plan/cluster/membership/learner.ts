@@ -18,6 +18,7 @@ import type { Operation } from "../operation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
 import { joinOperationType } from "./joining.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
+import { ordinalLimit } from "../storage/kept-copies.ts";
 
 /**
  * How long a learner may make no progress before it is removed, so that it can start over or another change can begin.
@@ -71,7 +72,7 @@ function removeIfUnableToJoin(context: LearnerContext, inFlight: Operation): Dec
   const { observation, joining, ordinal, name, replaced, pod } = context;
   const remove = (reason: "ScalingDown" | "LearnerCatchingUp" | "LearnerStuck", cause: string): Decision =>
     act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `removing ${name}: ${cause}`, inFlight);
-  if (ordinal >= observation.cluster.desired) return remove("ScalingDown", "spec.replicas no longer includes it");
+  if (ordinal >= ordinalLimit(observation)) return remove("ScalingDown", "spec.replicas no longer includes it");
   if (replaced && pod && volumeMemberId(pod) === replaced.id) {
     return remove("LearnerCatchingUp", "the member that it was replacing still has its disk");
   }

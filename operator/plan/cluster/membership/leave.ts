@@ -8,6 +8,7 @@ import { moveLeader } from "./move-leader.ts";
 import type { Member } from "../observation.ts";
 import { type QuorateObservation, keepsQuorumWithout, voters } from "../quorum.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { ordinalLimit } from "../storage/kept-copies.ts";
 
 /** Time for kube-proxy and load balancers to notice that a pod has left the Service, and for its requests to finish. */
 const DRAIN_MS = 5000;
@@ -18,11 +19,10 @@ const DRAIN_MS = 5000;
  * leader transfers leadership before it is removed.
  */
 export function leave(observation: QuorateObservation): Decision | undefined {
-  const { cluster } = observation;
   const rank = ({ ordinal }: Member): number => (memberDamage(observation, ordinal) ? 0 : 1);
   const excessVoters = voters(observation)
     .flatMap(({ ordinal, ...voter }) =>
-      ordinal !== undefined && ordinal >= cluster.desired ? [{ ...voter, ordinal }] : [],
+      ordinal !== undefined && ordinal >= ordinalLimit(observation) ? [{ ...voter, ordinal }] : [],
     )
     .toSorted((a, b) => rank(a) - rank(b) || b.ordinal - a.ordinal);
   const [highest] = excessVoters;

@@ -10,6 +10,7 @@ import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
+import { memberPods } from "../storage/kept-copies.ts";
 
 /** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
@@ -104,7 +105,7 @@ function quorumLostMessage(observation: Observation): string {
   const unhealthy =
     size === 0
       ? [
-          ...observation.pods.filter((pod) => !pod.ready),
+          ...memberPods(observation).filter((pod) => !pod.ready),
           ...ordinalsWithoutPod(observation).map((ordinal) => ({ ordinal })),
         ]
       : voters(observation).filter((voter) => !isHealthy(observation, voter));

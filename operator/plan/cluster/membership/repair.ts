@@ -8,6 +8,7 @@ import { type QuorateObservation, voters } from "../quorum.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 import { neededReplicas } from "./replicas.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
+import { holdsEarlierCopy, ordinalLimit } from "../storage/kept-copies.ts";
 
 /**
  * How long a pod without a member may run without responding before its volume is replaced. The volume may hold a
@@ -38,6 +39,7 @@ function finishRemoval(observation: QuorateObservation): Decision | undefined {
   if (inFlight?.memberId === undefined) return undefined;
   const pod = pods.find(({ name }) => name === inFlight.target);
   if (!pod || pod.terminating || hasFreshVolume(pod) || pod.ordinal >= neededReplicas(observation)) return undefined;
+  if (holdsEarlierCopy(observation, pod.ordinal)) return undefined;
   if (members.some(({ id }) => id === inFlight.memberId || id === volumeMemberId(pod))) return undefined;
   // Only a pod without data is permitted to join, so any data in this pod belongs to the removed learner.
   if (pod.uid === inFlight.podUid) return recycle(observation, pod, inFlight);
@@ -55,6 +57,7 @@ function recycleDisposable(observation: QuorateObservation): Decision | undefine
 function isDisposable(observation: QuorateObservation, pod: Pod): boolean {
   const { members, nowMs } = observation;
   if (pod.terminating || pod.ordinal >= neededReplicas(observation)) return false;
+  if (holdsEarlierCopy(observation, pod.ordinal)) return false;
   if (holdsRemovedData(observation, pod)) return true;
   const hasNoMember = !members.some((member) => member.ordinal === pod.ordinal);
   const isClaimTerminating = claimAt(observation, pod.ordinal)?.terminating === true;
@@ -73,7 +76,7 @@ function operationForPod(observation: QuorateObservation, pod: Pod): Operation {
 function replaceLostVoter(observation: QuorateObservation): Decision | undefined {
   for (const { id, ordinal = Infinity } of voters(observation)) {
     const pod = podAt(observation, ordinal);
-    if (ordinal >= observation.cluster.desired || !pod || pod.terminating || !hasFreshVolume(pod)) continue;
+    if (ordinal >= ordinalLimit(observation) || !pod || pod.terminating || !hasFreshVolume(pod)) continue;
     const message = `${pod.name} lost its disk: replacing member ${id} with a new member`;
     const replacing = nextAttempt(observation, "Replace", pod.name);
     return act({ kind: "StartReplace", memberId: id, ordinal }, "ReplacingMember", message, replacing);

@@ -8,6 +8,7 @@ import type { Operation } from "../operation.ts";
 import { voters, type QuorateObservation } from "../quorum.ts";
 import { copyProof } from "./copy-proof.ts";
 import { moveLeader } from "./move-leader.ts";
+import { ordinalLimit } from "../storage/kept-copies.ts";
 
 /** With fewer voters, the others have no quorum while the damaged member is replaced. */
 const MIN_VOTERS = 3;
@@ -49,7 +50,7 @@ export function replacementObstacle(observation: QuorateObservation, voter: Memb
   if (voters(observation).length < MIN_VOTERS) return "the cluster has fewer than three voters";
   const [pod, claim] = [podAt(observation, voter.ordinal), claimAt(observation, voter.ordinal)];
   if (!pod || !claim?.isOwned) return "its pod or its PVC is missing, or belongs to another cluster";
-  if (pod.ordinal >= observation.cluster.desired) return "spec.replicas no longer includes it";
+  if (pod.ordinal >= ordinalLimit(observation)) return "spec.replicas no longer includes it";
   // The recorded damage is no proof: an administrator may have repaired the files, or the volume may be a new one.
   const isReported = (faultsOf(pod).damage ?? []).length > 0 && volumeMemberId(pod) === voter.id;
   if (!isReported && !claim.terminating) return "its pod does not report the damage at present";

@@ -3,16 +3,17 @@ import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { maxCreatablePods } from "../objects.ts";
 import type { QuorateObservation } from "../quorum.ts";
+import { ordinalLimit } from "../storage/kept-copies.ts";
 
 /**
  * Returns the number of replicas that the StatefulSet needs: the desired size, or more if a member still has a higher
  * ordinal. `grow` and `shrink` scale the StatefulSet to this number.
  */
 export function neededReplicas(observation: QuorateObservation): number {
-  return Math.max(observation.cluster.desired, memberReplicas(observation));
+  return Math.max(ordinalLimit(observation), occupiedReplicas(observation));
 }
 
-function memberReplicas({ members }: QuorateObservation): number {
+function occupiedReplicas({ members }: QuorateObservation): number {
   return Math.max(0, ...members.map(({ ordinal }) => (ordinal === undefined ? 0 : ordinal + 1)));
 }
 
@@ -23,7 +24,7 @@ function memberReplicas({ members }: QuorateObservation): number {
 function maxReplicas(observation: QuorateObservation): number {
   const { statefulSet } = observation;
   if (statefulSet) return statefulSet.firstOrdinalWithoutCertificate ?? Infinity;
-  return Math.max(memberReplicas(observation), maxCreatablePods(observation));
+  return Math.max(occupiedReplicas(observation), maxCreatablePods(observation));
 }
 
 /**
@@ -50,7 +51,7 @@ export function shrink(observation: QuorateObservation): Decision | undefined {
   const { claims, statefulSet } = observation;
   const needed = neededReplicas(observation);
   const [last] = claims
-    .filter(({ isOwned, terminating, ordinal }) => isOwned && !terminating && ordinal >= needed)
+    .filter(({ isOwned, terminating, isKept, ordinal }) => isOwned && !terminating && !isKept && ordinal >= needed)
     .toSorted((a, b) => b.ordinal - a.ordinal);
   if (last) {
     const name = podName(observation.cluster.name, last.ordinal);

@@ -63,7 +63,11 @@ function createPair(observation: Observation, { name, pods }: Partner): Decision
   const silent = pods.find(({ ordinal, hasData }) => ordinal < cluster.desired && hasData === undefined);
   if (silent) {
     const cause = `a new cluster joins its partner, but the operator does not reach ${silent.name} (${silent.problem})`;
-    return blocked(observation, `${cause}; two new sites need the same spec.replicas to form a pair`);
+    const isPartnerNew = pods.some(({ hasData }) => hasData === false);
+    return blocked(
+      observation,
+      isPartnerNew ? `${cause}; two new sites need the same spec.replicas to form a pair` : cause,
+    );
   }
   if (cluster.name < name) return undefined;
   return (

@@ -58,17 +58,33 @@ export interface PartnerPod {
  * Checks whether this site belongs to a cluster, or waits to join one. Otherwise it is bootstrapping, adopting volumes or
  * replacing its data, and observes its partner only to avoid a second primary.
  */
-export function isPaired({
-  partner,
-  recorded,
-}: {
-  readonly partner?: Partner;
-  readonly recorded: { readonly clusterId?: HexId };
-}): boolean {
+export function isPaired({ partner, recorded }: OwnCluster): boolean {
   return partner !== undefined && (partner.isAwaited || recorded.clusterId !== undefined);
 }
 
 /** Checks whether the partner has voters, so that this site's members cannot form a quorum by themselves. */
 export function dependsOnPartner({ partner }: { readonly partner?: Partner }): boolean {
   return partner !== undefined && partner.role !== "Primary";
+}
+
+/** The part of an observation that identifies this site's cluster. */
+interface OwnCluster {
+  readonly partner?: Partner;
+  readonly recorded: { readonly clusterId?: HexId };
+  readonly inPlaceRestore?: { readonly inProgress?: { readonly formerClusterId?: HexId } };
+}
+
+/**
+ * Finds a pod of the other site that serves as a primary. A primary of another cluster counts even without a quorum,
+ * because it needs nothing from this site to regain one.
+ */
+export function partnerPrimary({ partner, recorded, inPlaceRestore }: OwnCluster): PartnerPod | undefined {
+  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
+  const voters = partner?.pods.filter(
+    ({ running }) => running?.isLearner === false && running.site?.role !== "Standby",
+  );
+  return (
+    voters?.find(({ running }) => running?.healthy) ??
+    voters?.find(({ running }) => ownId !== undefined && running?.clusterId !== ownId)
+  );
 }

@@ -2,46 +2,57 @@ import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { damagedVoters } from "../known-damage.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
-import { podAt } from "../member-pod.ts";
-import { verificationProof } from "../membership/copy-proof.ts";
-import type { Claim, Observation } from "../observation.ts";
+import { claimAt, podAt } from "../member-pod.ts";
+import { verificationProof, type CopyProof } from "../membership/copy-proof.ts";
+import type { Claim } from "../observation.ts";
 import { healthyVoters, type QuorateObservation } from "../quorum.ts";
-
-/** Finds the claim that a failover in place has kept, unless it is being deleted. */
-export function oldCopy({ claims, recorded }: Observation): Claim | undefined {
-  return claims.find(({ uid, terminating }) => uid === recorded.oldCopyUid && !terminating);
-}
+import { oldCopy } from "../storage/kept-copies.ts";
+import { deleteDiskCommand } from "../volume-problem.ts";
 
 /**
- * Keeps one volume of the standby after a failover in place, until a member of the new cluster has verified its data. The
- * promoted directory shares its files with the old one, so that is no second copy. Other members join in the meantime.
+ * Keeps one volume of the standby after a failover in place, until a second member has the data and a member has verified
+ * it. The promoted directory shares its files with the old one, so that is no second copy.
  */
 export function keepOldCopy(observation: QuorateObservation, decision: Decision): Decision {
   const claim = oldCopy(observation);
-  // A smaller spec.replicas asks for the claim's deletion.
-  if (!claim || claim.ordinal >= observation.cluster.desired) return decision;
+  if (!claim || observation.inPlaceRestore?.inProgress) return decision;
   const { ordinal, uid } = claim;
   const name = claimName(observation.cluster.name, ordinal);
-  const proofs = healthyVoters(observation).map((voter) =>
-    verificationProof(observation, podAt(observation, voter.ordinal), `${uid}/`, "Clean"),
-  );
-  const isDamaged = damagedVoters(observation).length > 0;
-  const proof = ["Proven", "Running", "Failed", "Due"].flatMap((kind) =>
-    proofs.filter((other) => other.kind === kind),
-  )[0];
-  const message = `${name} keeps the standby's data until the new cluster has verified its own`;
   // These steps are not part of the operation in progress, which keeps its phase.
   const inFlight = observation.recorded.operation && { operation: observation.recorded.operation };
-  if (!isDamaged && proof?.kind === "Proven")
+  if (isOldCopyDispensable(observation, claim))
     return {
       ...act({ kind: "DeleteClaim", ordinal, uid }, "VerifyingData", `deleting the old copy ${name}`),
       ...inFlight,
     };
-  if (!isDamaged && proof?.kind === "Due") return { ...act(proof.step, "VerifyingData", message), ...inFlight };
-  const { step, reason } = decision;
-  if (reason !== "ForeignVolume" && !(step.kind === "DeleteClaim" && step.uid === uid)) return decision;
-  if (!isDamaged && proof?.kind === "Running") return wait("VerifyingData", message, RETRY_MS.memberProcess);
-  const cause = proof?.kind === "Failed" ? proof.error : "it has damaged data";
-  const remedy = `keep a copy of that volume for a salvage, and then run "kubectl delete pvc ${name} --wait=false"`;
+  const message = `${name} keeps the standby's data until a second member has it, and the new cluster has verified it`;
+  const proof = bestProof(observation, claim);
+  if (proof?.kind === "Due") return { ...act(proof.step, "VerifyingData", message), ...inFlight };
+  if (proof?.kind === "Running" || proof?.kind === "Proven")
+    return decision.reason === "AsWanted" ? wait("VerifyingData", message, RETRY_MS.memberProcess) : decision;
+  if (decision.reason !== "AsWanted" && decision.reason !== "MembershipBlocked") return decision;
+  const cause = proof?.kind === "Failed" ? proof.error : "it has found damage";
+  const remedy = `keep a copy of that volume for a salvage, and then run ${deleteDiskCommand(observation, ordinal)}`;
   return wait("MembershipBlocked", `${message}, but ${cause}: ${remedy}`, RETRY_MS.pod);
+}
+
+/** Checks whether the old copy may go. A smaller `spec.replicas` asks for that too. */
+export function isOldCopyDispensable(observation: QuorateObservation, claim: Claim): boolean {
+  const { desired } = observation.cluster;
+  const copies = healthyVoters(observation).filter(
+    ({ ordinal }) => claimAt(observation, ordinal)?.terminating === false,
+  );
+  return (
+    claim.ordinal >= desired ||
+    (copies.length >= Math.min(desired, 2) && bestProof(observation, claim)?.kind === "Proven")
+  );
+}
+
+/** Returns the verification that has got furthest. There is none while a voter has damaged data. */
+function bestProof(observation: QuorateObservation, { uid }: Claim): CopyProof | undefined {
+  if (damagedVoters(observation).length > 0) return undefined;
+  const proofs = healthyVoters(observation).map((voter) =>
+    verificationProof(observation, podAt(observation, voter.ordinal), `${uid}/`, "Clean"),
+  );
+  return ["Proven", "Running", "Failed", "Due"].flatMap((kind) => proofs.filter((proof) => proof.kind === kind))[0];
 }

@@ -7,8 +7,7 @@ import type { Observation } from "../observation.ts";
 import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";
 import { hasServingQuorum } from "../quorum.ts";
 import { failoverPossible } from "./failover-possible.ts";
-import { dependsOnPartner, isPaired, type Partner } from "./observed-partner.ts";
-import { partnerPrimary } from "./second-primary.ts";
+import { dependsOnPartner, isPaired, partnerPrimary, type Partner } from "./observed-partner.ts";
 import { hasDiverged, isLevel, membersByRole, partnerProblem, switchoverCount } from "./site-members.ts";
 import { switchoverObstacle } from "./switch-over.ts";
 

@@ -1,11 +1,16 @@
 import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
-import { isAhead, survivors, type Survivor } from "../lifecycle/survivors.ts";
+import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, hasFreshVolume, podAt, unhealthyPodMessage } from "../member-pod.ts";
-import type { Claim, Observation, Pod, Promotion } from "../observation.ts";
+import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
+import type { Claim, Observation, Pod } from "../observation.ts";
+import type { Promotion } from "../promotion.ts";
+import { hasQuorum } from "../quorum.ts";
+import { earlierCopies } from "../storage/kept-copies.ts";
+import { isEmpty, keepStep } from "../storage/volume-deletion.ts";
+import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
 
 /**
@@ -33,19 +38,45 @@ export function usableSurvivors(observation: Observation): readonly Survivor[] {
 }
 
 /**
- * Begins a failover in place. The next most advanced intact member's volume stays as the old copy. Without such a member,
- * any other volume that may have data does.
+ * Lists the pods whose earlier copies can be promoted, because the cluster has lost the volumes of all its voters. The
+ * member that was joining does not count.
  */
-export function beginPromotion(observation: Observation, { name, ordinal, process }: Survivor): Decision {
-  const others = observation.claims.filter((claim) => !claim.terminating && mayHaveData(observation, claim));
-  const undamaged = others.filter((claim) => !memberDamage(observation, claim.ordinal));
-  const kept = [...usableSurvivors(observation), ...undamaged, ...others].find((other) => other.ordinal !== ordinal);
-  const message = `promoting ${name} on its volume, with revision ${String(process.revision)} and the rest of its log: stopping all pods first`;
-  const promotion = { ordinal, ...(kept && { keptOrdinal: kept.ordinal }) };
+export function promotableCopies(observation: Observation): readonly Pod[] {
+  const mayHoldVoter = (claim: Claim): boolean => {
+    const process = podAt(observation, claim.ordinal)?.process;
+    if (process?.kind === "Running") return !process.isLearner;
+    if (process?.kind === "Starting")
+      return !process.refusesToStart && process.memberId !== observation.recorded.operation?.memberId;
+    return process?.kind !== "Waiting" && !isEmpty(observation, claim);
+  };
+  const copies = earlierCopies(observation);
+  if (
+    dependsOnPartner(observation) ||
+    observation.claims.some((claim) => !copies.includes(claim) && mayHoldVoter(claim))
+  )
+    return [];
+  const pods = copies.flatMap(({ ordinal }) => podAt(observation, ordinal) ?? []);
+  return pods.filter(({ process, terminating }) => process.kind === "Waiting" && process.former && !terminating);
+}
+
+/**
+ * Begins a failover in place, and records which volumes it has compared. The next most advanced of those stays as the old
+ * copy. A pod without a running member promotes an earlier copy, which can be compared with no other.
+ */
+export function beginPromotion(observation: Observation, { name, ordinal, process }: Pod): Decision {
+  const behind = runningMembers(observation).filter(
+    (other) => other.ordinal !== ordinal && process.kind === "Running" && !isAhead(other.process, process),
+  );
+  const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);
+  const kept = usableSurvivors(observation).find((other) => behind.includes(other)) ?? staying[0];
+  const empty = observation.claims.filter((claim) => claim.ordinal !== ordinal && isEmpty(observation, claim));
+  const compared = [...behind, ...empty].map((other) => other.ordinal);
+  const data =
+    process.kind === "Running" ? `revision ${String(process.revision)} and the rest of its log` : "its kept copy";
   return act(
-    { kind: "BeginReplacement", promotion },
+    { kind: "BeginReplacement", promotion: { ordinal, compared, ...(kept && { keptOrdinal: kept.ordinal }) } },
     "Recovering",
-    message,
+    `promoting ${name} on its volume, with ${data}: stopping all pods first`,
     operationFor(observation, "Bootstrap", name),
   );
 }
@@ -59,41 +90,47 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
   const { name, uid, ordinal, process } = pod;
   if (!inPlaceRestore?.inProgress?.promotion || process.kind !== "Waiting") return undefined;
   const { promotion, memberId, former, volume } = process;
-  if (promotion?.state === "Prepared" || (recorded.seed && volume !== "Foreign" && volume !== "Empty"))
-    return undefined;
+  if (promotion?.state === "Prepared" || (recorded.seed && volume === "Granted")) return undefined;
   const operation = bootstrapOperation(observation);
   const message = `${name} is building the new cluster beside its data`;
   if (promotion?.state === "Running") return wait("Recovering", message, RETRY_MS.memberProcess, operation);
-  const { formerClusterId: clusterId } = inPlaceRestore.inProgress;
-  if (!promotion && memberId !== undefined && former && former.clusterId === clusterId)
+  const claim = claimAt(observation, ordinal);
+  const isEarlierCopy = claim !== undefined && (claim.isKept === true || claim.uid === recorded.oldCopyUid);
+  const isExpected = isEarlierCopy || former?.clusterId === inPlaceRestore.inProgress.formerClusterId;
+  if (!promotion && memberId !== undefined && former && isExpected)
     return act(
-      { kind: "PromoteVolume", pod: name, podUid: uid, memberId, clusterId },
+      { kind: "PromoteVolume", pod: name, podUid: uid, memberId, clusterId: former.clusterId },
       "Recovering",
       message,
       operation,
     );
   const cause = promotion?.error ?? unhealthyPodMessage(observation, ordinal);
-  const retry = promotion ? `run "kubectl delete pod ${name}" to try again, or ` : "";
+  const replace = volume === "Lost" ? `run ${deleteDiskCommand(observation, ordinal)}, ` : "";
+  const retry = promotion ? `run "kubectl delete pod ${name}" to try again, or ` : replace;
   const remedy = `${retry}remove spec.recovery, and then name another member`;
   return wait("RecoveryBlocked", `${name} cannot be promoted (${cause}): ${remedy}`, RETRY_MS.pod, operation);
 }
 
 /**
- * Deletes the standby's other claims once the promoted member serves, except for the old copy. Their pods keep them until
- * the ordinary repair restarts those, which it does after the failover has ended.
+ * Proposes the deletion of the standby's other claims once the promoted member serves, except for the old copy. Their pods
+ * keep them until the ordinary repair restarts those, which it does after the failover has ended. If the promoted member
+ * has lost its volume, they are all kept.
  */
-export function finishPromotion(observation: Observation, { ordinal: seed, keptOrdinal }: Promotion): Decision {
+export function finishPromotion(
+  observation: Observation,
+  { ordinal: seed, keptOrdinal, compared }: Promotion,
+): Decision {
   const operation = bootstrapOperation(observation);
-  const former = observation.claims.filter(
-    (other) => mayHaveData(observation, other) && other.ordinal !== seed && other.ordinal !== keptOrdinal,
-  );
-  const claim = former.find(({ terminating }) => !terminating);
-  if (!claim) return act({ kind: "EndReplacement" }, "Recovering", "the promoted member serves", operation);
-  const message = `deleting ${claimName(observation.cluster.name, claim.ordinal)}, which has the standby's data`;
+  const claim = observation.claims.find((other) => {
+    const { ordinal, isOwned, isKept, terminating } = other;
+    const isOldCopy = ordinal === keptOrdinal && compared.includes(ordinal);
+    return isOwned && !isKept && !terminating && ordinal !== seed && !isOldCopy && !isEmpty(observation, other);
+  });
+  const result = hasQuorum(observation) ? "the promoted member serves" : "the promoted member has lost its volume";
+  if (!claim) return act({ kind: "EndReplacement" }, "Recovering", result, operation);
+  const name = claimName(observation.cluster.name, claim.ordinal);
+  if (!hasQuorum(observation))
+    return act(keepStep(claim), "Recovering", `keeping ${name}, because ${result}`, operation);
+  const message = `deleting ${name}, which has the standby's data`;
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Recovering", message, operation);
-}
-
-function mayHaveData(observation: Observation, { ordinal, isOwned, unbound }: Claim): boolean {
-  const pod = podAt(observation, ordinal);
-  return isOwned && !unbound && !(pod && hasFreshVolume(pod));
 }

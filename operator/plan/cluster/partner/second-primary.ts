@@ -1,41 +1,39 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { ordinalOfPod } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
-import { RETRY_MS, wait } from "../make-decision.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { hasServingQuorum } from "../quorum.ts";
-import { dependsOnPartner, type PartnerPod } from "./observed-partner.ts";
+import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
+import { replacedMessage } from "./fence.ts";
+import { dependsOnPartner, partnerPrimary, type PartnerPod } from "./observed-partner.ts";
+import { successorOf } from "./successor.ts";
 
 /**
  * Keeps a site from becoming a second primary. Every decision passes this guard, so it covers the bootstrap, an adoption,
  * a recovery, an in-place restore and the resumption of stopped voters, and also the advice to begin any of them.
  */
 export function unlessSecondPrimary(observation: Observation, decision: Decision): Decision {
-  const rival = partnerPrimary(observation);
-  if (!rival) return withBlindSpot(observation, decision);
-  const reason = refusalReason(observation, decision, rival);
+  const message = secondPrimaryMessage(observation);
+  if (message === undefined) return withBlindSpot(observation, decision);
+  const { statefulSet, recorded } = observation;
+  const reason = refusalReason(observation, decision);
   if (reason === undefined) return decision;
-  return wait(reason, secondPrimaryMessage(observation, rival), RETRY_MS.pod, observation.recorded.operation);
+  // Voters start on their own volumes without a permit, so a replaced site that has stopped must have no pods.
+  const mayStart = (statefulSet?.replicas ?? 0) > 0 && isReplacedPrimary(observation) && !mayHaveQuorum(observation);
+  if (!mayStart) return wait(reason, message, RETRY_MS.pod, recorded.operation);
+  return act({ kind: "ScaleStatefulSet", replicas: 0 }, reason, message);
 }
 
-/**
- * Finds a pod of the other site that serves as a primary. A primary of another cluster counts even without a quorum,
- * because it needs nothing from this site to regain one.
- */
-export function partnerPrimary({ partner, recorded, inPlaceRestore }: Observation): PartnerPod | undefined {
-  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
-  const voters = partner?.pods.filter(
-    ({ running }) => running?.isLearner === false && running.site?.role !== "Standby",
-  );
-  return (
-    voters?.find(({ running }) => running?.healthy) ??
-    voters?.find(({ running }) => ownId !== undefined && running?.clusterId !== ownId)
-  );
+/** Explains why this site must not start a cluster, and how to continue. Returns undefined if nothing forbids that. */
+export function secondPrimaryMessage(observation: Observation): string | undefined {
+  const successor = successorOf(observation);
+  if (successor !== undefined) return replacedMessage(observation, successor);
+  const rival = partnerPrimary(observation);
+  return rival && rivalMessage(observation, rival);
 }
 
-/** Explains why this site must not start a cluster, and how to continue. */
-export function secondPrimaryMessage(observation: Observation, { name: pod, running }: PartnerPod): string {
+function rivalMessage(observation: Observation, { name: pod, running }: PartnerPod): string {
   const { partner, recorded, inPlaceRestore, cluster } = observation;
   const other = partner?.name ?? "";
   const remedy = `so there would be two primaries: to continue with this site's data, stop ${other} first`;
@@ -53,11 +51,12 @@ export function blindSpot({ partner }: Observation): readonly string[] {
   return [`The operator cannot see ${partner.name}, so first make sure that it is not serving as the primary`];
 }
 
-function refusalReason(
-  observation: Observation,
-  { step, reason }: Decision,
-  rival: PartnerPod,
-): ClusterReason | undefined {
+function isReplacedPrimary(observation: Observation): boolean {
+  const { recorded, partner } = observation;
+  return recorded.clusterId !== undefined && partner?.role !== "Standby" && successorOf(observation) !== undefined;
+}
+
+function refusalReason(observation: Observation, { step, reason }: Decision): ClusterReason | undefined {
   const { recorded, inPlaceRestore, recovery, cluster, claims } = observation;
   const isReplacing = ["BackUpSurvivor", "BeginReplacement", "PromoteVolume"].includes(step.kind);
   if (isReplacing || (step.kind === "GrantSeed" && inPlaceRestore?.inProgress))
@@ -73,8 +72,9 @@ function refusalReason(
   if (recorded.clusterId === undefined)
     return ADVICE_REASONS.has(reason) && !wasStandby ? "PartnerIsPrimary" : undefined;
   // A partner without a quorum is more likely the site that was given up, and must not hold up this one's repairs.
-  const isStopped = !dependsOnPartner(observation) && !hasServingQuorum(observation) && cluster.desired > 0;
-  return isStopped && rival.running?.healthy ? "PartnerIsPrimary" : undefined;
+  const isBesidePrimary = !dependsOnPartner(observation) && partnerPrimary(observation)?.running?.healthy === true;
+  const isStopped = !hasServingQuorum(observation) && cluster.desired > 0;
+  return isStopped && (isBesidePrimary || isReplacedPrimary(observation)) ? "PartnerIsPrimary" : undefined;
 }
 
 /** The reasons with which a site that has no cluster ID advises to adopt volumes, or to restore a backup. */

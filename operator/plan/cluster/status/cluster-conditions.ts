@@ -27,6 +27,8 @@ import { damageCondition, damagedMembersText } from "./damage-condition.ts";
 import { failingPods } from "./failing-pods.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
+import { replacedMessage } from "../partner/fence.ts";
+import { successorOf } from "../partner/successor.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
@@ -160,8 +162,8 @@ function progressing(observation: Observation, { step, reason, message }: Decisi
     return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
   }
   // Applying an object along the way does not mean that the cluster is making progress.
-  const isPassiveStep = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
-  const isIdle = step.kind === "None" && reason !== "ExpandingVolumes";
+  const isPassiveStep = ["Wait", "ApplyObject", "MarkClaim", "Defragment", "DisarmNoSpace"].includes(step.kind);
+  const isIdle = reason === "Paused" || (step.kind === "None" && reason !== "ExpandingVolumes");
   const isNotProgressing =
     isIdle ||
     IDLE_REASONS.has(reason) ||
@@ -175,9 +177,12 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const unhealthy = voters(observation).filter((voter) => !isHealthy(observation, voter));
   const isActive = !isHibernated(observation) && observation.recorded.clusterId !== undefined;
   if (DEGRADED_REASONS.has(reason)) return { type, status: "True", reason, message };
+  const successor = successorOf(observation);
+  if (successor !== undefined)
+    return { type, status: "True", reason: "PartnerIsPrimary", message: replacedMessage(observation, successor) };
   const quorum = quorumHealthy(observation);
   const isQuorumInDoubt =
-    quorum.reason === "QuorumLost" || quorum.reason === "PartnerUnreachable" || quorum.status === "Unknown";
+    ["QuorumLost", "PartnerUnreachable", "Fenced"].includes(quorum.reason) || quorum.status === "Unknown";
   if (isActive && isQuorumInDoubt) return { ...quorum, type, status: "True" };
   const lockedOut = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (lockedOut) return { type, status: "True", reason: lockedOut.reason, message: lockedOut.message };

@@ -154,6 +154,7 @@ const PLANNED_STOP_REASONS: readonly string[] = [
   "Deleting",
   "RolloutInProgress",
   "NotFounded",
+  "Fenced",
 ];
 
 function conditionEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterStatus): readonly EventEntry[] {

@@ -20,7 +20,8 @@ import { spaceCondition } from "../space/space-condition.ts";
 import { placementCondition } from "./placement-condition.ts";
 import { policyCondition } from "./policy-condition.ts";
 import { quorumLostAt, withSurvivors } from "../lifecycle/recovery-possible.ts";
-import { oldCopy } from "../partner/old-copy.ts";
+import { keptCondition } from "./kept-condition.ts";
+import { memberPods, oldCopy } from "../storage/kept-copies.ts";
 import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
 import { runningProcesses } from "../running-processes.ts";
 
@@ -29,6 +30,7 @@ const OPTIONAL_CONDITIONS: readonly string[] = [
   "PolicyApplied",
   "MajorityColocated",
   "DataDamaged",
+  "VolumesKept",
   "StandbyInSync",
   "SwitchoverPossible",
   "FailoverPossible",
@@ -76,7 +78,7 @@ export function clusterStatus(
   return {
     ...preserved,
     observedGeneration: desired.generation,
-    replicas: pods.length,
+    replicas: memberPods(observation).length,
     readyReplicas: pods.filter(({ ready }) => ready).length,
     selector: formatLabelSelector(memberSelector(metadata.name)),
     // Without a quorum the member list is unknown, so the previous values stay.
@@ -90,7 +92,7 @@ export function clusterStatus(
     ...(previousStatus.takeOver &&
       decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
     ...(partner && { partner }),
-    ...(oldCopyUID !== undefined && oldCopy(observation) && { oldCopyUID }),
+    ...(oldCopyUID !== undefined && (oldCopy(observation) || previousStatus.restoring) && { oldCopyUID }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
@@ -123,6 +125,7 @@ function updatedConditions(
     ...policyCondition(observation, previous),
     ...placementCondition(observation, previous),
     ...damageCondition(observation),
+    ...keptCondition(observation),
     ...partnerConditions(observation, decision),
   ];
   const isObsolete = ({ type }: Condition): boolean =>

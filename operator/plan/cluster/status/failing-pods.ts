@@ -1,6 +1,7 @@
 import { claimAt, ordinalsWithoutPod } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Pod } from "../observation.ts";
+import { memberPods } from "../storage/kept-copies.ts";
 
 /** How long a pod may wait for a node or a volume. An autoscaler or a provisioner often needs a few minutes. */
 const PLACEMENT_LIMIT_MS = 300_000;
@@ -11,7 +12,8 @@ const RENEWAL_PLACEMENT_LIMIT_MS = 30_000;
 /** Returns the ordinals whose pods cannot be created or cannot run, whether or not they have a member yet. */
 export function failingPods(observation: Observation): readonly number[] {
   const refused = observation.statefulSet?.problem === undefined ? [] : ordinalsWithoutPod(observation);
-  return [...observation.pods.filter((pod) => isFailing(observation, pod)).map(({ ordinal }) => ordinal), ...refused];
+  const failing = memberPods(observation).filter((pod) => isFailing(observation, pod));
+  return [...failing.map(({ ordinal }) => ordinal), ...refused];
 }
 
 function isFailing(observation: Observation, pod: Pod): boolean {

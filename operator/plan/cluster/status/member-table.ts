@@ -16,13 +16,17 @@ import {
 import { nodeGoneSinceMs } from "../node-problem.ts";
 import { memberProgress } from "../member-progress.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
+import { memberPods } from "../storage/kept-copies.ts";
+import { unknownMemberId } from "../storage/volume-deletion.ts";
 
 /**
  * Computes `status.members`: one row for each pod and for each member without a pod, sorted by ordinal. If a learner
  * shares a pod with the voter that it replaces, the row describes the learner, because that is the running process.
  */
 export function memberTable(observation: Observation, previous: readonly MemberStatus[] = []): readonly MemberStatus[] {
-  const { pods, members = [], cluster } = observation;
+  const { members = [], cluster } = observation;
+  // The pod of an earlier copy has a row only while a recovery may need it.
+  const pods = observation.members ? memberPods(observation) : observation.pods;
   const ordinals = new Set([...pods, ...members].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
   // Without a quorum there is no member list, and a member whose pod is gone would lose its row.
   if (!observation.members && observation.recorded.clusterId !== undefined)
@@ -49,7 +53,8 @@ function buildRow(
   const progress = memberProgress(observation, pod);
   const role = member && roleOf(observation, member);
   // Without a quorum the member list is unknown, so the last known ID is kept.
-  const id = member?.id ?? (observation.members ? undefined : (previousRow?.id ?? (pod && volumeMemberId(pod))));
+  const lastId = previousRow?.id ?? (pod && volumeMemberId(pod));
+  const id = member?.id ?? (observation.members ? unknownMemberId(observation, ordinal) : lastId);
   const lastTransitionTime =
     previousRow?.phase === phase ? previousRow.lastTransitionTime : timestamp(observation.nowMs);
   return {

@@ -38,10 +38,12 @@ export function stepEvent(decision: Decision): ClusterEvent | undefined {
 }
 
 /**
- * Describes a step. The decision's message does not mention defragmenting or disarming an alarm, so those steps have
- * their own text.
+ * Describes a step. The decision's message does not mention routine marks, defragmenting or disarming an alarm, so
+ * those steps have their own text.
  */
 export function stepNote({ step, message }: Decision): string {
+  if (step.kind === "MarkClaim" && step.marks.keptCopy !== "true")
+    return `updating the annotations of the PVC with ordinal ${String(step.ordinal)}`;
   if (step.kind === "Defragment") return `defragmenting ${step.pod} to free unused space`;
   return step.kind === "DisarmNoSpace"
     ? "disarming NOSPACE, because the members are below 90% of their quota"

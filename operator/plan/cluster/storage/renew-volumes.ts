@@ -14,6 +14,7 @@ import type { Operation } from "../operation.ts";
 import { keepsQuorumWithout, voters, type QuorateObservation } from "../quorum.ts";
 import { isExpansionUnsupported } from "../refusal-backoff.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
+import { holdsEarlierCopy, ordinalLimit } from "./kept-copies.ts";
 
 /**
  * The minimum number of voters for replacing volumes. With fewer, the data would be on a single volume while a member
@@ -87,8 +88,8 @@ export function discardSuperseded(observation: QuorateObservation): Decision | u
   const { cluster, claims, members, statefulSet, recorded } = observation;
   if (!statefulSet?.templateObserved || statefulSet.hasOutdatedClaimTemplate === true) return undefined;
   const claim = claims.find(({ ordinal, isOwned, terminating, isSuperseded }) => {
-    const isUnused = ordinal < cluster.desired && !members.some((member) => member.ordinal === ordinal);
-    return isSuperseded === true && isOwned && !terminating && isUnused;
+    const isUnused = ordinal < ordinalLimit(observation) && !members.some((member) => member.ordinal === ordinal);
+    return isSuperseded === true && isOwned && !terminating && isUnused && !holdsEarlierCopy(observation, ordinal);
   });
   if (!claim) return undefined;
   const name = podName(cluster.name, claim.ordinal);

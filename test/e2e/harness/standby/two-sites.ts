@@ -16,7 +16,9 @@ import { collectDiagnostics } from "../collect-diagnostics.ts";
 import { installOwnOperator } from "../operator-deployment.ts";
 import { provideLoadBalancers, serviceAddress } from "./site-link.ts";
 
-const PAGE = readFileSync(join(repositoryRoot, "docs/operator/standby.md"), "utf8");
+const PAGES = ["standby", "failover"]
+  .map((name) => readFileSync(join(repositoryRoot, `docs/operator/${name}.md`), "utf8"))
+  .join("");
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 
 export const otherSite = (name) => (name === "east" ? "west" : "east");
@@ -75,12 +77,13 @@ export class TwoSites {
   }
 
   /**
-   * Runs the commands under a heading of the manual, or at a link into the runbooks. `old` is the site that a runbook
-   * gives up. Returns what the commands print.
+   * Runs the commands under a heading of the manual, or at a link into the runbooks. `old` is the site that is
+   * given up, which the manual calls east. Returns what the commands print.
    */
   async follow(section, edit = (commands) => commands, old = "east") {
-    const typed = RUNBOOK_COMMANDS.get(section) ?? /```sh\n([^]*?)```/.exec(PAGE.split(`## ${section}\n`)[1])[1];
-    const commands = edit(typed).replaceAll(
+    const typed = RUNBOOK_COMMANDS.get(section) ?? /```sh\n([^]*?)```/.exec(PAGES.split(`## ${section}\n`)[1])[1];
+    const named = old === "east" ? typed : typed.replaceAll(/\b(east|west)\b/g, otherSite);
+    const commands = edit(named).replaceAll(
       /(east|west), namespace: shop/g,
       (_, name) => `${name}, namespace: ${this.sites[name].namespace}`,
     );
@@ -91,6 +94,22 @@ export class TwoSites {
     return stderr + stdout;
   }
 
+  /** Fails over from `old`, once the standby has noticed its loss. Unless `isFenced`, the command cannot reach that site. */
+  async failOver(old = "east", { isFenced = true } = {}) {
+    const standby = this.sites[otherSite(old)];
+    await standby.kubectl(
+      "wait",
+      `etcdcluster/${otherSite(old)}`,
+      "--for=condition=StandbyInSync=false",
+      "--timeout=4m",
+    );
+    return this.follow(
+      "Fail over",
+      (commands) => (isFenced ? commands : commands.replace(/ --partner-context \w+/, "")),
+      old,
+    );
+  }
+
   /** Runs commands with the runbooks' variables, and answers their question with yes. */
   shell(commands, old = "east") {
     const env = {
@@ -98,9 +117,6 @@ export class TwoSites {
       PATH: [join(repositoryRoot, "dist/bin"), dirname(kubectlPath), process.env["PATH"]].join(":"),
       KUBECONFIG: join(this.folder, "kubeconfig"),
       NAME: otherSite(old),
-      OLD: old,
-      OLD_CONTEXT: old,
-      PRIMARY_CONTEXT: otherSite(old),
     };
     const running = promisify(execFile)("sh", ["-euc", commands], { env, cwd: this.folder, timeout: 1_800_000 });
     running.child.stdin.end("y\n");

@@ -17,7 +17,7 @@ async function volumeFolders(two, name) {
  * term afterwards as those on the copies will, which is the hardest case to tell apart.
  */
 export async function copyVolumes(two, name) {
-  await two.follow("partner-unreachable.md#fence-the-old-site", undefined, name);
+  await two.follow("Fence a site by hand", undefined, name);
   const copies = (await volumeFolders(two, name)).map((folder) => {
     const target = mkdtempSync(join(two.folder, "volume-"));
     copy(folder, target);

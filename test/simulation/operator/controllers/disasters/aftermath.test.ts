@@ -32,8 +32,9 @@ test.each([
     expect(moves.condition(name, "StandbyInSync").message).toContain("stop x and fail over to y");
   }
   await play(["recover", "y", false]);
-  expect(reasonOf("y", "Ready")).toBe("RecoveryBlocked");
   await play(["toggleFence", "x"]);
+  expect([moves.primaryOf("y"), reasonOf("x", "Ready")]).toEqual([undefined, "Fenced"]);
+  await play(["followAdvice", "y"]);
   expect(moves.primaryOf("y").history).toEqual(history);
   await play(["toggleFence", "x"]);
   expect(reasonOf("x", "Ready")).toBe("PartnerIsPrimary");
@@ -94,12 +95,11 @@ test("the new primary resumes beside an old one that has no quorum", async () =>
   expect(isClusterHealthy(course.simulation, "y")).toBe(true);
 });
 
-test("a primary without a quorum neither recovers nor restores after its standby has failed over", async () => {
+test("a primary without a quorum is stopped, and does not restore, after its standby has failed over", async () => {
   await play(["loseDisk", "x", 0], ["followAdvice", "y"]);
   expect(reasonOf("x", "RecoveryPossible")).toBe("PartnerIsPrimary");
-  await play(["recover", "x", true]);
-  expect(reasonOf("x", "Ready")).toBe("RecoveryBlocked");
-  await play(["withdraw", "x"], ["restoreInPlace", "x"]);
+  expect(course.simulation.objects.get("statefulSets", "x").spec.replicas).toBe(0);
+  await play(["restoreInPlace", "x"], ["toggleLink"]);
   expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["RestoreBlocked", undefined]);
 });
 
@@ -115,4 +115,58 @@ test("a failover whose pods have stopped is canceled once the primary is back, a
   await play(["toggleLink"]);
   await play(["toggleLink"], ["toggleLink"]);
   expect([rolesOf(course.simulation), reasonOf("y", "StandbyInSync")]).toEqual(["Primary,Standby", "InSync"]);
+});
+
+const successorsOf = (name) => moves.claims(name).map(({ metadata }) => metadata.annotations["kvorum.io/successor"]);
+const FENCE_AND_FAIL_OVER = [
+  ["toggleFence", "x"],
+  ["followAdvice", "y"],
+];
+
+test.each([
+  ["the end of its pause", [["toggleFence", "x"]]],
+  [
+    "an adoption",
+    [
+      ["deleteSite", "x"],
+      ["applyManifest", "x"],
+      ["adopt", "x"],
+    ],
+  ],
+])(
+  "a replaced site still refuses %s while its successor is out of sight, until a person names it",
+  async (_, request) => {
+    await play(...FENCE_AND_FAIL_OVER, ...request, ["stopPods", "y"]);
+    const { clusterID } = moves.cluster("y").status;
+    await course.simulation.upgrade(course.simulation.platform.image);
+    await play(["ignoreSuccessor", "x", "abc"]);
+    expect([moves.primaryOf("x"), successorsOf("x")]).toEqual([undefined, [clusterID, clusterID]]);
+    expect(moves.condition("x", "Ready").message).toContain(`set spec.ignoreSuccessor to "${clusterID}"`);
+    await play(["ignoreSuccessor", "x", clusterID]);
+    expect(moves.primaryOf("x")).toBeDefined();
+  },
+);
+
+test("the new primary restarts after it has seen the old one serve, and the old one does not", async () => {
+  await play(
+    ...FAIL_OVER,
+    ["toggleLink"],
+    ["stopPods", "y"],
+    ["stopPods", "x"],
+    ["startPods", "x"],
+    ["startPods", "y"],
+  );
+  expect([moves.primaryOf("x"), isClusterHealthy(course.simulation, "y")]).toEqual([undefined, true]);
+});
+
+test("neither a switchover nor a rejoin leaves a site marked as replaced", async () => {
+  await play(...FENCE_AND_FAIL_OVER, ["toggleFence", "x"], ["followAdvice", "x"], ["switchOver", "x"]);
+  expect([rolesOf(course.simulation), ...successorsOf("x"), ...successorsOf("y")].join("")).toBe("Primary,Standby");
+});
+
+test("an old primary that is kept is no longer replaced once the other site follows it", async () => {
+  await play(...FAIL_OVER, ["toggleLink"]);
+  expect(reasonOf("x", "Degraded")).toBe("PartnerIsPrimary");
+  await play(["loseSite", "y"], ["applyManifest", "y"]);
+  expect([rolesOf(course.simulation), ...successorsOf("x")].join("")).toBe("Primary,Standby");
 });

@@ -1,3 +1,4 @@
+import { incarnationOf } from "../../../../../operator/types/cluster/incarnation.ts";
 import { findCondition } from "../../../../../operator/types/condition.ts";
 import { LABELS } from "../../../../../operator/types/names.ts";
 import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
@@ -42,6 +43,29 @@ export class DisasterMoves {
   primaryOf(name) {
     const isOwn = ({ peerUrl }) => new URL(peerUrl).hostname.startsWith(`${name}-`);
     return this.#simulation.members.allRafts.find((raft) => raft.isServing && raft.voters.every(isOwn));
+  }
+
+  /** Returns that cluster if the other site's operator can see it. */
+  visiblePrimary(name) {
+    const { members } = this.#simulation;
+    const raft = this.isCut ? undefined : this.primaryOf(name);
+    const isSeen = (process) => members.raftOf(process) === raft && !members.hiddenFromOperator.has(process.podName);
+    return raft && members.processes.values().some((process) => process.cluster === name && isSeen(process))
+      ? raft
+      : undefined;
+  }
+
+  /** Returns the disks of the claims that are not being deleted. */
+  disks(name) {
+    const staying = this.claims(name).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    return staying.flatMap(({ metadata }) => this.#simulation.members.disks.get(metadata.uid) ?? []);
+  }
+
+  /** Checks whether a volume of the site's current data is down. */
+  hasStoppedMember(name) {
+    const incarnation = incarnationOf(this.cluster(name));
+    const isStopped = ({ claimUid }) => this.#simulation.environment.crashing.has(claimUid);
+    return this.disks(name).some((disk) => isStopped(disk) && (disk.incarnation ?? incarnation) === incarnation);
   }
 
   write(name) {
@@ -116,6 +140,41 @@ export class DisasterMoves {
     return objects.delete("pods", pod);
   }
 
+  /** Loses the disk of a primary that has only one voter, as it has just after a failover. */
+  loseOnlyVoter(name) {
+    const [voter, other] = this.primaryOf(name)?.voters ?? [];
+    return voter !== undefined && !other && this.loseDisk(name, /-(\d+)\./.exec(voter.peerUrl)[1]);
+  }
+
+  /** Keeps a pod from running on its volume. */
+  stopPod(name, ordinal) {
+    const { objects, environment } = this.#simulation;
+    const claim = objects.find("claims", `data-${name}-${ordinal}`);
+    if (!claim || !objects.find("pods", `${name}-${ordinal}`)) return false;
+    environment.crashing.add(claim.metadata.uid);
+    objects.delete("pods", `${name}-${ordinal}`);
+    return this.#settle();
+  }
+
+  startPods(name) {
+    const { crashing } = this.#simulation.environment;
+    return this.claims(name).filter(({ metadata }) => crashing.delete(metadata.uid)).length > 0;
+  }
+
+  async stopPods(name) {
+    for (const { metadata } of this.claims(name)) await this.stopPod(name, metadata.name.split("-").at(-1));
+  }
+
+  /** Stops the site's running pods, and then starts the stopped ones. */
+  async swapPods(name) {
+    const { crashing } = this.#simulation.environment;
+    const stopped = this.claims(name).filter(({ metadata }) => crashing.has(metadata.uid));
+    if (stopped.length === 0) return false;
+    await this.stopPods(name);
+    for (const { metadata } of stopped) crashing.delete(metadata.uid);
+    return true;
+  }
+
   /** Makes a pod run without responding, for longer than the operator waits for such a pod. */
   async silencePod(name, ordinal) {
     const { members } = this.#simulation;
@@ -160,6 +219,14 @@ export class DisasterMoves {
     });
   }
 
+  ignoreSuccessor(name, clusterId) {
+    return this.#patch(name, { ignoreSuccessor: clusterId });
+  }
+
+  scale(name, replicas) {
+    return this.#patch(name, { replicas });
+  }
+
   withdraw(name) {
     return this.cluster(name)?.spec.recovery !== undefined && this.#patch(name, { recovery: null });
   }
@@ -185,6 +252,7 @@ export class DisasterMoves {
   async followAdvice(name) {
     const [ready, recovery] = ["Ready", "RecoveryPossible"].map((type) => this.condition(name, type));
     if (!ready) return this.applyManifest(name);
+    if (ready.message.includes("remove spec.recovery, and then")) return this.withdraw(name);
     if (ready.message.includes("set spec.bootstrap.adopt to")) return this.adopt(name);
     if (recovery.status === "True") return this.recover(name, recovery.message.includes("storeRef"));
     if (ready.reason === "PartnerDiverged" && this.primaryOf(otherSite(name))) return this.toggleFence(otherSite(name));

@@ -1,17 +1,9 @@
-import { InvariantViolation } from "../simulated-raft.ts";
 import { includesHistory } from "../simulated-replication.ts";
+import { BrokenRule, GRACE_ROUNDS } from "./broken-rule.ts";
+import { CopyRules } from "./copy-rules.ts";
 import { otherSite, SITES } from "./disaster-moves.ts";
+import { SuccessorRule } from "./successor-rule.ts";
 
-/** A broken rule. `rule` is volume, primary, advice or status. */
-export class BrokenRule extends InvariantViolation {
-  constructor(rule, message) {
-    super(`${rule}: ${message}`);
-    this.rule = rule;
-  }
-}
-
-/** How many rounds the operator gets to notice a change, and to issue the certificate with which it sees the partner. */
-export const GRACE_ROUNDS = 12;
 const ADVICE_TO_START = /set spec\.bootstrap\.adopt to|set spec\.recovery|restore a backup|remove spec\.partner until/;
 
 /** Checks what the operators of two sites may do and say. It judges by the volumes and the members, not by the status. */
@@ -23,14 +15,20 @@ export class DisasterRules {
   #replicas = new Map();
   #roundsWrong = new Map();
   #brokenByPermit;
+  #copies;
+  #successors;
 
   constructor(simulation, moves) {
     this.#simulation = simulation;
     this.#moves = moves;
+    this.#copies = new CopyRules(simulation, moves);
+    this.#successors = new SuccessorRule(moves);
     simulation.members.onPermit = ({ cluster, disk }, { mode }) => {
+      const { role = "Primary" } = moves.cluster(cluster).status.partner ?? {};
+      if (mode === "Restore" && role !== "Primary") this.#successors.onFailover(cluster);
       const isVoter = mode !== "Join" && (mode !== "Adopt" || disk.raft.find(disk.memberId)?.isLearner === false);
-      const rival = this.#visiblePrimary(otherSite(cluster));
-      if (mode === "New" && this.#disks(otherSite(cluster)).some(({ memberId }) => memberId !== undefined))
+      const rival = this.#moves.visiblePrimary(otherSite(cluster));
+      if (mode === "New" && this.#moves.disks(otherSite(cluster)).some(({ memberId }) => memberId !== undefined))
         this.#brokenByPermit = new BrokenRule("primary", `${cluster} starts empty, although its partner has data`);
       if (isVoter && rival && (mode !== "Adopt" || rival !== disk.raft))
         this.#brokenByPermit = new BrokenRule("primary", `${cluster} gets a permit to ${mode} beside a primary`);
@@ -40,6 +38,8 @@ export class DisasterRules {
   /** Call it after every round. */
   check() {
     if (this.#brokenByPermit) throw this.#brokenByPermit;
+    this.#copies.check();
+    this.#successors.check();
     for (const name of SITES) {
       this.#checkVolumes(name);
       this.#checkResume(name);
@@ -48,17 +48,13 @@ export class DisasterRules {
     }
   }
 
-  #visiblePrimary(name) {
-    const { members } = this.#simulation;
-    const raft = this.#moves.isCut ? undefined : this.#moves.primaryOf(name);
-    const isSeen = (process) => members.raftOf(process) === raft && !members.hiddenFromOperator.has(process.podName);
-    return raft && members.processes.values().some((process) => process.cluster === name && isSeen(process))
-      ? raft
-      : undefined;
-  }
-
-  #disks(name) {
-    return this.#moves.claims(name).flatMap(({ metadata }) => this.#simulation.members.disks.get(metadata.uid) ?? []);
+  /** Call it once nothing has changed for a while. */
+  checkAtRest() {
+    for (const name of SITES) {
+      const [size, deadEnd] = [this.#copies.wrongSize(name), this.#copies.deadEnd(name)];
+      if (size !== undefined) throw new BrokenRule("size", size);
+      if (deadEnd !== undefined) throw new BrokenRule("dead end", deadEnd);
+    }
   }
 
   #checkVolumes(name) {
@@ -81,14 +77,14 @@ export class DisasterRules {
     const { metadata, spec } = this.#simulation.objects.find("statefulSets", name) ?? {};
     const hasStarted = this.#replicas.get(metadata?.uid) === 0 && spec.replicas > 0;
     this.#replicas.set(metadata?.uid, spec?.replicas);
-    const rival = this.#visiblePrimary(otherSite(name));
+    const rival = this.#moves.visiblePrimary(otherSite(name));
     const cluster = this.#moves.cluster(name);
     const isVoter = ({ raft, memberId, incarnation }) =>
       incarnation === (cluster.status.life ?? cluster.metadata.uid) && raft?.find(memberId)?.isLearner === false;
     if (
       hasStarted &&
       rival &&
-      this.#disks(name).some((disk) => isVoter(disk) && disk.raft.clusterId !== rival.clusterId)
+      this.#moves.disks(name).some((disk) => isVoter(disk) && disk.raft.clusterId !== rival.clusterId)
     )
       throw new BrokenRule("primary", `${name} resumes beside a primary`);
   }
@@ -97,9 +93,9 @@ export class DisasterRules {
     const { conditions = [] } = this.#moves.cluster(name)?.status ?? {};
     const advice = conditions.find(({ message }) => ADVICE_TO_START.test(message))?.message;
     if (advice === undefined) return undefined;
-    const hasNoVoter = this.#disks(name).every(({ raft, memberId }) => raft?.find(memberId)?.isLearner !== false);
+    const hasNoVoter = this.#moves.disks(name).every(({ raft, memberId }) => raft?.find(memberId)?.isLearner !== false);
     if (hasNoVoter && advice.includes("adopt") && !this.#moves.isCut) return undefined;
-    if (this.#visiblePrimary(otherSite(name))) return `beside a primary, ${name} says "${advice}"`;
+    if (this.#moves.visiblePrimary(otherSite(name))) return `beside a primary, ${name} says "${advice}"`;
     return this.#moves.isCut && !advice.includes("cannot see")
       ? `without its partner, ${name} says "${advice}"`
       : undefined;
@@ -112,8 +108,8 @@ export class DisasterRules {
     const inSync = this.#moves.condition(name, "StandbyInSync");
     if (
       primaries.length === 2 &&
-      this.#visiblePrimary(otherSite(name)) &&
-      this.#visiblePrimary(name) &&
+      this.#moves.visiblePrimary(otherSite(name)) &&
+      this.#moves.visiblePrimary(name) &&
       !status.restoring
     )
       if (inSync?.reason !== "TwoPrimaries") return `${name} reports two primaries as ${inSync?.reason}`;
@@ -122,7 +118,7 @@ export class DisasterRules {
       const cluster = this.#moves.cluster(site);
       return cluster && disk.incarnation === (cluster.status?.life ?? cluster.metadata.uid);
     };
-    if (!SITES.some((site) => this.#disks(site).filter(isCurrent(site)).some(isApart))) return undefined;
+    if (!SITES.some((site) => this.#moves.disks(site).filter(isCurrent(site)).some(isApart))) return undefined;
     if (inSync?.status === "True") return `${name} is in sync`;
     const { members } = this.#simulation;
     const isSeenApart = (process) =>
@@ -131,7 +127,12 @@ export class DisasterRules {
       members.raftOf(process) &&
       isApart(process.disk);
     const isReported = ["PartnerDiverged", "TwoPrimaries"].includes(inSync?.reason);
-    if (inSync && !isReported && this.#visiblePrimary(otherSite(name)) && members.processes.values().some(isSeenApart))
+    if (
+      inSync &&
+      !isReported &&
+      this.#moves.visiblePrimary(otherSite(name)) &&
+      members.processes.values().some(isSeenApart)
+    )
       return `${name} reports its other history as ${inSync.reason}`;
     if (status.partner?.lagRevisions !== undefined) return `${name} has a lag of ${status.partner.lagRevisions}`;
     const { message } = this.#moves.condition(name, "RecoveryPossible");

@@ -85,18 +85,6 @@ test("a promotion that fails names its cause, and its withdrawal brings the stan
   expect([raft.membersCreated, condition("StandbyInSync").status]).toEqual([3, "True"]);
 });
 
-test("a silent member's volume is the old copy if no other member runs", async () => {
-  await loseLink();
-  const claims = ["y-1", "y-2"].map(claimUid);
-  for (const pod of ["y-1", "y-2"]) simulation.members.hiddenFromOperator.add(pod);
-  simulation.hasDisasters = true;
-  await waitForMessage("RecoveryPossible", "y-1, y-2 may have later writes");
-  simulation.members.faults.isSlow = true;
-  request("y-0");
-  await simulation.runUntil("a copy is kept", () => simulation.cluster("y").status.oldCopyUID !== undefined);
-  expect(claims).toContain(simulation.cluster("y").status.oldCopyUID);
-});
-
 test("a failover whose member loses its disk before it starts can be withdrawn, and repeated with another", async () => {
   await loseLink({ replicas: 2 });
   simulation.hasDisasters = true;

@@ -1,0 +1,61 @@
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import type { HexId } from "../../../types/hex-id.ts";
+import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
+import type { Claim, Observation } from "../observation.ts";
+import { isPaired, partnerPrimary } from "./observed-partner.ts";
+
+/**
+ * Returns the role that the partner had when both sites last belonged to one cluster. If it was the standby and now serves
+ * as another cluster, it has failed over. If it was the primary, this site has.
+ */
+export function partnerRole(observation: Observation): Claim["partnerRole"] {
+  const { partner, members, inPlaceRestore, recorded } = observation;
+  if (inPlaceRestore?.inProgress?.kind === "Failover") return "Primary";
+  if (!partner && members) return undefined;
+  if (partner && recorded.clusterId !== undefined && isPaired(observation)) {
+    if (partner.role === "Standby") return "Primary";
+    // Either site can fail over in the middle of a switchover.
+    if (partner.role === "Switching" || partner.pods.some(({ memberId }) => memberId !== undefined)) return "Standby";
+  }
+  const roles = stayingClaims(observation).map((claim) => claim.partnerRole);
+  return roles.find((role) => role === "Primary") ?? roles.find((role) => role !== undefined);
+}
+
+/**
+ * Returns the ID of the cluster that has replaced this site, if the operator sees it or has ever seen it. The claims keep
+ * the ID until a person overrides it, or until the partner follows this site again.
+ */
+export function successorOf(observation: Observation): HexId | undefined {
+  const rival = partnerPrimary(observation)?.running;
+  const marked = stayingClaims(observation).find(({ successor }) => successor !== undefined)?.successor;
+  const successor = rival && isSuccessor(observation, rival) ? rival.clusterId : marked;
+  const isOver = successor === observation.cluster.ignoredSuccessor || (!rival && isFollowed(observation));
+  return isOver ? undefined : successor;
+}
+
+function isSuccessor(observation: Observation, rival: RunningMember): boolean {
+  const { recorded, inPlaceRestore, partner } = observation;
+  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
+  if (rival.clusterId === ownId) return false;
+  const holdsVoters =
+    ownId === undefined
+      ? stayingClaims(observation).some(({ formerUid, isStandby }) => formerUid !== undefined && !isStandby)
+      : partner?.role !== "Standby";
+  const role = partnerRole(observation);
+  // An older operator has recorded no role. Only a failover then explains a revision so far above this site's.
+  const hasFailedOver = role
+    ? role === "Standby"
+    : rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
+  return holdsVoters && hasFailedOver;
+}
+
+/** Checks whether a member in the other site has just served a read as part of this site's cluster. */
+function isFollowed({ partner, members, recorded }: Observation): boolean {
+  const running = partner?.pods.flatMap((pod) => pod.running ?? []) ?? [];
+  const isOwn = ({ clusterId }: RunningMember): boolean => clusterId === recorded.clusterId;
+  return members !== undefined && running.every(isOwn) && running.some(({ healthy }) => healthy);
+}
+
+function stayingClaims({ claims }: Observation): readonly Claim[] {
+  return claims.filter(({ terminating }) => !terminating);
+}

@@ -1,0 +1,205 @@
+import type { Command } from "commander";
+import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
+import { ConnectionError } from "../../kube/connection.ts";
+import { KubeError } from "../../kube/kube-error.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { findCondition, isTrue } from "../../types/condition.ts";
+import { addChangeFlags, confirm, makeChange } from "../change.ts";
+import { chooseStore, STORE_HELP } from "../choose-store.ts";
+import { follow, requireActive, rereadCluster, type Progress } from "../follow.ts";
+import { PluginError } from "../plugin-error.ts";
+import { chooseSurvivor, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
+import type { OpenSession, Session } from "../session.ts";
+import { failoverWarning } from "../standby/failover-warning.ts";
+import { fence, markReplaced } from "../standby/fence.ts";
+import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
+import { warnIfStale } from "../status/stale-status.ts";
+
+interface Flags extends RecoveryFlags {
+  readonly partnerContext?: string;
+}
+
+/** The old site, or the reason why the command cannot fence it. */
+type OldSite = Site | string;
+
+/** The old site's Kubernetes is often down, and must not delay the failover. */
+const OLD_SITE_LIMITS = { timeoutMs: 10_000, attemptsMax: 1 };
+/** How long the standby's operator gets to notice that the fenced primary is gone. */
+const NOTICE_WAIT_MS = 120_000;
+
+/** Registers `kubectl kvorum failover STANDBY`. */
+export function addFailover(program: Command, open: OpenSession): void {
+  const command = program
+    .command("failover")
+    .description("make a standby the primary after the loss of its partner, and fence that partner")
+    .argument("<standby>")
+    .option("--partner-context <name>", "the kubeconfig context of the old primary; without it, nothing is fenced")
+    .option("--member <pod>", "the member to promote (default: the most recent intact one)")
+    .option("--store <name>", `${STORE_HELP}; without it, the member is promoted on its volume`);
+  addChangeFlags(command).action(async (name: string, flags: Flags) => {
+    const session = await open();
+    const cluster = await session.cluster(name);
+    if (!cluster.spec.partner) throw new PluginError(`${name} has no partner: see docs/operator/standby.md`);
+    const old = await findOldSite(open, cluster, flags);
+    await (followsPartner(cluster) ? failOver : fenceAfterwards)({ session, cluster }, old, flags);
+  });
+}
+
+async function failOver(site: Site, old: OldSite, flags: Flags): Promise<void> {
+  const { session, cluster } = site;
+  await warnIfStale(session, cluster);
+  requireActive(cluster);
+  requireNeeded(site, flags);
+  // Only the fence ends the operator's refusal to make a second primary.
+  const isRefused = findCondition(cluster.status?.conditions, "RecoveryPossible")?.reason === "PartnerIsPrimary";
+  if (typeof old === "string" && isRefused)
+    throw new PluginError(`${partnerName(cluster)} still serves, and must be fenced first, but ${old}`);
+  if (!isRefused) chooseSurvivor(cluster, flags.member);
+  const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
+  const lines = await failoverWarning(session, cluster);
+  session.printNote(
+    [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
+  );
+  if (flags.dryRun && isRefused) return;
+  if (!flags.dryRun && !flags.yes) await confirm(session);
+  const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
+  try {
+    if (fenced) await fence(fenced);
+    const current = await awaitSurvivors(site, flags);
+    await makeChange(session, flags, recoveryChange(session, current, chooseSurvivor(current, flags.member), store));
+  } catch (error) {
+    if (fenced) session.printNote(await liftAdvice(site, fenced, flags));
+    throw error;
+  }
+  if (flags.wait && !flags.dryRun)
+    await finish({ session, cluster: await rereadCluster(session, cluster) }, old, flags);
+}
+
+/** Fences the old primary of a site that has failed over earlier. */
+async function fenceAfterwards(site: Site, old: OldSite, flags: Flags): Promise<void> {
+  const { session, cluster } = site;
+  const [name, other] = [cluster.metadata.name, partnerName(cluster)];
+  if (!cluster.status?.lastFailover || isTrue(cluster.status.conditions, "StandbyInSync"))
+    throw new PluginError(`${name} is the primary: run this command for ${other}, in its Kubernetes`);
+  if (typeof old === "string")
+    throw new PluginError(`${name} has failed over, and ${other} is not fenced, because ${old}`);
+  if (!isTrue(cluster.status.conditions, "Available"))
+    throw new PluginError(`${name} has failed over, but does not serve, so ${other} is not fenced: see its status`);
+  session.printNote(`${name} has failed over.\n${fencePlan(site, old, flags)}`);
+  if (flags.dryRun) return;
+  if (!flags.yes) await confirm(session);
+  await fence(old);
+  await finish(site, old, flags);
+}
+
+/** Names alone could lead to another pair's site, such as a staging system, so the cluster ID must fit too. */
+async function findOldSite(open: OpenSession, cluster: EtcdCluster, { partnerContext }: Flags): Promise<OldSite> {
+  if (partnerContext === undefined) return "--partner-context is not set";
+  try {
+    const old = await readPartner(await openPartner(open, cluster, { partnerContext }), cluster, OLD_SITE_LIMITS);
+    const { clusterID = "none" } = old.cluster.status ?? {};
+    const expected = followsPartner(cluster)
+      ? cluster.status?.clusterID
+      : cluster.status?.lastFailover?.formerClusterID;
+    return clusterID === expected ? old : `its cluster ID in that context is ${clusterID}, and not ${String(expected)}`;
+  } catch (error) {
+    if (error instanceof PluginError || error instanceof KubeError || error instanceof ConnectionError)
+      return error.message;
+    throw error;
+  }
+}
+
+function requireNeeded({ session, cluster }: Site, { member }: Flags): void {
+  const { name } = cluster.metadata;
+  const { conditions, restoring, members = [] } = cluster.status ?? {};
+  if (restoring)
+    throw new PluginError(`a failover is in progress: see "kubectl kvorum status ${name}${ownFlags(session)}"`);
+  if (isTrue(conditions, "StandbyInSync")) {
+    const possible = findCondition(conditions, "SwitchoverPossible");
+    const obstacle = possible?.status === "False" ? `, once this is solved: ${possible.message}` : "";
+    const advice = `to swap the roles without losing a write, run "kubectl kvorum switchover ${name}${ownFlags(session)}"`;
+    throw new PluginError(`${partnerName(cluster)} serves, and ${name} is in sync with it: ${advice}${obstacle}`);
+  }
+  if (!members.some((row) => row.phase === "Running" && row.name === (member ?? row.name)))
+    throw new PluginError(
+      `cannot fail over: ${member ?? "no member"} ${member === undefined ? "is" : "is not"} running`,
+    );
+}
+
+function fencePlan(site: Site, old: OldSite, flags: Flags): string {
+  const other = partnerName(site.cluster);
+  const clients = `Remove ${other} from every client's endpoints, and suspend any GitOps tool in both sites.`;
+  if (typeof old !== "string")
+    return `This first fences ${other} in the context ${String(flags.partnerContext)}: it pauses that site, and stops its members.\n${clients}`;
+  return [
+    `This cannot fence ${other}, because ${old}.`,
+    `Make sure that it accepts no writes: keep its machines off or isolated. ${clients}`,
+    laterFence(site, flags),
+  ].join("\n");
+}
+
+function laterFence(site: Site, flags: Flags): string {
+  const command = `kubectl kvorum failover ${site.cluster.metadata.name}${ownFlags(site.session)} --partner-context ${oldContext(flags)}`;
+  return `As soon as the Kubernetes of ${partnerName(site.cluster)} responds, fence it with "${command}".`;
+}
+
+async function awaitSurvivors({ session, cluster }: Site, { timeout = NOTICE_WAIT_MS }: Flags): Promise<EtcdCluster> {
+  let current = cluster;
+  const deadlineMs = performance.now() + timeout;
+  await follow(session, async (): Promise<Progress> => {
+    current = await rereadCluster(session, cluster);
+    const { status, message = "" } = findCondition(current.status?.conditions, "RecoveryPossible") ?? {};
+    if (status === "True") return { state: "Done", message };
+    return performance.now() < deadlineMs
+      ? { state: "Running", message: `waiting for the operator to notice that ${partnerName(cluster)} has stopped` }
+      : { state: "Failed", message: `cannot fail over: ${message}` };
+  });
+  return current;
+}
+
+/** The fence must stay once this site has become the primary, or while it still may. */
+async function liftAdvice({ session, cluster }: Site, old: Site, flags: Flags): Promise<string> {
+  const [name, other] = [cluster.metadata.name, partnerName(cluster)];
+  const current = await session.cluster(name).catch(() => cluster);
+  if (!followsPartner(current)) return `${other} stays fenced, because ${name} has become the primary.`;
+  return [
+    `${other} is still fenced. To go back to it, withdraw the failover, wait until ${name} has its old cluster ID, and lift the fence:`,
+    patchCommand(name, ownFlags(session), "recovery: null"),
+    `  kubectl wait etcdcluster ${name}${ownFlags(session)} --timeout=5m --for=jsonpath={.status.clusterID}=${String(cluster.status?.clusterID)}`,
+    patchCommand(other, ` --context ${oldContext(flags)} -n ${old.session.namespace}`, "paused: false"),
+  ].join("\n");
+}
+
+function patchCommand(site: string, flags: string, spec: string): string {
+  return `  kubectl patch etcdcluster ${site}${flags} --type=merge --patch 'spec: { ${spec} }'`;
+}
+
+async function finish(site: Site, old: OldSite, flags: Flags): Promise<void> {
+  const { session, cluster } = site;
+  const { clusterID, conditions } = cluster.status ?? {};
+  const kept = findCondition(conditions, "VolumesKept");
+  if (kept) session.printNote(kept.message);
+  if (typeof old === "string") session.printNote(laterFence(site, flags));
+  else if (clusterID !== undefined)
+    await markReplaced(old, clusterID).catch((error: unknown) => {
+      if (!(error instanceof KubeError)) throw error;
+      session.printNote(`warning: the PVCs of ${partnerName(cluster)} are not marked as replaced: ${error.message}`);
+    });
+  const { name, namespace } = cluster.spec.partner ?? {};
+  const own = shellQuote(session.context ?? "CONTEXT");
+  const command = `kubectl kvorum rejoin ${String(name)} -n ${String(namespace)} --context ${oldContext(flags)} --partner-context ${own}`;
+  session.printNote(`Later, make ${partnerName(cluster)} the standby with "${command}".`);
+}
+
+function partnerName({ spec }: EtcdCluster): string {
+  return spec.partner?.name ?? "";
+}
+
+function ownFlags({ context, namespace }: Session): string {
+  return `${context === undefined ? "" : ` --context ${shellQuote(context)}`} -n ${namespace}`;
+}
+
+function oldContext({ partnerContext = "OLD_CONTEXT" }: Flags): string {
+  return shellQuote(partnerContext);
+}

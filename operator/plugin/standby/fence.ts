@@ -1,0 +1,59 @@
+import { claimKind, statefulSetKind } from "../../kube/kinds.ts";
+import { isFault } from "../../kube/kube-error.ts";
+import { clusterKind } from "../../kube/kvorum-kinds.ts";
+import { isTrue } from "../../types/condition.ts";
+import type { HexId } from "../../types/hex-id.ts";
+import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
+import { follow, reread, type Progress } from "../follow.ts";
+import type { Session } from "../session.ts";
+import type { Site } from "./partner-site.ts";
+import { siteClaims } from "./remove-site.ts";
+
+/** How long the site's operator gets to finish its last step. If it is down, it sees the pause when it starts. */
+export const PAUSE_WAIT_MS = 15_000;
+/** How long the pods get to stop. A pod on a dead node never does. */
+export const STOP_WAIT_MS = 60_000;
+
+/** Pauses a site, and stops its members. */
+export async function fence({ session, cluster }: Site): Promise<void> {
+  const { name } = cluster.metadata;
+  await session.client.mergePatch(clusterKind, session.key(name), { spec: { paused: true } });
+  await waitAtMost(session, PAUSE_WAIT_MS, async () => {
+    const { status } = await reread(session, clusterKind, cluster);
+    return isTrue(status?.conditions, "Paused") ? undefined : `waiting for the operator of ${name} to pause`;
+  });
+  await session.client
+    .mergePatch(statefulSetKind, session.key(statefulSetName(name)), { spec: { replicas: 0 } })
+    .catch((error: unknown) => {
+      if (!isFault(error, "NotFound")) throw error;
+    });
+  const remainingPods = async (): Promise<string> =>
+    (await session.pods(name)).map((pod) => pod.metadata.name).join(", ");
+  await waitAtMost(session, STOP_WAIT_MS, async () => {
+    const pods = await remainingPods();
+    return pods === "" ? undefined : `waiting for ${pods} to stop`;
+  });
+  const pods = await remainingPods();
+  const warning = `warning: ${pods} did not stop, and may still serve: keep their nodes off or isolated`;
+  session.printNote(pods === "" ? `${name} is fenced` : warning);
+}
+
+/** Records the successor on a site's claims. Its own operator can do that only once it sees the successor. */
+export async function markReplaced({ session, cluster }: Site, successor: HexId): Promise<void> {
+  const patch = { metadata: { annotations: { [ANNOTATIONS.successor]: successor } } };
+  for (const { metadata } of await siteClaims(session, cluster.metadata.name))
+    await session.client.mergePatch(claimKind, session.key(metadata.name), patch);
+}
+
+/** Waits while `pending` describes something, and returns without an error at the limit. */
+async function waitAtMost(
+  session: Session,
+  limitMs: number,
+  pending: () => Promise<string | undefined>,
+): Promise<void> {
+  const deadlineMs = performance.now() + limitMs;
+  await follow(session, async (): Promise<Progress> => {
+    const message = performance.now() < deadlineMs ? await pending() : undefined;
+    return message === undefined ? { state: "Done", message: "" } : { state: "Running", message };
+  });
+}

@@ -1,0 +1,86 @@
+import { afterEach, describe, expect, test } from "vitest";
+import { DisasterCourse } from "./disaster-course.ts";
+
+let course;
+let moves;
+afterEach(() => course.simulation.stop());
+
+async function start(replicas) {
+  course = await DisasterCourse.start(replicas);
+  ({ moves } = course);
+}
+
+async function play(...script) {
+  for (const [move, ...args] of script) expect(await course.play(move, args), `${move} is possible`).toBe(true);
+}
+
+const claimUids = () => moves.claims("y").map(({ metadata }) => metadata.uid);
+const voters = () =>
+  moves
+    .primaryOf("y")
+    .voters.map(({ peerUrl }) => Number(/y-(\d)/.exec(peerUrl)[1]))
+    .toSorted((a, b) => a - b);
+const copiesOf = (write) => moves.disks("y").filter(({ history = [] }) => history.includes(write)).length;
+
+/** A write reaches every member but y-0, and then only y-0 runs during the failover. Returns that write. */
+async function failOverToLaggingMember(replicas) {
+  await start(replicas);
+  await play(["stopPod", "y", 0], ["write", "x"]);
+  const write = moves.primaryOf("x").history.at(-1);
+  await play(["loseSite", "x"], ["swapPods", "y"]);
+  expect(moves.condition("y", "RecoveryPossible").message).toMatch(/y-1.* may have later writes.*keeps their volumes/);
+  await play(["recover", "y", false]);
+  return write;
+}
+
+describe.each([
+  [2, [0, 2]],
+  [3, [0, 3, 4]],
+])("a standby of %i", (replicas, spareOrdinals) => {
+  test("keeps the volumes that it could not compare, reaches its size, and moves back after their release", async () => {
+    const write = await failOverToLaggingMember(replicas);
+    expect([voters(), copiesOf(write), moves.condition("y", "Ready").status]).toEqual([
+      spareOrdinals,
+      replicas - 1,
+      "True",
+    ]);
+    await play(["silencePod", "y", 1], ["endSilence"], ["startPods", "y"]);
+    expect(copiesOf(write)).toBe(replicas - 1);
+    expect(moves.condition("y", "VolumesKept").message).toContain("kubectl delete pvc/data-y-1 pod/y-1");
+    expect(moves.cluster("y").status).toMatchObject({ replicas, readyReplicas: replicas });
+    for (let ordinal = 1; ordinal < replicas; ordinal++) await play(["loseDisk", "y", ordinal]);
+    expect([voters(), claimUids().length]).toEqual([[0, 1, 2].slice(0, replicas), replicas]);
+    expect(moves.condition("y", "VolumesKept")).toBeUndefined();
+  });
+
+  test.each([0, 1, 3, 8])(
+    "promotes its old copy if the first member loses its disk %i rounds after its start",
+    async (rounds) => {
+      await start(replicas);
+      const { history } = moves.primaryOf("x");
+      await play(["loseSite", "x"]);
+      let roundsLeft = rounds;
+      await course.play("followAdvice", ["y"], undefined, () => moves.primaryOf("y") && roundsLeft-- === 0);
+      await play(["loseOnlyVoter", "y"]);
+      while (!moves.primaryOf("y")) await play(["followAdvice", "y"]);
+      expect([moves.primaryOf("y").history, voters().length]).toEqual([history, replicas]);
+    },
+  );
+});
+
+test("a kept copy outlasts a scale-down, a hibernation, an adoption and a restore in place", async () => {
+  const write = await failOverToLaggingMember(2);
+  await play(["startPods", "y"], ["scale", "y", 1]);
+  expect(voters()).toEqual([0]);
+  await play(["scale", "y", 0], ["scale", "y", 2], ["deleteSite", "y"], ["applyManifest", "y"], ["adopt", "y"]);
+  expect(voters()).toEqual([0, 2]);
+  await play(["restoreInPlace", "y"]);
+  expect([voters(), copiesOf(write), moves.cluster("y").status.life]).toEqual([[0, 2], 1, expect.any(String)]);
+});
+
+test("the old site rejoins a primary with a kept copy, and the sites switch over", async () => {
+  await failOverToLaggingMember(2);
+  await play(["applyManifest", "x"], ["switchOver", "x"]);
+  expect(["x", "y"].map((name) => moves.condition(name, "StandbyInSync").reason)).toEqual(["InSync", "InSync"]);
+  expect(moves.condition("y", "VolumesKept").status).toBe("True");
+});
