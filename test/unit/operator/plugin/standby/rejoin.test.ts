@@ -23,6 +23,7 @@ function failOver(eastSpec = {}) {
 }
 
 const join = () => east.report({ partner: { ...east.partner, role: "Standby" }, conditions: IN_SYNC });
+const KEPT = { "kvorum.io/kept-copy": "true" };
 const standby = { partner: { role: "Standby" } };
 
 test("rejoin deletes the old site's volumes, and creates it again without its fence and its requests", async () => {
@@ -68,6 +69,7 @@ test.each([
 
 test.each([
   ["a diverged standby", () => east.report(standby)],
+  ["a site with a kept copy", () => east.objects.patch("claims", "data-east-0", { metadata: { annotations: KEPT } })],
   ["a site with a higher revision", () => east.report({ highestRevision: 2e9 })],
   ["a site whose partner has never failed over", () => west.report({ life: null })],
 ])("%s loses its volumes only with --discard-writes", async (_title, change) => {
@@ -120,4 +122,19 @@ test.each([
   const { code, stderr } = await run(`${REJOIN} --yes`);
   expect([code, claims().length]).toEqual([1, 3]);
   expect(parse(readFileSync(/apply (\S+)/.exec(stderr)[1], "utf8")).spec.partner.name).toBe("west");
+});
+
+test("a site that was in a switchover rejoins without --discard-writes, and hears how many writes it loses", async () => {
+  failOver();
+  east.report({ partner: { role: "Switching" } });
+  west.report({ lastFailover: { formerClusterID: "c1", revision: 35 } });
+  const { code, stderr } = await run(`${REJOIN} --yes --no-wait`);
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/last seen revision 50[^]*up to revision 35.*at least 15/)]);
+});
+
+test("rejoin changes nothing while the site has no host for a member that a kept copy has moved", async () => {
+  failOver({ partner: { ...east.partner, peers: [], hosts: ["a", "b", "c"] } });
+  const members = [...west.cluster.status.members, { name: "west-3", phase: "Waiting", healthy: false }];
+  west.report({ members, conditions: [...SERVING, condition("VolumesKept", "True", "CopyKept")] });
+  expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringContaining("has no host"), []]);
 });

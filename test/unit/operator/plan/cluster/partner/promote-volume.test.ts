@@ -1,0 +1,138 @@
+import { describe, expect, test } from "vitest";
+import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
+
+const PROMOTED = { partnerRole: "Primary" };
+const former = { clusterUid: "u", clusterId: "c0" };
+const copyPod = (ordinal) => pod(ordinal, { process: { kind: "Waiting", volume: "Foreign", memberId: "old", former } });
+const claims = (count, marks = {}) =>
+  Array.from({ length: count }, (_, ordinal) => claim(ordinal, { ...PROMOTED, ...marks[ordinal] }));
+
+describe("a failover in place", () => {
+  test.each([
+    ["members that are level", [cutOff(1), cutOff(2, { revision: 6 })], { compared: [1, 2], keptOrdinal: 1 }],
+    ["members that are down", [unreachable(1), unreachable(2)], { compared: [] }],
+    ["an empty volume, and one that has lost its log", [waiting(1, "Empty"), waiting(2, "Lost")], { compared: [1] }],
+    [
+      "a learner that is ahead",
+      [cutOff(1, { isLearner: true, revision: 8 }), cutOff(2)],
+      { compared: [2], keptOrdinal: 2 },
+    ],
+  ])("records what it has compared, beside %s", (_, others, promotion) => {
+    expect(plan(failingOver([cutOff(0), ...others])).step).toEqual({
+      kind: "BeginReplacement",
+      promotion: { ordinal: 0, ...promotion },
+    });
+  });
+
+  test.each([
+    ["another member is ahead", [cutOff(0), cutOff(1, { revision: 8 })], "x-1 has writes that x-0 lacks"],
+    [
+      "the member is damaged",
+      [cutOff(0, { damage: [{ file: "f", reason: "r" }] }), cutOff(1)],
+      "name an intact member",
+    ],
+    ["the image is too old", [cutOff(0, { site: undefined })], "name a backup store"],
+  ])("is refused if %s", (_, pods, text) => {
+    expect(plan(failingOver(pods))).toMatchObject({
+      reason: "RecoveryBlocked",
+      message: expect.stringContaining(text),
+    });
+  });
+
+  test.each([
+    ["True", cutOff(0)],
+    ["False", cutOff(0, { dbSizeQuota: 4096 })],
+    ["Unknown", cutOff(0, { site: undefined })],
+  ])("is announced with FailoverPossible %s", (status, member) => {
+    expect(failoverPossible(failingOver([member])).status).toBe(status);
+  });
+
+  const finishing = (promotion, overrides = {}) =>
+    observed(1, {
+      cluster: { desired: 3 },
+      claims: claims(3),
+      partner: partner("Primary"),
+      inPlaceRestore: { isRequested: false, inProgress: { kind: "Recovery", promotion: { ordinal: 0, ...promotion } } },
+      ...overrides,
+    });
+  const keep = (ordinal) => ({ kind: "MarkClaim", ordinal, marks: { keptCopy: "true" } });
+  const lost = { members: undefined, pods: [waiting(0, "Empty")] };
+  test.each([
+    ["deletes a compared volume", finishing({ compared: [1, 2], keptOrdinal: 1 }), { kind: "DeleteClaim", ordinal: 2 }],
+    ["keeps another", finishing({ compared: [1], keptOrdinal: 1 }), keep(2)],
+    ["keeps every volume if an older operator has begun it", finishing({ compared: [], keptOrdinal: 1 }), keep(1)],
+    ["keeps a compared volume if the seed is lost", finishing({ compared: [1, 2], keptOrdinal: 1 }, lost), keep(2)],
+    [
+      "ends once each volume is settled",
+      finishing({ compared: [1], keptOrdinal: 1 }, { claims: claims(3, { 2: { isKept: true } }) }),
+      { kind: "EndReplacement" },
+    ],
+  ])("%s", (_, observation, step) => {
+    expect(plan(observation).step).toMatchObject(step);
+  });
+
+  test("says that it was canceled when it rolls back", () => {
+    const inProgress = { kind: "Failover", isAbandoned: true, canRollBack: true, formerClusterId: "c1" };
+    const { message } = plan(failingOver([cutOff(0)], { recorded: {}, inPlaceRestore: { inProgress } }));
+    expect(message).toBe("the failover was canceled, and the site resumes as the standby");
+  });
+});
+
+describe("the old copy of a standby of two", () => {
+  const verified = (ordinal, state) =>
+    pod(ordinal, { process: running(ordinal, { damage: [], verification: { request: `c1/${NOW_MS}`, state } }) });
+  const afterFailover = (pods, members, desired = 2) =>
+    observed(pods.length, {
+      cluster: { desired },
+      recorded: { clusterId: "c1", oldCopyUid: "c1" },
+      pods,
+      members: members.map((ordinal) => voter(ordinal)),
+    });
+
+  test.each([
+    [
+      "makes room for a second member",
+      [verified(0, "Clean"), copyPod(1)],
+      [0],
+      { kind: "ScaleStatefulSet", replicas: 3 },
+    ],
+    [
+      "stays while that one joins",
+      [verified(0, "Clean"), copyPod(1), waiting(2, "Empty")],
+      [0],
+      { kind: "AddLearner", ordinal: 2 },
+    ],
+    [
+      "stays during the verification",
+      [verified(0, "Running"), copyPod(1), verified(2, "Running")],
+      [0, 2],
+      { kind: "Wait" },
+    ],
+    ["goes after both", [verified(0, "Clean"), copyPod(1), pod(2)], [0, 2], { kind: "DeleteClaim", ordinal: 1 }],
+  ])("%s", (_, pods, members, step) => {
+    expect(plan(afterFailover(pods, members)).step).toMatchObject(step);
+  });
+
+  test("goes with a smaller spec.replicas", () => {
+    expect(plan(afterFailover([pod(0), copyPod(1)], [0], 1)).step).toMatchObject({ kind: "DeleteClaim", ordinal: 1 });
+  });
+
+  test.each([
+    ["has lost its disk", waiting(0, "Empty"), "True", "BeginReplacement"],
+    ["does not respond", unreachable(0, { problem: "CrashLoopBackOff" }), "False", "Wait"],
+    ["is starting", pod(0, { process: { kind: "Starting", memberId: "m0" } }), "False", "Wait"],
+  ])("is offered only if the promoted member is gone: it %s", (_, seed, status, kind) => {
+    const observation = {
+      ...afterFailover([seed, copyPod(1)], []),
+      members: undefined,
+      recorded: { clusterId: "c1", oldCopyUid: "c1", quorumLostAt: LOST_AT },
+      recovery: { member: "x-1", isCurrent: true, isInPlace: true, backups: [] },
+    };
+    const decision = plan(observation);
+    expect([recoveryPossible(observation, decision).status, decision.step.kind]).toEqual([status, kind]);
+  });
+});

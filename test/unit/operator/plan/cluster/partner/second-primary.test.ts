@@ -1,0 +1,141 @@
+import { describe, expect, test } from "vitest";
+import { quorumLostAt } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { claim, observed, pod, unreachable } from "../../observed.ts";
+import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
+
+const FOLLOWED = { partnerRole: "Standby" };
+const REPLACED = { ...FOLLOWED, successor: "c2" };
+const RESUME = { kind: "ScaleStatefulSet", replicas: 1 };
+const marksOf = (observation) => plan(observation).step.marks;
+const former = { clusterUid: "old", clusterId: "c1" };
+
+/** An EtcdCluster that is created again beside its retained claim, and asked to adopt it. */
+function adopting(marks, partnerPods = undefined) {
+  return observed(1, {
+    cluster: { adopt: "old" },
+    recorded: {},
+    members: undefined,
+    pods: [pod(0, { process: { kind: "Waiting", volume: "Foreign", memberId: "m0", former } })],
+    claims: [claim(0, { isOwned: false, formerUid: "old", ...marks })],
+    partner: partner("Primary", partnerPods),
+  });
+}
+
+describe("the claims record a successor", () => {
+  test.each([
+    ["a stopped site", stoppedPrimary(FOLLOWED, OTHER_PRIMARY)],
+    ["a paused site", stoppedPrimary(FOLLOWED, OTHER_PRIMARY, { cluster: { paused: true } })],
+    [
+      "a site that is being deleted",
+      stoppedPrimary(FOLLOWED, OTHER_PRIMARY, { cluster: { deletion: { policy: "Retain" } } }),
+    ],
+    ["a site that serves", observed(1, { claims: [claim(0, FOLLOWED)], partner: partner("Primary", OTHER_PRIMARY) })],
+    ["a site in a switchover", stoppedPrimary(FOLLOWED, undefined, { partner: partner("Switching", OTHER_PRIMARY) })],
+    ["retained claims", adopting(FOLLOWED, OTHER_PRIMARY)],
+    ["claims from an older operator", stoppedPrimary({}, OTHER_PRIMARY)],
+  ])("of %s", (_, observation) => {
+    expect(marksOf(observation)).toEqual({ successor: "c2" });
+  });
+
+  const atRevision = (revision) => [partnerPod(0, { clusterId: "c2", revision })];
+  test.each([
+    ["this site has failed over", stoppedPrimary({ partnerRole: "Primary" }, OTHER_PRIMARY)],
+    ["a switchover has made the partner the primary", stoppedPrimary(FOLLOWED, [partnerPod(0, {})])],
+    [
+      "the partner is the standby of an earlier cluster",
+      stoppedPrimary(FOLLOWED, [partnerPod(0, { clusterId: "c0", site: { ...SITE, role: "Standby" } })]),
+    ],
+    ["the retained claims are a standby's", adopting({ isStandby: true }, OTHER_PRIMARY)],
+    ["no role is recorded, and the partner's revision has not jumped", stoppedPrimary({}, atRevision(5e8))],
+  ])("not if %s", (_, observation) => {
+    expect(marksOf(observation)).toBeUndefined();
+  });
+
+  test("if no role is recorded, and the partner's revision has jumped", () => {
+    expect(marksOf(stoppedPrimary({}, atRevision(5e8 + 1)))).toEqual({ successor: "c2" });
+  });
+
+  test("until the partner follows this site again", () => {
+    const standby = partnerPod(0, { site: { ...SITE, role: "Standby" } }, "y0");
+    const serving = (pods) => observed(1, { claims: [claim(0, REPLACED)], partner: partner("Primary", pods) });
+    expect(marksOf(serving([standby]))).toEqual({ successor: null });
+    expect(marksOf(serving([standby, ...OTHER_PRIMARY]))).toBeUndefined();
+    expect(marksOf(stoppedPrimary(REPLACED, [standby]))).toBeUndefined();
+  });
+});
+
+test.each([
+  [
+    "a primary with a standby",
+    observed(1, { partner: partner("Primary", [partnerPod(0, undefined, "y0")]) }),
+    "Standby",
+  ],
+  ["a standby", observed(1, { partner: partner("Standby") }), "Primary"],
+  ["a site in a switchover", observed(1, { partner: partner("Switching") }), "Standby"],
+  ["a cluster that has dropped its partner", observed(1, { claims: [claim(0, FOLLOWED)] }), null],
+])("the claims of %s record the partner's role", (_, observation, partnerRole) => {
+  expect(marksOf(observation)).toEqual({ partnerRole });
+});
+
+describe("while its successor is out of sight, a replaced site", () => {
+  const restore = { inPlaceRestore: { isRequested: true } };
+  test.each([
+    ["resume", (marks) => stoppedPrimary(marks), RESUME, "PartnerIsPrimary"],
+    [
+      "resume without spec.partner",
+      (marks) => stoppedPrimary(marks, [], { partner: undefined }),
+      RESUME,
+      "PartnerIsPrimary",
+    ],
+    ["adopt its volumes", adopting, { kind: "GrantAdopt" }, "PartnerIsPrimary"],
+    [
+      "restore in place",
+      (marks) => stoppedPrimary(marks, undefined, restore),
+      { kind: "BeginReplacement" },
+      "RestoreBlocked",
+    ],
+  ])("does not %s", (_, build, usualStep, reason) => {
+    expect(plan(build(FOLLOWED)).step).toMatchObject(usualStep);
+    expect(plan(build(REPLACED))).toMatchObject({ step: { kind: "Wait" }, reason });
+  });
+
+  test("starts only if spec.ignoreSuccessor names that cluster", () => {
+    const ignoring = (ignoredSuccessor) => plan(stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } }));
+    expect([ignoring("c3").step.kind, ignoring("c2").step.marks]).toEqual(["Wait", { successor: null }]);
+  });
+
+  test("keeps serving, and loses its pods with its quorum", () => {
+    const serving = observed(1, { claims: [claim(0, REPLACED)], partner: partner("Primary") });
+    expect(plan(serving).step.kind).toBe("None");
+    const silent = (ready) => ({ ...serving, members: undefined, pods: [unreachable(0, { ready })] });
+    expect([plan(silent(true)).step.kind, plan(silent(false)).step]).toEqual(["Wait", { ...RESUME, replicas: 0 }]);
+  });
+});
+
+test("a site that is not replaced waits only while its partner serves as a primary", () => {
+  const promoted = { partnerRole: "Primary" };
+  expect(plan(stoppedPrimary(promoted, OTHER_PRIMARY))).toMatchObject({
+    step: { kind: "Wait" },
+    reason: "PartnerIsPrimary",
+  });
+  expect(plan(stoppedPrimary(promoted)).step).toEqual(RESUME);
+});
+
+test("a failover beside a primary is refused, and the request no longer refers to the outage", () => {
+  const beside = failingOver([cutOff(0)], { partner: partner("Standby", OTHER_PRIMARY) });
+  expect(plan(beside)).toMatchObject({ step: { kind: "Wait" }, reason: "RecoveryBlocked" });
+  expect(quorumLostAt(beside, plan(beside))).toBe("2026-01-02T03:04:05Z");
+  const alone = failingOver([cutOff(0)]);
+  expect(quorumLostAt(alone, plan(alone))).toBe(LOST_AT);
+});
+
+test.each([
+  ["a paused site without pods", stoppedPrimary(FOLLOWED, undefined, { cluster: { paused: true } })],
+  ["a replaced site", stoppedPrimary(REPLACED)],
+])("%s says that it is fenced, and not that it has lost its quorum", (_, observation) => {
+  const conditions = clusterConditions(observation, plan(observation));
+  expect(conditions.find(({ type }) => type === "Available")).toMatchObject({ reason: "Fenced" });
+  expect(conditions.map(({ reason }) => reason)).not.toContain("QuorumLost");
+});

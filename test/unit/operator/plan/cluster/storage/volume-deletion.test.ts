@@ -1,0 +1,137 @@
+import { describe, expect, test } from "vitest";
+import { majoritySurvives } from "../../../../../../operator/plan/cluster/lifecycle/survivors.ts";
+import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
+import { unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
+import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { partner, SITE } from "../partner/sites.ts";
+
+const leader = (removed) => pod(0, { process: running(0, { site: { ...SITE, removed } }) });
+const deletion = (policy) => ({ deletion: { policy, startedMs: NOW_MS, volumeBackups: [] } });
+const inProgress = (fields) => ({ inPlaceRestore: { isRequested: false, inProgress: { kind: "Restore", ...fields } } });
+const KEPT = { claims: [claim(0), claim(1, { isKept: true })] };
+const STANDBY = { partner: partner("Standby") };
+const removal = { type: "Renew", phase: "RemoveMember", target: "x-1", memberId: "m1", startedMs: NOW_MS, attempt: 1 };
+
+test.each([
+  ["of a removed member", { pods: [leader(["m1"]), pod(1)] }, "DeleteClaim"],
+  ["of a member that the cluster has never heard of", { pods: [leader([]), pod(1)] }, "MarkClaim"],
+  [
+    "of a silent pod with such a member",
+    { pods: [leader([]), unreachable(1)], recorded: { clusterId: "c1", members: [{ name: "x-1", id: "m1" }] } },
+    "MarkClaim",
+  ],
+  ["beyond spec.replicas", { pods: [leader([]), pod(1)], cluster: { desired: 1 } }, "DeleteClaim"],
+  ["without a quorum", { members: undefined }, "Wait"],
+  ["that is empty, without a quorum", { members: undefined, pods: [waiting(1, "Empty")] }, "DeleteClaim"],
+  ["of a standby's member that accepts its removal", { ...STANDBY, pods: [waiting(1, "Owned")] }, "DeleteClaim"],
+  ["of a standby's member that still runs", STANDBY, "Wait"],
+  ["of a standby's silent pod", { ...STANDBY, pods: [unreachable(1)] }, "MarkClaim"],
+  [
+    "of a standby's silent pod that the operator has removed",
+    { ...STANDBY, pods: [unreachable(1)], recorded: { clusterId: "c1", operation: removal } },
+    "DeleteClaim",
+  ],
+  ["in a restore", inProgress({}), "DeleteClaim"],
+  ["that a failover has not compared", inProgress({ promotion: { ordinal: 0, compared: [] } }), "MarkClaim"],
+  ["that is the only other copy after a failover", { recorded: { clusterId: "c1", oldCopyUid: "c1" } }, "Wait"],
+  ["that is kept, in a restore", { ...KEPT, ...inProgress({}) }, "Wait"],
+  ["that is kept, beyond spec.replicas", { ...KEPT, cluster: { desired: 1 } }, "Wait"],
+  ["that is kept, after a final backup", { ...KEPT, cluster: deletion("SnapshotThenDelete") }, "Wait"],
+  ["that is kept, with the policy Delete", { ...KEPT, cluster: deletion("Delete") }, "DeleteClaim"],
+])("the verdict on the deletion of a volume %s", (_, overrides, kind) => {
+  const decision = { step: { kind: "DeleteClaim", ordinal: 1, uid: "c1" }, reason: "ScalingDown", message: "" };
+  expect(unlessLastCopy(observed(2, { members: [voter(0)], ...overrides }), decision).step.kind).toBe(kind);
+});
+
+test("the status remembers the unknown member of a pod that falls silent", () => {
+  const observation = observed(2, { members: [voter(0)], pods: [leader([]), pod(1)] });
+  expect(memberTable(observation).map(({ id }) => id)).toEqual(["m0", "m1"]);
+});
+
+test.each([
+  [3, [], undefined, 3],
+  [3, [1, 2], undefined, 5],
+  [3, [2], 1, 4],
+  [3, [], 1, 3],
+  [2, [], 1, 3],
+  [1, [], 0, 2],
+  [1, [2], undefined, 1],
+  [0, [0], undefined, 0],
+  [5, [1, 2, 3, 4], undefined, 7],
+])("%i members beside the kept copies %j and the old copy %s need %i ordinals", (replicas, kept, old, limit) => {
+  expect(ordinalsForMembers(replicas, { kept, old })).toBe(limit);
+});
+
+describe("a cluster of two with a kept copy at ordinal 1", () => {
+  const keeping = (copy, overrides = {}) =>
+    observed(3, {
+      pods: [pod(0), copy, pod(2)],
+      members: [voter(0), voter(2)],
+      claims: [claim(0), claim(1, { isKept: true, isSuperseded: true }), claim(2)],
+      ...overrides,
+      cluster: { desired: 2, ...overrides.cluster },
+    });
+  const foreign = waiting(1, "Foreign");
+
+  test.each([
+    ["waits", foreign],
+    ["has been silent for an hour", unreachable(1, { unresponsiveSinceMs: NOW_MS - 3_600_000 })],
+  ])("matches its spec while that pod %s", (_, copy) => {
+    expect(plan(keeping(copy)).reason).toBe("AsWanted");
+  });
+
+  test.each([waiting(1, "Empty"), waiting(1, "Owned")])("drops the mark if the volume is $process.volume", (copy) => {
+    expect(plan(keeping(copy)).step).toMatchObject({ kind: "MarkClaim", marks: { keptCopy: null } });
+  });
+
+  test("does not count that pod toward its majority", () => {
+    const members = [0, 2, 3];
+    const claims = [0, 1, 2, 3].map((ordinal) => claim(ordinal, { isKept: !members.includes(ordinal) }));
+    expect(majoritySurvives(observed(4, { members: undefined, pods: [pod(0), pod(2)], claims }))).toBe(true);
+  });
+
+  test("takes no final backup from it, and leaves it behind", () => {
+    const stopped = { members: undefined, pods: [], statefulSet: { replicas: 0, templateObserved: true } };
+    const backup = (ordinal) => ({ name: "b", ordinal, state: "Whole", raftTerm: 1, raftIndex: 1, terminating: true });
+    const deleting = (fields, claims = keeping(foreign).claims) => {
+      const cluster = { deletion: { ...deletion("SnapshotThenDelete").deletion, ...fields } };
+      return plan(keeping(foreign, { ...stopped, claims, cluster })).step;
+    };
+    expect(deleting({ volumeBackups: [backup(0)] })).toMatchObject({ kind: "FinalBackup", ordinal: 2 });
+    expect(deleting({ finalBackup: backup(0) }, [claim(1, { isKept: true })]).kind).toBe("RemoveFinalizer");
+  });
+});
+
+test("a restore in place waits while it would overwrite a kept copy", () => {
+  const observation = observed(2, {
+    cluster: { desired: 1 },
+    pods: [waiting(0, "Foreign"), pod(1)],
+    members: [voter(1)],
+    claims: [claim(0, { isKept: true }), claim(1)],
+    inPlaceRestore: { isRequested: true },
+  });
+  expect(plan(observation)).toMatchObject({
+    reason: "RestoreBlocked",
+    message: expect.stringContaining("pvc/data-x-0"),
+  });
+});
+
+test.each([
+  ["Failover", "MarkClaim"],
+  ["Recovery", "CreateRestoreJob"],
+])("a %s through a store continues with %s after a volume that it could not read", (kind, stepKind) => {
+  const backup = { ordinal: 1, name: "b", state: "Unreadable", revision: 0, raftIndex: 0, message: "" };
+  const observation = observed(2, {
+    ...inProgress({ kind }),
+    recorded: {},
+    members: undefined,
+    pods: [],
+    claims: [0, 1].map((ordinal) => claim(ordinal, { partnerRole: "Primary" })),
+    statefulSet: { replicas: 0, templateObserved: true },
+    seedRestore: { store: "s", hasStore: true, job: { kind: "Missing" } },
+    recovery: { member: "x-0", isCurrent: true, backups: [], volumes: [{ ordinal: 1, backup }] },
+  });
+  expect(plan(observation).step.kind).toBe(stepKind);
+});
