@@ -1,4 +1,5 @@
 import type { Client } from "../../server/client/client.ts";
+import type { HexId } from "../types/hex-id.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
 /**
@@ -8,7 +9,7 @@ import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 const DEFRAGMENT_WAIT_MS = 2000;
 const ALARM_TIMEOUT_MS = 10_000;
 /** Values of etcd's AlarmAction and AlarmType. */
-const [GET, DEACTIVATE, NOSPACE] = [0, 2, 1];
+const [GET, DEACTIVATE, NOSPACE, CORRUPT] = [0, 2, 1, 2];
 
 /**
  * Starts a defragmentation of the single member that the client is connected to, and waits only briefly for it to
@@ -36,4 +37,11 @@ export async function disarmNoSpace({ maintenance }: Client): Promise<EtcdResult
     if (!result.ok) return result;
   }
   return succeeded(undefined);
+}
+
+/** Disarms the CORRUPT alarm that names this member. */
+export async function disarmCorrupt({ maintenance }: Client, memberId: HexId): Promise<EtcdResult<void>> {
+  const request = { action: DEACTIVATE, memberID: BigInt(`0x${memberId}`), alarm: CORRUPT };
+  const result = await toEtcdResult("disarming CORRUPT", maintenance.alarm(request, { timeoutMs: ALARM_TIMEOUT_MS }));
+  return result.ok ? succeeded(undefined) : result;
 }

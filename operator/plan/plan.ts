@@ -2,6 +2,7 @@ import { adopt, adoptObjects } from "./cluster/lifecycle/adopt.ts";
 import { planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
 import { bootstrap } from "./cluster/lifecycle/bootstrap.ts";
 import { blockOnClusterIdMismatch } from "./cluster/membership/cluster-identity.ts";
+import { disarmFormerAlarm } from "./cluster/membership/corrupt-alarms.ts";
 import type { Decision } from "./cluster/decision.ts";
 import { planDeletion } from "./cluster/lifecycle/deletion.ts";
 import { planHibernation } from "./cluster/lifecycle/hibernation.ts";
@@ -97,7 +98,10 @@ function planLifecycle(observation: Observation): Decision {
     followPartner(observation) ??
     bootstrap(observation) ??
     planHibernation(observation) ??
-    (hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation))
+    disarmFormerAlarm(
+      observation,
+      hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation),
+    )
   );
 }
 

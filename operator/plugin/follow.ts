@@ -18,6 +18,7 @@ const REPEAT_MS = 30_000;
  * their volumes. They can persist indefinitely.
  */
 const LOW_PRIORITY_REASONS: readonly string[] = [
+  "AuthStale",
   "ExpandingVolumes",
   "ExpansionStalled",
   "RolloutBlocked",

@@ -51,7 +51,10 @@ export const EVENT_REASONS = {
   ClaimDeleted: { type: "Normal", meaning: "the PVC of a removed or replaced member was deleted" },
   // Disk space.
   DefragmentationStarted: { type: "Normal", meaning: "the operator started to defragment a member" },
-  AlarmDisarmed: { type: "Normal", meaning: "the operator disarmed the NOSPACE alarm" },
+  AlarmDisarmed: {
+    type: "Normal",
+    meaning: "the operator disarmed the NOSPACE alarm, or a former member's CORRUPT alarm",
+  },
   VolumesGrowing: { type: "Normal", meaning: "the operator is expanding the volumes because of spec.storage.autoGrow" },
   ExpansionStalled: { type: "Warning", meaning: "the expansion of a volume has failed or makes no progress" },
   RenewalStarted: { type: "Normal", meaning: "the operator started to replace volumes" },

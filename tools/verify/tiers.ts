@@ -202,6 +202,7 @@ const verify: readonly Step[] = [
   { name: "standby", command: suite("e2e", "--scenario", "standby") },
   { name: "standby-disasters", command: suite("e2e", "--scenario", "standby-disasters") },
   { name: "standby-copies", command: suite("e2e", "--scenario", "standby-copies") },
+  { name: "failover-logins", command: suite("e2e", "--scenario", "failover-logins") },
   { name: "large-failover", command: suite("e2e", "--scenario", "large-failover"), notNightly: "judges time" },
   { name: "quickstart", command: testFiles("test/package/quickstart") },
   { name: "image-trust", command: testFiles("test/package/image-trust") },

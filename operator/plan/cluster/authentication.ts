@@ -7,7 +7,7 @@ import type { Observation } from "./observation.ts";
  * the next member to restart may accept clients that have no certificate.
  */
 export function planDisableAuth({ cluster: { auth }, recorded }: Observation): Decision | undefined {
-  if (auth?.desired !== false || auth.isEnabled !== true) return undefined;
+  if (auth?.desired !== false || auth.isEnabled !== true || auth.isFromStandby) return undefined;
   const message = "disabling authentication, because spec.auth.enabled is false";
   const { operation } = recorded;
   return { step: { kind: "DisableAuth" }, reason: "ChangingAuthentication", message, ...(operation && { operation }) };
@@ -19,6 +19,10 @@ export function planDisableAuth({ cluster: { auth }, recorded }: Observation): D
  * members, so every member must already accept that certificate.
  */
 export function planEnableAuth({ cluster: { auth, tls } }: Observation): Decision | undefined {
+  if (auth?.isFromStandby && auth.isEnabled !== undefined && auth.isEnabled !== auth.desired) {
+    const message = `authentication stays ${auth.isEnabled ? "on" : "off"}, because spec.auth may date from before this site became the primary: set spec.auth.enabled to ${String(auth.isEnabled)}; once the cluster is ready, any change applies`;
+    return wait("AuthStale", message, RETRY_MS.manualFix);
+  }
   if (auth?.isEnabled === true && auth.keepsTls) {
     const message =
       "TLS stays enabled, because authentication is enabled and the operator needs a certificate to log in: set spec.auth.enabled to false, or spec.tls.mode to Optional";

@@ -190,6 +190,8 @@ export interface Authentication {
    * TLS.
    */
   readonly lacksTls?: boolean;
+  /** Whether `desired` may be a standby's setting, which must not be applied before it has matched the primary's data. */
+  readonly isFromStandby?: boolean;
   /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
   readonly unreadyUser?: string;
 }

@@ -55,6 +55,7 @@ export type Step =
   | VerifyData
   | Defragment
   | DisarmNoSpace
+  | DisarmCorrupt
   | DeletePod
   | DeleteClaim
   | FinalBackup
@@ -345,6 +346,12 @@ export interface Defragment {
   readonly kind: "Defragment";
   readonly pod: string;
   readonly ordinal: number;
+}
+
+/** Disarm the CORRUPT alarm of a member that has left the cluster. */
+export interface DisarmCorrupt {
+  readonly kind: "DisarmCorrupt";
+  readonly memberId: HexId;
 }
 
 /** Disarm every NOSPACE alarm. A member that is still out of space raises its alarm again. */

@@ -15,6 +15,7 @@ export const CLUSTER_REASONS = {
   LoginRequired:
     "authentication is enabled and the operator cannot log in, so it makes no changes until TLS is enabled",
   ChangingAuthentication: "authentication is being enabled or disabled, or is waiting for all members to require TLS",
+  AuthStale: "spec.auth.enabled dates from when the cluster was a standby, differs from its data, and is not applied",
   TlsNeeded:
     "authentication is enabled or requested, but spec.tls does not provide the TLS that the operator needs to log in",
   NotFounded: "the cluster is not bootstrapped yet",

@@ -282,6 +282,9 @@ export const ETCD_CLUSTER_STATUS = {
       required: ["enabled"],
       properties: { enabled: flag("Whether authentication is enabled.") },
     },
+    authFromStandby: flag(
+      "True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.",
+    ),
     operation: OPERATION,
     members: {
       type: "array",

@@ -3,6 +3,7 @@ import type { ClusterReason } from "./condition-reason.ts";
 /** The page in `docs/runbooks` for each reason that may need manual intervention. */
 export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   AdoptionBlocked: "adoption-blocked.md",
+  AuthStale: "auth-stale.md",
   BackupFailed: "backup-failed.md",
   BootstrapInterrupted: "bootstrap-interrupted.md",
   ClusterIDMismatch: "cluster-id-mismatch.md",

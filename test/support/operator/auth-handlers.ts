@@ -9,13 +9,18 @@ type AuthHandlers = { readonly [Name in keyof Calls]?: (request: never) => unkno
 
 /**
  * Returns a fake member's handlers for the user and role RPCs. They use the same `AuthStore` class as a real member.
+ * A password stands in for its own hash.
  */
 export function authHandlers(store: AuthStore): AuthHandlers {
   const handlers: AuthHandlers = {
     authStatus: () => ({ enabled: store.isEnabled }),
     authEnable: () => store.enable(),
     authDisable: () => store.disable(),
-    userAdd: (request) => store.addUser(request),
+    authenticate: ({ name, password }) => {
+      if (Buffer.from(store.passwordHashOf(name)).toString() !== password) throw new DomainError("auth-failed");
+    },
+    userAdd: ({ name, options, password = "" }) => store.addUser({ name, options, hashedPassword: btoa(password) }),
+    userChangePassword: ({ name, password }) => store.changePassword({ name, hashedPassword: btoa(password) }),
     userGet: ({ name }: { name: string }) => ({ roles: [...store.user(name).roles] }),
     userDelete: ({ name }: { name: string }) => store.deleteUser(name),
     userGrantRole: ({ user, role }: { user: string; role: string }) => store.grantRole(user, role),

@@ -2716,6 +2716,9 @@ spec:
                     enabled:
                       type: boolean
                       description: Whether authentication is enabled.
+                authFromStandby:
+                  type: boolean
+                  description: True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.
                 operation:
                   type: object
                   description: The operation in progress. The operator records it before acting, so that it can resume after a restart.

@@ -10,6 +10,7 @@ import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
+import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
 /** How long a result that agrees with the spec is cached. Each query adds an entry to the members' Raft log. */
@@ -47,17 +48,19 @@ export async function observeAuth(
   const isNeeded = acceptsCertificates
     ? desired !== undefined || isDisablingTls || followsPartner(cluster)
     : desired === true;
-  if (!isNeeded) return undefined;
+  const mayBeStale = desired !== undefined && mayBeFromStandby(cluster);
+  if (!isNeeded && !mayBeStale) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
   const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
   // Disabling TLS requires a fresh result that shows authentication as disabled. A cached "enabled" is sufficient to
   // keep TLS. The operator does not enable authentication unless TLS is required, so a cached result is sufficient in
-  // that case too, as it is for a standby, which never changes authentication.
+  // that case too, as it is for a standby, which never changes authentication. A new primary needs a fresh one,
+  // because the former primary may have changed it since.
   const canUseCache = isDisablingTls
     ? cachedIsEnabled === true && desired !== false
-    : lacksTls || followsPartner(cluster) || cachedIsEnabled === desired;
+    : followsPartner(cluster) || (!mayBeStale && (lacksTls || cachedIsEnabled === desired));
   // A standby that is cut off cannot answer, and each query would delay its failover by a timeout.
   const asked = probes.filter(
     ({ process }) => !followsPartner(cluster) || (process.kind === "Running" && process.healthy),
@@ -66,6 +69,7 @@ export async function observeAuth(
     cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, asked);
   if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)
     cache.set(metadata.uid, { isEnabled, clusterId: status?.clusterID }, nowMs);
+  const isConfirmed = isEnabled === desired && !followsPartner(cluster) && status?.clusterID !== undefined;
   const users = informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster));
   const unready = users.find(({ metadata: { deletionTimestamp }, status: { conditions } = {} }) => {
     return deletionTimestamp === undefined && findCondition(conditions, "Ready")?.status !== "True";
@@ -75,6 +79,7 @@ export async function observeAuth(
     ...(isEnabled !== undefined && { isEnabled }),
     keepsTls: isDisablingTls && isEnabled === true,
     ...(lacksTls && { lacksTls }),
+    ...(mayBeStale && !isConfirmed && { isFromStandby: true }),
     ...(unready && { unreadyUser: unready.metadata.name }),
   };
 }
@@ -86,6 +91,15 @@ export async function observeAuth(
 export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined): EtcdCluster {
   if (auth?.isEnabled === undefined) return cluster;
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isEnabled } } };
+}
+
+/** A site that adopts volumes has lost the status that would tell. One without data may become the first primary. */
+function mayBeFromStandby(cluster: EtcdCluster): boolean {
+  const { spec, status } = cluster;
+  if (status?.authFromStandby === true) return true;
+  return wasBootstrapped(cluster)
+    ? followsPartner(cluster)
+    : spec.partner !== undefined && spec.bootstrap?.adopt !== undefined;
 }
 
 async function queryAuthEnabled(clients: MemberClients, probes: readonly ProbedPod[]): Promise<boolean | undefined> {

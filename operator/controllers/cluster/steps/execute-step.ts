@@ -103,7 +103,8 @@ const FAILPOINT_BY_STEP = {
   EnableAuth: "after-enable-auth",
   DisableAuth: "after-disable-auth",
   Defragment: "after-defragment",
-  DisarmNoSpace: "after-disarm-no-space",
+  DisarmNoSpace: "after-disarm",
+  DisarmCorrupt: "after-disarm",
 } as const satisfies Record<MemberStep["kind"], string>;
 
 function isMemberStep(step: Step): step is MemberStep {

@@ -1,7 +1,7 @@
 import { disableAuth, enableAuth } from "../../../etcd/authentication.ts";
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import type { EtcdFailureKind, EtcdResult } from "../../../etcd/etcd-failure.ts";
-import { disarmNoSpace, startDefragmentation } from "../../../etcd/maintenance.ts";
+import { disarmCorrupt, disarmNoSpace, startDefragmentation } from "../../../etcd/maintenance.ts";
 import {
   addLearner,
   addStandbyMember,
@@ -16,6 +16,7 @@ import type {
   AddLearner,
   Defragment,
   DisableAuth,
+  DisarmCorrupt,
   DisarmNoSpace,
   EnableAuth,
   FinishReplace,
@@ -36,6 +37,7 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";
 import { dependsOnPartner } from "../../../plan/cluster/partner/observed-partner.ts";
 import { findDifferingUser } from "../../user/find-differing-user.ts";
+import { recordStandbyUsers } from "../../user/record-from-standby.ts";
 
 /** A step that calls the etcd API to change the membership, the leader or authentication, or to free space. */
 export type MemberStep =
@@ -50,7 +52,8 @@ export type MemberStep =
   | EnableAuth
   | DisableAuth
   | Defragment
-  | DisarmNoSpace;
+  | DisarmNoSpace
+  | DisarmCorrupt;
 
 type Client = ReturnType<MemberClients["clientFor"]>;
 
@@ -95,6 +98,7 @@ export async function changeMembers(
       return toOutcome(replaced, ({ phase }) => phase === "Replaced");
     }
     case "Switchover": {
+      await recordStandbyUsers(dependencies, cluster);
       const user = await findDifferingUser(dependencies, cluster);
       if (user !== undefined) return { kind: "NotYet", cause: `give EtcdUser ${user} the primary's spec and password` };
       return toOutcome(await switchOver(anyVoter(), step.number));
@@ -105,6 +109,8 @@ export async function changeMembers(
       return toOutcome(await disableAuth(anyVoter()));
     case "Defragment":
       return toOutcome(await startDefragmentation(clients.clientFor(endpointAt(observed, step.ordinal))));
+    case "DisarmCorrupt":
+      return toOutcome(await disarmCorrupt(anyVoter(), step.memberId));
     case "DisarmNoSpace":
       return toOutcome(await disarmNoSpace(anyVoter()));
   }

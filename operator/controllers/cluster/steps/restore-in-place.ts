@@ -25,6 +25,7 @@ import { DONE, type StepOutcome } from "./member-steps.ts";
 import { findSurvivorBackup } from "../observe/observe-recovery.ts";
 import { pendingInPlaceRestore } from "../observe/observe-in-place-restore.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
+import { recordStandbyUsers } from "../../user/record-from-standby.ts";
 import { requestBackup } from "./request-backup.ts";
 import { StepError } from "./step-error.ts";
 
@@ -57,6 +58,7 @@ export async function executeRestoreInPlace(
   step: InPlaceRestoreStep,
   { observation }: Observed,
 ): Promise<StepOutcome> {
+  if (step.kind === "BeginReplacement") await recordStandbyUsers(dependencies, cluster);
   const promotion = step.kind === "EndReplacement" ? observation.inPlaceRestore?.inProgress?.promotion : undefined;
   if (promotion && observation.members) await backUpPromoted(dependencies, cluster);
   const oldCopyUID = claimAt(observation, promotion?.keptOrdinal)?.uid;

@@ -1,6 +1,7 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
@@ -207,5 +208,6 @@ function describeSurvivor(observation: Observation, { name, ordinal, process }: 
   const syncTime = dependsOnPartner(observation) ? observation.partner?.lastSyncTime : undefined;
   const sync = syncTime === undefined ? "" : `; the standby was last level with the primary at ${syncTime}`;
   const damage = memberDamage(observation, ordinal) ? "; its data is damaged, so it may need a salvage instead" : "";
-  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${sync}${damage}`;
+  const alarm = hasOwnCorruptAlarm(process) ? "; the CORRUPT alarm names it, so its data may be wrong" : "";
+  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${sync}${damage}${alarm}`;
 }

@@ -1,4 +1,5 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import { memberDamage } from "../member-damage.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
@@ -11,10 +12,11 @@ export interface Survivor extends Pod {
 
 /**
  * Lists the running voters that a recovery can rebuild the cluster from, the most up-to-date one first. Damaged ones
- * come last, because they would refuse the snapshot.
+ * come last, because they would refuse the snapshot. Before them come those that a CORRUPT alarm names.
  */
 export function survivors(observation: Observation): readonly Survivor[] {
-  const rank = ({ ordinal }: Survivor): number => (memberDamage(observation, ordinal) ? 1 : 0);
+  const rank = ({ ordinal, process }: Survivor): number =>
+    memberDamage(observation, ordinal) ? 2 : Number(hasOwnCorruptAlarm(process));
   return runningMembers(observation)
     .filter(({ process }) => !process.isLearner)
     .toSorted((a, b) => rank(a) - rank(b));

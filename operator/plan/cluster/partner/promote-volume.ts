@@ -1,4 +1,5 @@
 import { claimName } from "../../../types/names.ts";
+import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import type { Decision } from "../decision.ts";
 import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
@@ -24,6 +25,8 @@ export function promotionObstacle(observation: Observation, chosen: Survivor): s
     return `the image of ${chosen.name} cannot fail over in place: ${askForStore}`;
   if (memberDamage(observation, chosen.ordinal))
     return `${chosen.name} has damaged data: name an intact member, or salvage its volume`;
+  if (hasOwnCorruptAlarm(chosen.process))
+    return `${chosen.name} has the CORRUPT alarm: name another member or, to accept its data, ${askForStore}`;
   if (claimAt(observation, chosen.ordinal)?.terminating !== false)
     return `the PVC of ${chosen.name} would disappear with its pod: name another member, or ${askForStore}`;
   const newer = usableSurvivors(observation).find(({ process }) => isAhead(process, chosen.process));
@@ -33,7 +36,10 @@ export function promotionObstacle(observation: Observation, chosen: Survivor): s
 /** Lists the members that could be promoted on their volumes, the most advanced one first. */
 export function usableSurvivors(observation: Observation): readonly Survivor[] {
   return survivors(observation).filter(
-    ({ ordinal }) => !memberDamage(observation, ordinal) && claimAt(observation, ordinal)?.terminating === false,
+    ({ ordinal, process }) =>
+      !memberDamage(observation, ordinal) &&
+      !hasOwnCorruptAlarm(process) &&
+      claimAt(observation, ordinal)?.terminating === false,
   );
 }
 

@@ -10,7 +10,7 @@ const MIN_RECLAIMABLE_SHARE = 0.2;
 const DISARM_SHARE = 0.9;
 
 /**
- * Defragments one member at a time, and then disarms NOSPACE. It never compacts, and never disarms another alarm. The
+ * Defragments one member at a time, and then disarms NOSPACE. It never compacts. The
  * members keep serving throughout, so the status keeps the reason and the message of `decision`.
  */
 export function freeSpace(observation: QuorateObservation, decision: Decision): Decision {

@@ -38,6 +38,7 @@ const IDLE_REASONS: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernate
 export const STALLED_REASONS: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
+  "AuthStale",
   "QuorumLost",
   "MembersUnreachable",
   "RecoveryBlocked",

@@ -62,6 +62,7 @@ export function clusterStatus(
     volumeSize: _size,
     oldCopyUID,
     auth: previousAuth,
+    authFromStandby: _authFromStandby,
     partner: previousPartner,
     ...preserved
   } = previousStatus;
@@ -107,6 +108,7 @@ export function clusterStatus(
       ...plaintextConnections(observation, shouldRefreshStats ? undefined : previousStatus.tls?.plainConnections),
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
+    ...(desired.auth?.isFromStandby && { authFromStandby: true }),
     members: withSurvivors(memberStatuses, observation, decision),
     ...highestRevision(previousStatus, memberStatuses),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),

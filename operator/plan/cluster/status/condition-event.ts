@@ -3,6 +3,7 @@ import { findCondition, type Condition } from "../../../types/condition.ts";
 /** The reasons that persist until a user acts, and that have no Warning event of their own. */
 const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "TlsNeeded",
+  "AuthStale",
   "RolloutBlocked",
   "RestoreBlocked",
   "StandbyBlocked",

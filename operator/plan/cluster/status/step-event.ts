@@ -21,6 +21,7 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   VerifyData: "VerificationStarted",
   Defragment: "DefragmentationStarted",
   DisarmNoSpace: "AlarmDisarmed",
+  DisarmCorrupt: "AlarmDisarmed",
   DeleteStatefulSet: "StatefulSetReplaced",
   DeletePod: "PodDeleted",
   DeleteClaim: "ClaimDeleted",
@@ -45,6 +46,7 @@ export function stepNote({ step, message }: Decision): string {
   if (step.kind === "MarkClaim" && step.marks.keptCopy !== "true")
     return `updating the annotations of the PVC with ordinal ${String(step.ordinal)}`;
   if (step.kind === "Defragment") return `defragmenting ${step.pod} to free unused space`;
+  if (step.kind === "DisarmCorrupt") return `disarming CORRUPT, because member ${step.memberId} has left the cluster`;
   return step.kind === "DisarmNoSpace"
     ? "disarming NOSPACE, because the members are below 90% of their quota"
     : message;

@@ -61,9 +61,12 @@ describe("defragmentation", () => {
     expect(eventNotes("DefragmentationStarted")).toContain("defragmenting x-1 to free unused space");
   });
 
-  test("disarms NOSPACE once the data is below 90% of the quota, and keeps CORRUPT", async () => {
+  test("disarms NOSPACE once the data is below 90% of the quota, and keeps a member's CORRUPT", async () => {
     await createHealthyCluster(simulation, SPEC);
-    space().raise(AlarmType.CORRUPT);
+    space().alarms.push({
+      memberID: BigInt(`0x${simulation.cluster().status.members[0].id}`),
+      alarm: AlarmType.CORRUPT,
+    });
     await exhaustQuota();
     await setDataSize(0.92 * QUOTA);
     expect([space().defragmented, condition("Available")?.reason]).toEqual([[], "NoSpace"]);

@@ -1,0 +1,40 @@
+import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import { hexId, type HexId } from "../../../types/hex-id.ts";
+import type { Decision } from "../decision.ts";
+import type { Observation } from "../observation.ts";
+import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { runningProcesses } from "../running-processes.ts";
+
+/** An alarm as etcd's Status lists it. Protobuf's text format leaves out an ID of 0. */
+const CORRUPT_ALARM = /^(?:memberID:(\d+) +)?alarm:CORRUPT\b/;
+/** The ID in an alarm if the leader could not tell which member's data is wrong. */
+const UNKNOWN_MEMBER: HexId = "0";
+
+/**
+ * Disarms a CORRUPT alarm whose member has left the cluster. The alarm is part of the data, so it outlasts a removal, a
+ * restore and an older image's failover, and the remaining members would refuse every request. They fail their health
+ * checks meanwhile, so this rule needs only the member list. The status keeps the reason and the message of `decision`.
+ */
+export function disarmFormerAlarm(observation: Observation, decision: Decision): Decision {
+  const { members, pods, partner, recorded, inPlaceRestore } = observation;
+  const isIdle = decision.step.kind === "None" || decision.step.kind === "Wait";
+  if (!members || !isIdle || dependsOnPartner(observation)) return decision;
+  const current = new Set([...members.map(({ id }) => id), ...(partner?.pods.map(({ memberId }) => memberId) ?? [])]);
+  const memberId = runningProcesses(pods)
+    .filter(({ clusterId }) => clusterId === recorded.clusterId)
+    .flatMap(corruptMembers)
+    .find((id) => (id === UNKNOWN_MEMBER ? inPlaceRestore?.inProgress !== undefined : !current.has(id)));
+  return memberId === undefined ? decision : { ...decision, step: { kind: "DisarmCorrupt", memberId } };
+}
+
+/** Checks whether a CORRUPT alarm names this very member, whose data then differs from the others'. */
+export function hasOwnCorruptAlarm(member: RunningMember): boolean {
+  return corruptMembers(member).includes(member.memberId);
+}
+
+function corruptMembers({ errors }: RunningMember): readonly HexId[] {
+  return errors.flatMap((error) => {
+    const match = CORRUPT_ALARM.exec(error);
+    return match ? [hexId(BigInt(match[1] ?? 0))] : [];
+  });
+}
