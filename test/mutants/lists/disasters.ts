@@ -1,6 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const PARTNER = "operator/plan/cluster/partner";
+const DELETION = "operator/plan/cluster/storage/volume-deletion.ts";
 const EXPLORATION = "test/simulation/operator/controllers/disasters/exploration.test.ts";
 const AFTERMATH = "test/simulation/operator/controllers/disasters/aftermath.test.ts";
 const FAILOVER = "test/simulation/operator/controllers/disasters/failover-in-place.test.ts";
@@ -26,9 +27,9 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "disaster-silent-volume",
     rule: "A standby keeps the volume of a silent pod that is no member.",
-    file: `${PARTNER}/keep-unknown-volume.ts`,
-    find: "return isScaledDown || ",
-    replace: "return true || ",
+    file: DELETION,
+    find: "if (dependsOnPartner(observation) && !hasMember) return judgeInStandby(observation, claim);",
+    replace: "if (dependsOnPartner(observation)) return DELETE;",
     tests: AFTERMATH,
   },
   {
@@ -59,7 +60,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-resume",
     rule: "Stopped voters do not resume beside a primary.",
     file: `${PARTNER}/second-primary.ts`,
-    find: "isStopped && rival.running?.healthy",
+    find: "isStopped && (isBesidePrimary || isReplacedPrimary(observation))",
     replace: "false",
     tests: EXPLORATION,
   },
@@ -83,7 +84,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-advise-recovery",
     rule: "The status does not advise a recovery beside a primary.",
     file: "operator/plan/cluster/lifecycle/recovery-possible.ts",
-    find: "if (rival && (",
+    find: "if (refusal !== undefined && (",
     replace: "if (false && (",
     tests: EXPLORATION,
   },
@@ -123,8 +124,56 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "failover-unverified",
     rule: "The old copy stays until the new cluster has verified its data.",
     file: `${PARTNER}/old-copy.ts`,
-    find: 'proof?.kind === "Proven"',
-    replace: 'proof?.kind === "Running"',
+    find: 'bestProof(observation, claim)?.kind === "Proven"',
+    replace: "true",
     tests: FAILOVER,
+  },
+  {
+    name: "failover-uncompared",
+    rule: "A failover keeps the volumes that it could not compare.",
+    file: DELETION,
+    find: "if (promotion && !promotion.compared.includes(claim.ordinal))",
+    replace: "if (false)",
+    tests: EXPLORATION,
+  },
+  {
+    name: "failover-one-copy",
+    rule: "The old copy stays until a second member has the data.",
+    file: `${PARTNER}/old-copy.ts`,
+    find: "Math.min(desired, 2)",
+    replace: "1",
+    tests: EXPLORATION,
+  },
+  {
+    name: "failover-dead-end",
+    rule: "A kept copy can be promoted.",
+    file: `${PARTNER}/promote-volume.ts`,
+    find: "const copies = earlierCopies(observation);",
+    replace: "const copies = [];",
+    tests: EXPLORATION,
+  },
+  {
+    name: "failover-too-small",
+    rule: "A kept copy does not keep the cluster from its size.",
+    file: "operator/types/cluster/ordinal-limit.ts",
+    find: "if (kept.includes(limit)) continue;",
+    replace: "",
+    tests: EXPLORATION,
+  },
+  {
+    name: "disaster-forget-successor",
+    rule: "A site remembers its successor.",
+    file: `${PARTNER}/successor.ts`,
+    find: "rival.clusterId : marked",
+    replace: "rival.clusterId : undefined",
+    tests: EXPLORATION,
+  },
+  {
+    name: "disaster-leave-pods",
+    rule: "A replaced site that has stopped has no pods.",
+    file: `${PARTNER}/second-primary.ts`,
+    find: "if (!mayStart)",
+    replace: "if (true)",
+    tests: EXPLORATION,
   },
 ];
