@@ -209,6 +209,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "DisableAuth":
     case "Defragment":
     case "DisarmNoSpace":
+    case "DisarmCorrupt":
       throw new Error(
         `the model does not cover cluster setup, deletion, authentication or maintenance, but got the step ${step.kind}`,
       );

@@ -136,6 +136,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "DeleteStatefulSet":
     case "Defragment":
     case "DisarmNoSpace":
+    case "DisarmCorrupt":
       return step.kind;
   }
 }
