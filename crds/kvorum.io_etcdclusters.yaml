@@ -2467,6 +2467,87 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
+                archiveTail:
+                  type: object
+                  description: How far the last in-place restore or recovery has appended the stopped members' writes to the cluster's archives.
+                  required:
+                    - restoreUID
+                    - clusterID
+                    - archives
+                  properties:
+                    restoreUID:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of the EtcdRestore, or a unique name for a recovery.
+                    clusterID:
+                      type: string
+                      maxLength: 4096
+                      description: The ID of the stopped cluster, in hex.
+                    archives:
+                      type: array
+                      description: The archives, one entry per store.
+                      maxItems: 64
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        description: The archive in one store.
+                        required:
+                          - store
+                          - volumes
+                        properties:
+                          store:
+                            type: string
+                            maxLength: 4096
+                            description: The name of the EtcdBackupStore.
+                          revision:
+                            type: integer
+                            format: int64
+                            description: The last revision that the archive can restore.
+                          outcome:
+                            type: string
+                            description: "Absent until the operator has finished. Complete: the archive has every acknowledged write. Compacted: the history that it lacks is compacted. NoBackup: it has no backup to start from. StoreFailed: the store cannot be used. TimedOut: a Job took too long. Unconfirmed: the readable volumes do not show the last acknowledged write."
+                            enum:
+                              - Complete
+                              - Compacted
+                              - NoBackup
+                              - StoreFailed
+                              - TimedOut
+                              - Unconfirmed
+                          message:
+                            type: string
+                            maxLength: 4096
+                            description: Why the archive may lack acknowledged writes.
+                          volumes:
+                            type: array
+                            description: The attempts, in order.
+                            maxItems: 64
+                            x-kubernetes-list-type: atomic
+                            items:
+                              type: object
+                              description: One attempt to read a member's volume.
+                              required:
+                                - ordinal
+                              properties:
+                                ordinal:
+                                  type: integer
+                                  format: int64
+                                  description: The ordinal of the member's pod.
+                                logTerm:
+                                  type: integer
+                                  format: int64
+                                  description: The Raft term of the last entry in the member's log.
+                                logRevision:
+                                  type: integer
+                                  format: int64
+                                  description: The revision at the end of the member's log, whose last entries may be uncommitted.
+                                committedRevision:
+                                  type: integer
+                                  format: int64
+                                  description: For a second attempt, the revision up to which the log was known to be committed.
+                                failure:
+                                  type: string
+                                  maxLength: 4096
+                                  description: Why the volume or its log could not be read.
                 oldCopyUID:
                   type: string
                   maxLength: 4096

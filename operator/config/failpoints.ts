@@ -22,6 +22,7 @@ export const FAILPOINTS = {
   "after-create-seed-claim": "the first member's PVC is created, but not restored yet",
   "after-create-restore-job": "the Job that restores the first member's volume exists",
   "after-mark-filled": "the PVC is marked as restored",
+  "after-record-archive-tail": "the status says how far an archive has the stopped members' writes",
   "after-delete-restore-job": "the deletion of the restore Job is requested",
   "after-grant-adopt": "a retained member has its permit, but its PVC is not adopted yet",
   "after-take-claim": "a retained PVC is adopted",

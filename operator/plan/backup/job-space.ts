@@ -67,6 +67,11 @@ export function fetchSpace(
   return jobSpace(store, sizeBytes + (uncompressedBytes ?? 0), sizeBytes + decodedBytes, limits);
 }
 
+/** Returns the space of a Job that appends to an archive from a member's volume. It copies that member's store. */
+export function appendSpace(store: EtcdBackupStore, cluster: SizedCluster): JobSpace {
+  return jobSpace(store, 0, 2 * largestDatabaseBytes(cluster), [store.spec.jobs?.resources]);
+}
+
 /** Returns the space of a rehearsal, which holds the snapshot twice, and `expectedBytes` with the restored data. */
 export function rehearsalSpace(store: EtcdBackupStore, { status }: EtcdBackup, expectedBytes: number): JobSpace {
   return jobSpace(store, 2 * databaseBytes(status), expectedBytes, [store.spec.jobs?.resources]);

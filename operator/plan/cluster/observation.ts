@@ -12,6 +12,7 @@ import type { ObjectKind } from "./object-kind.ts";
 import type { ObservedNode, Topology } from "./observed-node.ts";
 import type { ObservedPolicy } from "./observed-policy.ts";
 import type { Operation } from "./operation.ts";
+import type { ObservedTail } from "../restore/observed-tail.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
@@ -116,8 +117,10 @@ export interface SeedRestore {
   readonly hasStore: boolean;
   /** Why the Job could not hold the snapshot, with the remedy. */
   readonly spaceProblem?: string;
-  /** The Job that restores the backup. */
+  /** The Job that restores the backup or, while `tail` is set, the Job that appends to an archive. */
   readonly job: JobOutcome;
+  /** Set during an in-place restore or a recovery, unless the restore Job exists. */
+  readonly tail?: ObservedTail;
 }
 
 /** The EtcdCluster's desired state, and the other information about it that planning needs. */

@@ -1,3 +1,4 @@
+import type { AppendTask, TailArchive } from "../../types/restore/archive-tail.ts";
 import type { TakeOverTls } from "../../types/cluster-spec/takeover-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
@@ -31,6 +32,7 @@ export type Step =
   | CreateRestoreJob
   | MarkFilled
   | DeleteRestoreJob
+  | RecordArchiveTail
   | GrantAdopt
   | TakeObjects
   | TakeClaim
@@ -159,6 +161,14 @@ export interface CreateSeedClaim {
  */
 export interface CreateRestoreJob {
   readonly kind: "CreateRestoreJob";
+  /** Create the Job that appends from a stopped member's volume to an archive instead. It precedes the restore Job. */
+  readonly append?: AppendTask;
+}
+
+/** Record in the status how far an archive has the stopped members' writes. */
+export interface RecordArchiveTail {
+  readonly kind: "RecordArchiveTail";
+  readonly archive: TailArchive;
 }
 
 /** Record on the claim that its volume is restored, and to which revision if that is known. */
@@ -168,7 +178,7 @@ export interface MarkFilled {
   readonly revision?: number;
 }
 
-/** Delete the restore Job. Its pods are deleted first. */
+/** Delete the restore Job, or the Job that appends to an archive. Its pods are deleted first. */
 export interface DeleteRestoreJob {
   readonly kind: "DeleteRestoreJob";
 }

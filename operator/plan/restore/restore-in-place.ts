@@ -7,7 +7,7 @@ import { strandedOn } from "../backup/job-outcome.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
 import { nodeWaitFailure } from "./blocked-restore.ts";
 import { followRestore } from "./follow-restore.ts";
-import { previousDataText } from "./previous-data.ts";
+import { previousDataCondition, previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-sizes.ts";
@@ -62,7 +62,8 @@ function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep
   if (step.kind !== "Complete") return step;
   if (observation.completedRestores.includes(observation.restore.metadata.name)) {
     const note = previousDataText(observation, step.restoredRevision);
-    return { ...step, ...(note !== undefined && { note }) };
+    const archived = previousDataCondition(observation);
+    return { ...step, ...(note !== undefined && { note }), ...(archived && { archived }) };
   }
   const message = "waiting until the cluster has recorded this restore on its PVCs";
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };

@@ -1,5 +1,6 @@
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
@@ -63,6 +64,7 @@ export type RestoreStep =
       readonly clusterUid: string;
       readonly restoredRevision?: number;
       readonly note?: string;
+      readonly archived?: ConditionUpdate<"PreviousDataArchived">;
     }
   /** Do nothing, because a restore with this name has already completed on this data. */
   | { readonly kind: "Skip" }

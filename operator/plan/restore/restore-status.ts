@@ -58,7 +58,7 @@ function retryingCondition({ status }: EtcdRestore, current: JobProblem): readon
 /** Builds the status of a restore that has completed. */
 export function completedStatus(
   restore: EtcdRestore,
-  { clusterUid, restoredRevision, note }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
+  { clusterUid, restoredRevision, note, archived }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
   nowMs: number,
 ): EtcdRestoreStatus {
   const revision = restoredRevision === undefined ? "" : ` with revision ${String(restoredRevision)}`;
@@ -75,6 +75,7 @@ export function completedStatus(
     [
       { type: "Complete", status: "True", reason: "RestoreCompleted", message },
       { type: "Failed", status: "False", reason: "NotFailed", message },
+      ...(archived ? [archived] : []),
     ],
     nowMs,
   );
@@ -120,7 +121,7 @@ export function failedRestoreStatus(
 function withConditions(
   { metadata: { generation = 0 }, status }: EtcdRestore,
   fields: EtcdRestoreStatus,
-  updates: readonly ConditionUpdate<RestoreConditionType | "Retrying">[],
+  updates: readonly ConditionUpdate<RestoreConditionType | "Retrying" | "PreviousDataArchived">[],
   nowMs: number,
 ): EtcdRestoreStatus {
   const conditions = updates.reduce<readonly Condition[]>(

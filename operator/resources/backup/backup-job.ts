@@ -108,7 +108,8 @@ function taskAccess(store: EtcdBackupStore, { purpose }: BackupTask): StoreAcces
   return store.spec.compression === "Zstd" ? { ...access, args: [...access.args, "--compression=zstd"] } : access;
 }
 
-function withClaim(access: StoreAccess, claimName: string): StoreAccess {
+/** Adds a member's volume, which the pod only reads, to its volumes and mounts. */
+export function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   return {
     ...access,
     // The claim itself is not marked read-only, because after a node failure the file system must replay its journal

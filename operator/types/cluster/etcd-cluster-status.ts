@@ -1,5 +1,6 @@
 import { CONDITIONS } from "../condition.ts";
 import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
+import { ARCHIVE_TAIL } from "../restore/archive-tail.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
@@ -198,6 +199,7 @@ export const ETCD_CLUSTER_STATUS = {
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
     ),
     restoring: RESTORING,
+    archiveTail: ARCHIVE_TAIL,
     oldCopyUID: text(
       "After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.",
     ),

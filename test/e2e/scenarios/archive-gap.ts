@@ -15,7 +15,8 @@ const WAIT_OPTIONS = { timeoutMs: 240_000, everyMs: 500 };
 /**
  * Tests the continuous archive, which stores every change of a cluster in a series of objects called segments. The
  * scenario deletes two segments and checks that archiving recovers. It then runs a rehearsal, which is a trial restore
- * in a temporary Job. Finally it restores the cluster in place to an earlier time, and reverses that restore.
+ * in a temporary Job. Finally it restores the cluster in place to an earlier time, and reverses that restore. The archiver
+ * misses the last writes before that restore, so only the stopped members' volumes have them.
  */
 export const scenario: Scenario = {
   title:
@@ -53,8 +54,10 @@ export const scenario: Scenario = {
       await checkUnschedulableRestore(test, cluster);
 
       const { time } = (await waitUntilArchiving(test)).archive;
+      const missedFrom = await stopArchiver(test, writer);
       const restoreOutput = await restoreInPlace(test, time);
       await writer.stop();
+      await patchArchiver(test, { template: { spec: { schedulingGates: null } } });
       const lastAcknowledgedRevision = Math.max(...writer.writes.map(({ revision }) => revision));
       const restoredKeys = await readAppendedKeys((await memberClients())[0]);
       const targetRevision = Math.max(...[...restoredKeys.values()].map(({ modRevision }) => modRevision));
@@ -65,10 +68,15 @@ export const scenario: Scenario = {
       );
       const archivedRevision = Number(/previous data up to revision (\d+)$/m.exec(restoreOutput)?.[1]);
       test.check(
-        archivedRevision >= lastAcknowledgedRevision,
-        `the archive has revision ${archivedRevision}, and the last acknowledged one is ${lastAcknowledgedRevision}`,
+        archivedRevision >= lastAcknowledgedRevision && lastAcknowledgedRevision > missedFrom,
+        `the archive has revision ${archivedRevision}, the last acknowledged one is ${lastAcknowledgedRevision}, and the archiver was gone at ${missedFrom}`,
       );
-      await waitUntilArchiving(test);
+      const { previous } = (await waitUntilArchiving(test)).archive;
+      const [{ outcome, volumes }] = (await cluster.status()).archiveTail.archives;
+      test.check(
+        outcome === "Complete" && previous.revision === archivedRevision,
+        `the schedule names revision ${previous.revision}, and the outcome is ${outcome}: ${JSON.stringify(volumes)}`,
+      );
       const { stderr } = await runPlugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
       test.check(
         stderr.includes("--into past"),
@@ -107,6 +115,22 @@ function waitUntilArchiving(test) {
     "the schedule is archiving",
     ({ conditions }) => findCondition(conditions, "Archiving")?.status === "True",
   );
+}
+
+function patchArchiver(test, spec) {
+  return test.kubectl("patch", "deployment", "h-archiver", "--type=merge", `--patch=${JSON.stringify({ spec })}`);
+}
+
+/** Replaces the archiver with a pod that is never scheduled, and returns a revision from after the old pod has gone. */
+async function stopArchiver(test, writer) {
+  await patchArchiver(test, {
+    strategy: { type: "Recreate", rollingUpdate: null },
+    template: { spec: { schedulingGates: [{ name: "kvorum.io/test" }] } },
+  });
+  const isGated = async () =>
+    /^h-archiver-.*SchedulingGated/m.test(await test.kubectl("get", "pods")) ? true : undefined;
+  await waitUntil("the archiver has stopped", isGated, WAIT_OPTIONS);
+  return Math.max(...writer.writes.map(({ revision }) => revision));
 }
 
 async function loseTwoSegments(test) {

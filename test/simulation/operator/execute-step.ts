@@ -173,6 +173,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "CreateRestoreJob":
     case "MarkFilled":
     case "DeleteRestoreJob":
+    case "RecordArchiveTail":
       return [(world) => fillVolume(world, step, cached.recorded.incarnation)];
     case "LatchSeedStarted":
       return [write(recordSeedStarted)];

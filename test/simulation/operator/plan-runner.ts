@@ -124,6 +124,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "CreateRestoreJob":
     case "MarkFilled":
     case "DeleteRestoreJob":
+    case "RecordArchiveTail":
     case "LatchSeedStarted":
     case "ForgetSeed":
     case "LatchCluster":

@@ -1,6 +1,7 @@
 import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { strandedOn } from "../../backup/job-outcome.ts";
+import { appendArchiveTail } from "./append-archive-tail.ts";
 import { backUpVolumes, useSurvivorVolume } from "./back-up-volumes.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
@@ -35,7 +36,12 @@ export function restoreSeedVolume(observation: Observation): Decision | undefine
       observation,
       `waiting for ${pods.map(({ name }) => name).join(", ")} to stop${fencingAdvice(observation)}`,
     );
-  return backUpVolumes(observation) ?? useSurvivorVolume(observation) ?? prepareRestore(observation, seedRestore);
+  return (
+    backUpVolumes(observation) ??
+    useSurvivorVolume(observation) ??
+    appendArchiveTail(observation, seedRestore) ??
+    prepareRestore(observation, seedRestore)
+  );
 }
 
 /** Chooses the next step of the restore once all pods have stopped. */

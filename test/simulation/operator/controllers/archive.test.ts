@@ -7,6 +7,7 @@ import {
   etcdRestore,
   VOLUME,
 } from "../../../support/operator/operator-objects.ts";
+import { setVolumes } from "./archive-scenarios.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
@@ -143,16 +144,17 @@ test("keeps the archiver during an in-place restore, and records the end of the 
   const { clusterID } = simulation.cluster().status;
   const { uid } = simulation.objects.get("deployments", "h-archiver").metadata;
   simulation.objects.create("backups", etcdBackup());
+  setVolumes(simulation, [9, 9], [12, 12], [12, 12]);
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
   const restore = () => simulation.objects.get("restores", "r").status;
   await simulation.runUntil("it is restored", () => restore()?.phase === "Completed");
-  expect(restore().message).toMatch(/\. The archive has the previous data up to revision 9$/);
+  expect(restore().message).toMatch(/\. The archive has the previous data up to revision 12$/);
   await simulation.advanceDays(0.001);
   expect(simulation.objects.get("deployments", "h-archiver").metadata.uid).toBe(uid);
   await reportArchiveState({});
   await simulation.advanceDays(0.001);
   expect([scheduleStatus().archive.previous, scheduleStatus().archive.lastGap]).toEqual([
-    { clusterID, revision: 9 },
+    { clusterID, revision: 12 },
     undefined,
   ]);
 });

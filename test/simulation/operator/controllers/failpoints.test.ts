@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
+import { RESTORE_WITH_ARCHIVE } from "./archive-scenarios.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { FINISH_TLS_TAKEOVER } from "./tls-source.ts";
@@ -8,7 +9,14 @@ import { CANCEL_FAILOVER, FAIL_OVER_IN_PLACE, MOVE_TO_STANDBY } from "./two-site
 /** The failpoints that at least one scenario has reached. */
 const reached = new Set<string>();
 
-for (const scenario of [...SCENARIOS, FINISH_TLS_TAKEOVER, MOVE_TO_STANDBY, FAIL_OVER_IN_PLACE, CANCEL_FAILOVER]) {
+for (const scenario of [
+  ...SCENARIOS,
+  RESTORE_WITH_ARCHIVE,
+  FINISH_TLS_TAKEOVER,
+  MOVE_TO_STANDBY,
+  FAIL_OVER_IN_PLACE,
+  CANCEL_FAILOVER,
+]) {
   test(`${scenario.name}: reaches the same final state wherever the operator is killed`, async () => {
     const baseline = await runScenario(scenario);
     for (const killPoint of baseline.killPoints) reached.add(killPoint.split(" ")[0] ?? "");

@@ -3,6 +3,7 @@ import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
+import { SimulatedArchives } from "./simulated-archives.ts";
 import { APPLIED_INDEX, type SimulatedMembers } from "./simulated-members.ts";
 import type { StoredObjects } from "./stored-objects.ts";
 
@@ -32,6 +33,11 @@ export function flagValue(command: readonly string[] | undefined, name: string):
   return command?.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? "";
 }
 
+/** Returns the member's claim among a pod's volumes. It follows the store's. */
+function lastClaimName(volumes: JobSpec["template"]["spec"]["volumes"]): string {
+  return volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim ?? []).at(-1)?.claimName ?? "";
+}
+
 /**
  * Simulates backup and restore Jobs. Each Job creates a pod, which works on an in-memory store and reports its result.
  */
@@ -48,6 +54,7 @@ export class SimulatedJobs {
   rehearsalFailure: string | undefined;
   /** The next Job whose name matches loses its node, and Kubernetes evicts its running pod. */
   losesNode: RegExp | undefined;
+  readonly archives = new SimulatedArchives();
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -69,7 +76,7 @@ export class SimulatedJobs {
       }
       // A Job with a pod failure policy replaces a pod only once it has stopped.
       const isStranded = pod?.metadata.finalizers?.includes(DEAD_KUBELET) === true;
-      if (isTrue(status.conditions, "Complete") || hasFailed || isStranded) continue;
+      if (isTrue(status.conditions, "Complete") || hasFailed || isStranded || this.#isStuck(pod)) continue;
       return this.#advance(job);
     }
     return undefined;
@@ -86,6 +93,7 @@ export class SimulatedJobs {
       const metadata = { ...template.metadata, name: `${name}-${suffix}`, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
       if (this.losesNode?.test(name)) this.#strand(metadata.name, template.spec.containers[0].name);
+      else if (template.spec.containers[0].name === "append") this.#holdAppend(metadata.name);
       return `a pod of ${name} is created`;
     }
     const lastTransitionTime = timestamp(this.#nowMs());
@@ -107,6 +115,18 @@ export class SimulatedJobs {
     const complete = { type: "Complete", status: "True", reason: "Completed", message: "", lastTransitionTime };
     this.#objects.setStatus("jobs", name, { succeeded: 1, conditions: [complete] });
     return `${name} is complete`;
+  }
+
+  #holdAppend(pod: string): void {
+    const running = { phase: "Running", containerStatuses: [{ name: "append", state: { running: {} } }] };
+    const pending = { phase: "Pending", conditions: [{ type: "PodScheduled", status: "False" }] };
+    const { stuckAs } = this.archives;
+    if (stuckAs) this.#objects.setStatus("pods", pod, stuckAs === "Running" ? running : pending);
+  }
+
+  #isStuck(pod: StoredObject | undefined): boolean {
+    const { phase = "" } = (pod?.["status"] ?? {}) as { readonly phase?: string };
+    return this.archives.stuckAs !== undefined && ["Pending", "Running"].includes(phase);
   }
 
   #strand(pod: string, container: string): void {
@@ -153,6 +173,8 @@ export class SimulatedJobs {
     const [{ name, command }] = containers;
     const flag = (flagName: string): string => flagValue(command, flagName);
     const key = flag("key");
+    if (name === "append")
+      return { ...this.archives.append(flag("store"), lastClaimName(volumes), Number(flag("committed-revision"))) };
     if (name === "check") return { ok: true, command: "backup-verify", key };
     if (name === "find") {
       const prefix = `${flag("namespace")}/${flag("cluster")}/`;
@@ -173,8 +195,7 @@ export class SimulatedJobs {
 
   /** Returns the number of entries that only a Job that mounts a member's volume can read. */
   #unappliedEntries(volumes: JobSpec["template"]["spec"]["volumes"]): number {
-    const claimName = volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim ?? []).at(-1)?.claimName;
-    const uid = this.#objects.find("claims", claimName ?? "")?.metadata.uid;
+    const uid = this.#objects.find("claims", lastClaimName(volumes))?.metadata.uid;
     return this.#members.disks.get(uid ?? "")?.unappliedEntries ?? 0;
   }
 
