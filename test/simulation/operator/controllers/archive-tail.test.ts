@@ -45,7 +45,7 @@ function restore(name = "r") {
   return untilRestored(name);
 }
 
-/** Runs one round at the given time after `sinceMs`, and a few more in which the clock stands still. */
+/** Runs a few rounds, all at the given time after `sinceMs`. */
 async function runAt(sinceMs, elapsedMs) {
   for (let round = 0; round < 3; round++) {
     simulation.clock.nowMs = sinceMs + elapsedMs;
