@@ -362,6 +362,8 @@ export interface Defragment {
 export interface DisarmCorrupt {
   readonly kind: "DisarmCorrupt";
   readonly memberId: HexId;
+  /** The voter that reports the alarm, and gets the request. No voter is healthy while the alarm stands. */
+  readonly ordinal: number;
 }
 
 /** Disarm every NOSPACE alarm. A member that is still out of space raises its alarm again. */

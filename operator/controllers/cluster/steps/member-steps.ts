@@ -110,7 +110,7 @@ export async function changeMembers(
     case "Defragment":
       return toOutcome(await startDefragmentation(clients.clientFor(endpointAt(observed, step.ordinal))));
     case "DisarmCorrupt":
-      return toOutcome(await disarmCorrupt(anyVoter(), step.memberId));
+      return toOutcome(await disarmCorrupt(clients.clientFor(endpointAt(observed, step.ordinal)), step.memberId));
     case "DisarmNoSpace":
       return toOutcome(await disarmNoSpace(anyVoter()));
   }

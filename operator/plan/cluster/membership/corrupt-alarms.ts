@@ -3,7 +3,6 @@ import { hexId, type HexId } from "../../../types/hex-id.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
-import { runningProcesses } from "../running-processes.ts";
 
 /** An alarm as etcd's Status lists it. Protobuf's text format leaves out an ID of 0. */
 const CORRUPT_ALARM = /^(?:memberID:(\d+) +)?alarm:CORRUPT\b/;
@@ -20,11 +19,14 @@ export function disarmFormerAlarm(observation: Observation, decision: Decision):
   const isIdle = decision.step.kind === "None" || decision.step.kind === "Wait";
   if (!members || !isIdle || dependsOnPartner(observation)) return decision;
   const current = new Set([...members.map(({ id }) => id), ...(partner?.pods.map(({ memberId }) => memberId) ?? [])]);
-  const memberId = runningProcesses(pods)
-    .filter(({ clusterId }) => clusterId === recorded.clusterId)
-    .flatMap(corruptMembers)
-    .find((id) => (id === UNKNOWN_MEMBER ? inPlaceRestore?.inProgress !== undefined : !current.has(id)));
-  return memberId === undefined ? decision : { ...decision, step: { kind: "DisarmCorrupt", memberId } };
+  const isFormer = (id: HexId): boolean =>
+    id === UNKNOWN_MEMBER ? inPlaceRestore?.inProgress !== undefined : !current.has(id);
+  for (const { ordinal, process } of pods) {
+    if (process.kind !== "Running" || process.isLearner || process.clusterId !== recorded.clusterId) continue;
+    const memberId = corruptMembers(process).find(isFormer);
+    if (memberId !== undefined) return { ...decision, step: { kind: "DisarmCorrupt", memberId, ordinal } };
+  }
+  return decision;
 }
 
 /** Checks whether a CORRUPT alarm names this very member, whose data then differs from the others'. */

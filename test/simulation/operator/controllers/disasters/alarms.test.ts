@@ -33,6 +33,10 @@ function requestFailover(more = {}) {
 test.each([{}, { storeRef: { name: "s" } }])("a failover with %j ends the former primary's alarm", async (request) => {
   await loseLinkWithAlarmOf("x");
   expect(condition("FailoverPossible").status).toBe("True");
+  const { faults, space } = simulation.members;
+  // A member fails its health check as long as the alarm stands.
+  simulation.disturb = () =>
+    space.alarms.length > 0 ? faults.impaired.set("y-0", { hasProbeFailed: true }) : faults.impaired.clear();
   requestFailover(request);
   await waitForRoles(simulation, "Primary,Primary");
   expect(simulation.members.space.alarms).toEqual([]);

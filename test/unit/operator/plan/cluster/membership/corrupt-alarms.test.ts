@@ -17,6 +17,7 @@ test("a cluster without a healthy member disarms the alarm of a former one", () 
   expect(plan(alarmed("memberID:18446744073709551615 alarm:CORRUPT ")).step).toEqual({
     kind: "DisarmCorrupt",
     memberId: "ffffffffffffffff",
+    ordinal: 0,
   });
 });
 
