@@ -150,6 +150,8 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
       return [(world) => backUp(world, step)];
     case "GrantAdopt":
       return [(world) => adopt(world, step.podUid)];
+    case "MarkClaim":
+      throw new Error("a cluster without a partner or older volumes has no claim to mark");
     case "TakeClaim":
       return [(world) => adoptClaim(world, step.uid)];
     case "GrantSeed":

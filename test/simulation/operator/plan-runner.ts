@@ -108,6 +108,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "StartReplace":
     case "FinishReplace":
     case "TakeClaim":
+    case "MarkClaim":
     case "BackUpSurvivor":
     case "UseSurvivorVolume":
     case "DeleteClaim":

@@ -43,11 +43,13 @@ export class CopyRules {
   deadEnd(name) {
     const cluster = this.#moves.cluster(name);
     if (!this.#isUndisturbed(name) || SITES.some((site) => this.#moves.primaryOf(site))) return undefined;
+    if (cluster.status.restoring?.storeRef) return undefined;
     const disks = this.#moves.disks(name).filter(({ history = [] }) => history.length > 0);
     const isEarlier = ({ incarnation }) =>
       incarnation !== incarnationOf(cluster) && incarnation.startsWith(cluster.metadata.uid);
     const { status, reason, message } = this.#moves.condition(name, "RecoveryPossible");
-    if (disks.length === 0 || !disks.every(isEarlier) || status === "True") return undefined;
+    const canRun = ({ claimUid }) => !this.#simulation.environment.crashing.has(claimUid);
+    if (!disks.some(canRun) || !disks.every(isEarlier) || status === "True") return undefined;
     const hasAdvice = ["PartnerIsPrimary", "RecoveryBlocked", "RestoreBlocked"].some((blocked) =>
       [reason, this.#moves.condition(name, "Ready").reason].includes(blocked),
     );
