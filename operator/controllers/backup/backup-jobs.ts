@@ -27,7 +27,9 @@ export async function createBackupJob(
     cluster: cluster.spec,
     lacksBackupCertificate: !certificateSecret(dependencies, cluster, "Backup"),
   };
-  const base = backupJob({ backup, store, task, ...clusterInputs }, platform);
+  const isOnVolume = task.purpose === "upload" && task.claim !== undefined;
+  const pod = isOnVolume ? informers.pods.get(keyText({ namespace, name: backup.spec.member ?? "" })) : undefined;
+  const base = backupJob({ backup, store, task, ...clusterInputs, node: pod?.spec?.nodeName }, platform);
   const desired =
     task.purpose === "delete" ? base : snapshotJob(base, store, uploadJobSpace(dependencies, backup, store));
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster?.spec, store), (job) => isJobOf(job, backup))))

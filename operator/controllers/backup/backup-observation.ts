@@ -8,7 +8,14 @@ import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
+import {
+  ANNOTATIONS,
+  backupJobName,
+  LABELS,
+  ordinalOfPod,
+  type BackupJobPurpose,
+  FINALIZERS,
+} from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { externalSource } from "./external-source.ts";
@@ -75,7 +82,8 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, m
   const { metadata } = claims.find((entry) => entry.ordinal === ordinal)?.claim ?? {};
   const isOwned = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
   const claim = isOwned && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
-  return { member, claim, hasPod: pods.some((entry) => entry.ordinal === ordinal) };
+  const isKept = metadata?.annotations?.[ANNOTATIONS.keptCopy] === "true";
+  return { member, claim, hasPod: !isKept && pods.some((entry) => entry.ordinal === ordinal) };
 }
 
 /** Collects the state from which `deletionStep` chooses the next step for a backup that is being deleted. */

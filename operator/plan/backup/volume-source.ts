@@ -10,12 +10,13 @@ export interface MemberVolume {
    * deleted.
    */
   readonly claim: string | undefined;
+  /** Whether a pod may run a member on the volume. The pod of a kept copy only waits. */
   readonly hasPod: boolean;
 }
 
 /**
  * Decides whether a backup may read a member's volume directly. The Job must never block a member, so the volume is
- * available only while its member has no pod.
+ * available only while its member has no pod, or while it is a kept copy.
  */
 export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, hasPod }: MemberVolume): BackupSource {
   const { clusterID, restoring } = cluster?.status ?? {};

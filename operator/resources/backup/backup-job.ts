@@ -14,6 +14,7 @@ import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod, type StorePodInputs } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
+import { nodeAffinityTo } from "../pod/placement.ts";
 
 /** The inputs of a backup's Job. */
 export interface BackupJobInputs {
@@ -27,6 +28,8 @@ export interface BackupJobInputs {
    * release. The Job then uses the operator's certificate.
    */
   readonly lacksBackupCertificate?: boolean;
+  /** The node on which another pod has mounted the task's claim. A volume can usually be attached to one node only. */
+  readonly node?: string | undefined;
 }
 
 /**
@@ -46,6 +49,10 @@ export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
     [LABELS.cluster]: backup.spec.clusterRef.name,
     [LABELS.backup]: name,
   };
+  const pod = storeJobPod(
+    { ...podInputs(inputs), store: inputs.store, resources: jobResources(inputs.store) },
+    platform,
+  );
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -59,10 +66,7 @@ export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
       ...jobLimits(task.purpose),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(inputs.store) } }, inputs.cluster),
-        spec: storeJobPod(
-          { ...podInputs(inputs), store: inputs.store, resources: jobResources(inputs.store) },
-          platform,
-        ),
+        spec: { ...pod, ...(inputs.node !== undefined && { affinity: nodeAffinityTo(inputs.node) }) },
       },
     },
   };

@@ -101,3 +101,9 @@ function topologySpread(
     labelSelector: { matchLabels: memberSelector(cluster) },
   }));
 }
+
+/** Returns the affinity to one node. Unlike `nodeName`, it lets the scheduler bind the pod's other volumes. */
+export function nodeAffinityTo(node: string): Affinity {
+  const matchFields = [{ key: "metadata.name", operator: "In", values: [node] }] as const;
+  return { nodeAffinity: { [REQUIRED]: { nodeSelectorTerms: [{ matchFields }] } } };
+}

@@ -33,7 +33,7 @@ export const ETCD_BACKUP_SPEC = {
     fromVolume: {
       type: "boolean",
       description:
-        "If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.",
+        "If true, reads the member's volume instead of connecting to the member. Unless the volume is a kept copy, the backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.",
     },
     fromArchive: FROM_ARCHIVE,
     external: EXTERNAL,

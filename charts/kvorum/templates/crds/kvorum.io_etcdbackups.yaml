@@ -70,7 +70,7 @@ spec:
                   maxLength: 63
                 fromVolume:
                   type: boolean
-                  description: If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.
+                  description: If true, reads the member's volume instead of connecting to the member. Unless the volume is a kept copy, the backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.
                 fromArchive:
                   type: object
                   description: Builds the snapshot from the store's archive instead of taking it from the cluster, which need not exist. Without time and revision, it has the newest archived revision.

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
+import { etcdBackup } from "../../../../support/operator/operator-objects.ts";
 import { DisasterCourse } from "./disaster-course.ts";
 
 let course;
@@ -83,4 +84,17 @@ test("the old site rejoins a primary with a kept copy, and the sites switch over
   await play(["applyManifest", "x"], ["switchOver", "x"]);
   expect(["x", "y"].map((name) => moves.condition(name, "StandbyInSync").reason)).toEqual(["InSync", "InSync"]);
   expect(moves.condition("y", "VolumesKept").status).toBe("True");
+});
+
+test("a backup reads a kept copy beside its waiting pod, on that pod's node", async () => {
+  await failOverToLaggingMember(2);
+  const { objects } = course.simulation;
+  objects.patch("pods", "y-1", { spec: { nodeName: "n1" } });
+  const jobs = [];
+  course.simulation.kube.store.onChange(({ object }) => object.kind === "Job" && jobs.push(object));
+  for (const member of ["y-0", "y-1"])
+    objects.create("backups", etcdBackup({ clusterRef: { name: "y" }, member, fromVolume: true }, member));
+  await play(["startPods", "y"]);
+  expect(["y-0", "y-1"].map((name) => objects.get("backups", name).status.phase)).toEqual(["Failed", "Verified"]);
+  expect(JSON.stringify(jobs[0].spec.template.spec.affinity)).toContain('"values":["n1"]');
 });
