@@ -8,14 +8,7 @@ import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import {
-  ANNOTATIONS,
-  backupJobName,
-  LABELS,
-  ordinalOfPod,
-  type BackupJobPurpose,
-  FINALIZERS,
-} from "../../types/names.ts";
+import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { externalSource } from "./external-source.ts";
@@ -25,6 +18,7 @@ import { observeJob } from "../observe-job.ts";
 import { isOwnerless } from "../own-object.ts";
 import { spaceProblem, uploadSpace } from "../../plan/backup/job-space.ts";
 import type { JobSpace } from "../../types/jobs/job-space.ts";
+import { isKeptClaim } from "../../resources/storage/claim-record.ts";
 
 /**
  * The start timeout of a Job that backs up a member's volume. It is short because the cluster is down in the meantime,
@@ -82,7 +76,7 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, m
   const { metadata } = claims.find((entry) => entry.ordinal === ordinal)?.claim ?? {};
   const isOwned = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
   const claim = isOwned && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
-  const isKept = metadata?.annotations?.[ANNOTATIONS.keptCopy] === "true";
+  const isKept = metadata !== undefined && isKeptClaim({ metadata });
   return { member, claim, hasPod: !isKept && pods.some((entry) => entry.ordinal === ordinal) };
 }
 

@@ -16,7 +16,7 @@ import {
   ANNOTATIONS,
 } from "../../types/names.ts";
 import { quantityValue } from "../../types/schema/quantity.ts";
-import { isStandbyClaim } from "../../resources/storage/claim-record.ts";
+import { isKeptClaim, isStandbyClaim } from "../../resources/storage/claim-record.ts";
 import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
@@ -161,7 +161,7 @@ function claimMarks({ metadata }: StoredClaim): Pick<Claim, "isKept" | "partnerR
   const { annotations = {} } = metadata;
   const [partnerRole, successor] = [annotations[ANNOTATIONS.partnerRole], annotations[ANNOTATIONS.successor]];
   return {
-    ...(annotations[ANNOTATIONS.keptCopy] === "true" && { isKept: true }),
+    ...(isKeptClaim({ metadata }) && { isKept: true }),
     ...((partnerRole === "Primary" || partnerRole === "Standby") && { partnerRole }),
     ...(successor !== undefined && { successor }),
   };
@@ -171,7 +171,7 @@ function claimMarks({ metadata }: StoredClaim): Pick<Claim, "isKept" | "partnerR
 export function copyOrdinals({ status }: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): CopyOrdinals {
   const staying = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
   return {
-    kept: staying.filter(({ claim }) => claimMarks(claim).isKept).map(({ ordinal }) => ordinal),
+    kept: staying.filter(({ claim }) => isKeptClaim(claim)).map(({ ordinal }) => ordinal),
     old: staying.find(({ claim }) => claim.metadata.uid === status?.oldCopyUID)?.ordinal,
   };
 }

@@ -5,6 +5,7 @@ import { unhealthyPodMessage } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
 import { canRestartWithoutDataLoss } from "./lifecycle/restart-outdated.ts";
 import { blockRestart } from "./lifecycle/template-fit.ts";
+import { memberPods } from "./storage/kept-copies.ts";
 
 /** Explains what the operator cannot do without a login, and how the user can fix it. */
 const LOGIN_REQUIRED_MESSAGE =
@@ -21,7 +22,8 @@ export function healthyPodsRequiringLogin({ pods }: Observation): readonly strin
  * authentication enabled to be restored into members without TLS.
  */
 export function restartForLogin(observation: Observation): Decision | undefined {
-  const { cluster, statefulSet, pods } = observation;
+  const { cluster, statefulSet } = observation;
+  const pods = memberPods(observation);
   if (cluster.tls.newPodsUseTls !== true || !statefulSet?.templateObserved) return undefined;
   const areAllServing = pods.every(({ ready, terminating, process }) => {
     return ready && !terminating && (process.kind === "LoginRequired" || process.kind === "Running") && process.healthy;

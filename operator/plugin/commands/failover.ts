@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import { ConnectionError } from "../../kube/connection.ts";
 import { KubeError } from "../../kube/kube-error.ts";
+import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
@@ -46,11 +47,13 @@ export function addFailover(program: Command, open: OpenSession): void {
   });
 }
 
-async function failOver(site: Site, old: OldSite, flags: Flags): Promise<void> {
-  const { session, cluster } = site;
-  await warnIfStale(session, cluster);
-  requireActive(cluster);
-  requireNeeded(site, flags);
+async function failOver(original: Site, old: OldSite, flags: Flags): Promise<void> {
+  const { session } = original;
+  await warnIfStale(session, original.cluster);
+  requireActive(original.cluster);
+  requireNeeded(original, flags);
+  const cluster = await awaitOutage(original, flags, ["SurvivorFound", "PartnerIsPrimary"]);
+  const site = { session, cluster };
   // Only the fence ends the operator's refusal to make a second primary.
   const isRefused = findCondition(cluster.status?.conditions, "RecoveryPossible")?.reason === "PartnerIsPrimary";
   if (typeof old === "string" && isRefused)
@@ -66,7 +69,7 @@ async function failOver(site: Site, old: OldSite, flags: Flags): Promise<void> {
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
   try {
     if (fenced) await fence(fenced);
-    const current = await awaitSurvivors(site, flags);
+    const current = await awaitOutage(site, flags, ["SurvivorFound"]);
     await makeChange(session, flags, recoveryChange(session, current, chooseSurvivor(current, flags.member), store));
   } catch (error) {
     if (fenced) session.printNote(await liftAdvice(site, fenced, flags));
@@ -119,7 +122,10 @@ function requireNeeded({ session, cluster }: Site, { member }: Flags): void {
     const possible = findCondition(conditions, "SwitchoverPossible");
     const obstacle = possible?.status === "False" ? `, once this is solved: ${possible.message}` : "";
     const advice = `to swap the roles without losing a write, run "kubectl kvorum switchover ${name}${ownFlags(session)}"`;
-    throw new PluginError(`${partnerName(cluster)} serves, and ${name} is in sync with it: ${advice}${obstacle}`);
+    const delay = "If it has only just failed, repeat this command in some seconds";
+    throw new PluginError(
+      `${partnerName(cluster)} serves, and ${name} is in sync with it: ${advice}${obstacle}. ${delay}`,
+    );
   }
   if (!members.some((row) => row.phase === "Running" && row.name === (member ?? row.name)))
     throw new PluginError(
@@ -144,15 +150,20 @@ function laterFence(site: Site, flags: Flags): string {
   return `As soon as the Kubernetes of ${partnerName(site.cluster)} responds, fence it with "${command}".`;
 }
 
-async function awaitSurvivors({ session, cluster }: Site, { timeout = NOTICE_WAIT_MS }: Flags): Promise<EtcdCluster> {
+/** Waits until RecoveryPossible has one of these reasons. The members stay ready for some seconds without their primary. */
+async function awaitOutage(
+  { session, cluster }: Site,
+  flags: Flags,
+  reasons: readonly ClusterReason[],
+): Promise<EtcdCluster> {
   let current = cluster;
-  const deadlineMs = performance.now() + timeout;
+  const deadlineMs = performance.now() + (flags.timeout || NOTICE_WAIT_MS);
   await follow(session, async (): Promise<Progress> => {
     current = await rereadCluster(session, cluster);
-    const { status, message = "" } = findCondition(current.status?.conditions, "RecoveryPossible") ?? {};
-    if (status === "True") return { state: "Done", message };
+    const { reason, message = "" } = findCondition(current.status?.conditions, "RecoveryPossible") ?? {};
+    if (reasons.some((expected) => expected === reason)) return { state: "Done", message };
     return performance.now() < deadlineMs
-      ? { state: "Running", message: `waiting for the operator to notice that ${partnerName(cluster)} has stopped` }
+      ? { state: "Running", message: `waiting for the operator to notice the loss of ${partnerName(cluster)}` }
       : { state: "Failed", message: `cannot fail over: ${message}` };
   });
   return current;

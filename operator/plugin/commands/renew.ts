@@ -8,6 +8,7 @@ import { clusterProgress, requireActive, rereadCluster, canceledProgress } from 
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
+import { isKeptClaim } from "../../resources/storage/claim-record.ts";
 
 type Claim = NonNullable<(typeof claimKind)["objects"]>;
 
@@ -85,8 +86,9 @@ export function renewalResult(selectedClaims: readonly Claim[], current: readonl
   return deleted.length > 0 ? `${result}; a scale-down deleted ${deleted.join(", ")}` : result;
 }
 
-function listClaims(session: Session, { metadata }: EtcdCluster): Promise<readonly Claim[]> {
-  return session.list(claimKind, { [LABELS.clusterUid]: metadata.uid });
+async function listClaims(session: Session, { metadata }: EtcdCluster): Promise<readonly Claim[]> {
+  const claims = await session.list(claimKind, { [LABELS.clusterUid]: metadata.uid });
+  return claims.filter((claim) => !isKeptClaim(claim));
 }
 
 function selectClaims(claims: readonly Claim[], pods: readonly string[]): readonly Claim[] {

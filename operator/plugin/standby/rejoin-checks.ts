@@ -2,7 +2,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
 import { findCondition } from "../../types/condition.ts";
-import { ANNOTATIONS } from "../../types/names.ts";
+import { isKeptClaim } from "../../resources/storage/claim-record.ts";
 import { collectStatusInputs } from "../commands/status.ts";
 import { PluginError } from "../plugin-error.ts";
 import { clusterSummary } from "../status/cluster-summary.ts";
@@ -56,7 +56,7 @@ export function onlyCopyRisk(
   claims: readonly KubeObject[],
 ): string | undefined {
   const { highestRevision = 0 } = cluster.status ?? {};
-  const kept = claims.find(({ metadata }) => metadata.annotations?.[ANNOTATIONS.keptCopy] === "true");
+  const kept = claims.find(isKeptClaim);
   if (kept) return `${kept.metadata.name} is a kept copy`;
   if (wasBootstrapped(cluster) && cluster.status?.partner?.role === "Standby")
     return `it is a standby that has stopped following ${name}`;

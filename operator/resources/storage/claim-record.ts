@@ -95,6 +95,11 @@ export function isStandbyClaim({ metadata }: AnnotatedClaim): boolean {
   return metadata.annotations?.[ANNOTATIONS.standby] === "true";
 }
 
+/** Checks whether a claim may hold the last copy of a write, so that only a person deletes it. */
+export function isKeptClaim({ metadata }: AnnotatedClaim): boolean {
+  return metadata.annotations?.[ANNOTATIONS.keptCopy] === "true";
+}
+
 function hasValueFiles({ metadata }: AnnotatedClaim): boolean {
   return metadata.annotations?.[ANNOTATIONS.valueFiles] === "true";
 }

@@ -9,7 +9,7 @@ import { isFromTemplate } from "../../../resources/workload/template-hash.ts";
 import { findCondition, isTrue } from "../../../types/condition.ts";
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { smallestVolumeBytes } from "../cluster-objects.ts";
+import { copyOrdinals, smallestVolumeBytes } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
@@ -34,8 +34,11 @@ export function observeUpgrade(dependencies: Caches, cluster: EtcdCluster): Upgr
 
 function fleetCluster(dependencies: Caches, cluster: EtcdCluster): readonly FleetCluster[] {
   const objects = objectsWithSecrets(dependencies, cluster);
-  const { statefulSet, pods } = objects;
+  const { statefulSet } = objects;
   if (!statefulSet) return [];
+  // The pod of a kept copy is never ready, and must not hold up other clusters.
+  const { kept } = copyOrdinals(cluster, objects);
+  const pods = objects.pods.filter(({ ordinal }) => !kept.includes(ordinal));
   const { cause, lastCause } = observeTemplate(dependencies, cluster, statefulSet, objects);
   const { conditions, operation } = cluster.status ?? {};
   const progressing = findCondition(conditions, "Progressing");

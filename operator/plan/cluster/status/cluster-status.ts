@@ -192,12 +192,10 @@ function endpointsStatus(
  * Counts the members' plaintext client connections while TLS is Optional. `previousCount` is reused if it is positive,
  * which saves a write. A previous zero is never reused, because it could hide a client.
  */
-function plaintextConnections(
-  { cluster, pods }: Observation,
-  previousCount = 0,
-): { readonly plainConnections?: number } {
+function plaintextConnections(observation: Observation, previousCount = 0): { readonly plainConnections?: number } {
+  const pods = memberPods(observation);
   const counts = pods.flatMap(({ process }) => (process.kind === "Running" ? (process.plainConnections ?? []) : []));
-  if (cluster.tls.mode !== "Optional" || pods.length === 0 || counts.length < pods.length) return {};
+  if (observation.cluster.tls.mode !== "Optional" || pods.length === 0 || counts.length < pods.length) return {};
   return { plainConnections: previousCount > 0 ? previousCount : counts.reduce((sum, count) => sum + count, 0) };
 }
 

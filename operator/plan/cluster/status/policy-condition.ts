@@ -7,6 +7,7 @@ import type { Observation, Pod } from "../observation.ts";
 import type { ObservedPolicy } from "../observed-policy.ts";
 import { refusalKey } from "../refusal-backoff.ts";
 import { sizeText } from "../space/member-space.ts";
+import { memberPods } from "../storage/kept-copies.ts";
 
 const type = "PolicyApplied";
 
@@ -92,13 +93,15 @@ function silentMembers(
   running: readonly RunningPod[],
   previous: Condition | undefined,
 ): Update | undefined {
-  const { cluster, pods } = observation;
+  const { cluster } = observation;
   if (running.length === 0) {
     const reason = cluster.desired === 0 ? "Hibernated" : "PolicyPending";
     return { type, status: "Unknown", reason, message: "no member reports its policy; a member loads it at its start" };
   }
   const silent = [
-    ...pods.filter(({ process }) => process.kind !== "Running").map(({ name }) => name),
+    ...memberPods(observation)
+      .filter(({ process }) => process.kind !== "Running")
+      .map(({ name }) => name),
     ...ordinalsWithoutPod(observation).map((ordinal) => podName(cluster.name, ordinal)),
   ];
   const wasApplied = previous?.status === "True" && previous.observedGeneration === cluster.generation;

@@ -105,3 +105,12 @@ test.each([
   const lift = "kubectl patch etcdcluster east --context east -n ns --type=merge --patch 'spec: { paused: false }'";
   expect([code, stderr.includes(lift)]).toEqual([1, isLifted]);
 });
+
+test("failover waits until the operator has noticed the loss, and fences nothing if it never does", async () => {
+  loseEast([condition("RecoveryPossible", "False", "QuorumHealthy")]);
+  const { stderr } = await run(`${FAILOVER} --yes`);
+  expect([stderr, east.writes]).toEqual([
+    expect.stringContaining("cannot fail over: the message of QuorumHealthy"),
+    [],
+  ]);
+});

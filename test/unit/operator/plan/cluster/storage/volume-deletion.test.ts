@@ -1,4 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { backupReadiness } from "../../../../../../operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cluster-status.ts";
+import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
 import { majoritySurvives } from "../../../../../../operator/plan/cluster/lifecycle/survivors.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import { unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
@@ -84,6 +87,25 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
 
   test.each([waiting(1, "Empty"), waiting(1, "Owned")])("drops the mark if the volume is $process.volume", (copy) => {
     expect(plan(keeping(copy)).step).toMatchObject({ kind: "MarkClaim", marks: { keptCopy: null } });
+  });
+
+  test("leaves that pod out of its status", () => {
+    const reporting = (ordinal) =>
+      pod(ordinal, { process: running(ordinal, { plainConnections: 1, policy: { checksum: "a" } }) });
+    const observation = keeping(foreign, {
+      cluster: { tls: { mode: "Optional" } },
+      pods: [reporting(0), foreign, reporting(2)],
+      policy: { isRequested: true, desired: { checksum: "a" } },
+    });
+    const backups = backupReadiness({ clusterUid: "u", backups: [], schedules: [], lastBackup: undefined });
+    const status = clusterStatus(observation, plan(observation), etcdCluster(), { shouldRefreshStats: true, backups });
+    expect(status).toMatchObject({
+      replicas: 2,
+      members: [{ name: "x-0" }, { name: "x-2" }],
+      tls: { plainConnections: 2 },
+    });
+    const reasons = status.conditions.map(({ reason }) => reason);
+    expect(reasons).toEqual(expect.arrayContaining(["AllMembersHealthy", "PolicyLoaded", "CopyKept"]));
   });
 
   test("does not count that pod toward its majority", () => {
