@@ -101,7 +101,7 @@ async function checkMemberStarts(
       if (health.text.includes("ALARM CORRUPT"))
         throw new JobError(
           "Damaged",
-          "the snapshot has the alarm CORRUPT, so a restored cluster would refuse all requests",
+          "the snapshot has the alarm CORRUPT, so its data may differ from what the other members had",
         );
       const metrics = ready.status === 200 ? await httpGet(`${url}/metrics`) : ready;
       if (metrics.status === 200) return checkWritable(metrics.text, health.text);

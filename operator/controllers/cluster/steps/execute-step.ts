@@ -103,8 +103,8 @@ const FAILPOINT_BY_STEP = {
   EnableAuth: "after-enable-auth",
   DisableAuth: "after-disable-auth",
   Defragment: "after-defragment",
-  DisarmNoSpace: "after-disarm",
-  DisarmCorrupt: "after-disarm",
+  DisarmNoSpace: "after-disarm-no-space",
+  DisarmCorrupt: "after-disarm-no-space",
 } as const satisfies Record<MemberStep["kind"], string>;
 
 function isMemberStep(step: Step): step is MemberStep {

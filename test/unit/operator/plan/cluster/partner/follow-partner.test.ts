@@ -18,13 +18,14 @@ function standby(partnerPods = PRIMARY, fields = {}, overrides = {}) {
   });
 }
 
+const awaiting = (pods, overrides = {}) =>
+  standby(
+    pods,
+    { isAwaited: true, mayBootstrap: true },
+    { recorded: {}, pods: [waiting(0, "Empty")], members: undefined, ...overrides },
+  );
+
 describe("a new site", () => {
-  const awaiting = (pods, overrides = {}) =>
-    standby(
-      pods,
-      { isAwaited: true, mayBootstrap: true },
-      { recorded: {}, pods: [waiting(0, "Empty")], members: undefined, ...overrides },
-    );
   const empty = { ...partnerPod(1), hasData: false };
 
   test("joins a partner that serves", () => {

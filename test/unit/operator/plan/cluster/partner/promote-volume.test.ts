@@ -11,6 +11,8 @@ const copyPod = (ordinal) => pod(ordinal, { process: { kind: "Waiting", volume: 
 const claims = (count, marks = {}) =>
   Array.from({ length: count }, (_, ordinal) => claim(ordinal, { ...PROMOTED, ...marks[ordinal] }));
 
+const keep = (ordinal) => ({ kind: "MarkClaim", ordinal, marks: { keptCopy: "true" } });
+
 describe("a failover in place", () => {
   test.each([
     ["members that are level", [cutOff(1), cutOff(2, { revision: 6 })], { compared: [1, 2], keptOrdinal: 1 }],
@@ -59,7 +61,6 @@ describe("a failover in place", () => {
       inPlaceRestore: { isRequested: false, inProgress: { kind: "Recovery", promotion: { ordinal: 0, ...promotion } } },
       ...overrides,
     });
-  const keep = (ordinal) => ({ kind: "MarkClaim", ordinal, marks: { keptCopy: "true" } });
   const lost = { members: undefined, pods: [waiting(0, "Empty")] };
   test.each([
     ["deletes a compared volume", finishing({ compared: [1, 2], keptOrdinal: 1 }), { kind: "DeleteClaim", ordinal: 2 }],
@@ -82,17 +83,18 @@ describe("a failover in place", () => {
   });
 });
 
-describe("the old copy of a standby of two", () => {
-  const verified = (ordinal, state) =>
-    pod(ordinal, { process: running(ordinal, { damage: [], verification: { request: `c1/${NOW_MS}`, state } }) });
-  const afterFailover = (pods, members, desired = 2) =>
-    observed(pods.length, {
-      cluster: { desired },
-      recorded: { clusterId: "c1", oldCopyUid: "c1" },
-      pods,
-      members: members.map((ordinal) => voter(ordinal)),
-    });
+const verified = (ordinal, state) =>
+  pod(ordinal, { process: running(ordinal, { damage: [], verification: { request: `c1/${NOW_MS}`, state } }) });
 
+const afterFailover = (pods, members, desired = 2) =>
+  observed(pods.length, {
+    cluster: { desired },
+    recorded: { clusterId: "c1", oldCopyUid: "c1" },
+    pods,
+    members: members.map((ordinal) => voter(ordinal)),
+  });
+
+describe("the old copy of a standby of two", () => {
   test.each([
     [
       "makes room for a second member",

@@ -12,7 +12,7 @@ const marksOf = (observation) => plan(observation).step.marks;
 const former = { clusterUid: "old", clusterId: "c1" };
 
 /** An EtcdCluster that is created again beside its retained claim, and asked to adopt it. */
-function adopting(marks, partnerPods = undefined) {
+function adopting(marks, partnerPods?) {
   return observed(1, {
     cluster: { adopt: "old" },
     recorded: {},
@@ -22,6 +22,8 @@ function adopting(marks, partnerPods = undefined) {
     partner: partner("Primary", partnerPods),
   });
 }
+
+const atRevision = (revision) => [partnerPod(0, { clusterId: "c2", revision })];
 
 describe("the claims record a successor", () => {
   test.each([
@@ -39,7 +41,6 @@ describe("the claims record a successor", () => {
     expect(marksOf(observation)).toEqual({ successor: "c2" });
   });
 
-  const atRevision = (revision) => [partnerPod(0, { clusterId: "c2", revision })];
   test.each([
     ["this site has failed over", stoppedPrimary({ partnerRole: "Primary" }, OTHER_PRIMARY)],
     ["a switchover has made the partner the primary", stoppedPrimary(FOLLOWED, [partnerPod(0, {})])],
@@ -79,6 +80,8 @@ test.each([
   expect(marksOf(observation)).toEqual({ partnerRole });
 });
 
+const ignoring = (ignoredSuccessor) => plan(stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } }));
+
 describe("while its successor is out of sight, a replaced site", () => {
   const restore = { inPlaceRestore: { isRequested: true } };
   test.each([
@@ -102,7 +105,6 @@ describe("while its successor is out of sight, a replaced site", () => {
   });
 
   test("starts only if spec.ignoreSuccessor names that cluster", () => {
-    const ignoring = (ignoredSuccessor) => plan(stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } }));
     expect([ignoring("c3").step.kind, ignoring("c2").step.marks]).toEqual(["Wait", { successor: null }]);
   });
 

@@ -3,7 +3,7 @@ import { NOW_MS, claim, observed, pod, running } from "../../observed.ts";
 export const SITE = { role: "Primary", switchovers: 0, peerNames: [], autoCompaction: "", canPromote: true };
 
 /** A pod of the partner y. Without `member`, it does not respond. */
-export function partnerPod(ordinal, member = undefined, memberId = undefined) {
+export function partnerPod(ordinal, member?, memberId?) {
   const process = member && running(ordinal, { memberId: `y${ordinal}`, site: SITE, ...member });
   const hasData = member && true;
   return {
@@ -41,7 +41,7 @@ export const OTHER_PRIMARY = [partnerPod(0, { clusterId: "c2", revision: 1e9 + 7
 export const LOST_AT = "2026-01-02T03:00:00Z";
 
 /** A primary of one member without pods. Its claim has these marks. */
-export function stoppedPrimary(marks, partnerPods = undefined, overrides = {}) {
+export function stoppedPrimary(marks, partnerPods?, overrides = {}) {
   return observed(1, {
     members: undefined,
     pods: [],

@@ -67,15 +67,21 @@ test.each([
   expect(ordinalsForMembers(replicas, { kept, old })).toBe(limit);
 });
 
+const keeping = (copy, overrides = {}) =>
+  observed(3, {
+    pods: [pod(0), copy, pod(2)],
+    members: [voter(0), voter(2)],
+    claims: [claim(0), claim(1, { isKept: true, isSuperseded: true }), claim(2)],
+    ...overrides,
+    cluster: { desired: 2, ...overrides.cluster },
+  });
+
+const reporting = (ordinal) =>
+  pod(ordinal, { process: running(ordinal, { plainConnections: 1, policy: { checksum: "a" } }) });
+
+const backup = (ordinal) => ({ name: "b", ordinal, state: "Whole", raftTerm: 1, raftIndex: 1, terminating: true });
+
 describe("a cluster of two with a kept copy at ordinal 1", () => {
-  const keeping = (copy, overrides = {}) =>
-    observed(3, {
-      pods: [pod(0), copy, pod(2)],
-      members: [voter(0), voter(2)],
-      claims: [claim(0), claim(1, { isKept: true, isSuperseded: true }), claim(2)],
-      ...overrides,
-      cluster: { desired: 2, ...overrides.cluster },
-    });
   const foreign = waiting(1, "Foreign");
 
   test.each([
@@ -90,8 +96,6 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
   });
 
   test("leaves that pod out of its status", () => {
-    const reporting = (ordinal) =>
-      pod(ordinal, { process: running(ordinal, { plainConnections: 1, policy: { checksum: "a" } }) });
     const observation = keeping(foreign, {
       cluster: { tls: { mode: "Optional" } },
       pods: [reporting(0), foreign, reporting(2)],
@@ -116,7 +120,6 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
 
   test("takes no final backup from it, and leaves it behind", () => {
     const stopped = { members: undefined, pods: [], statefulSet: { replicas: 0, templateObserved: true } };
-    const backup = (ordinal) => ({ name: "b", ordinal, state: "Whole", raftTerm: 1, raftIndex: 1, terminating: true });
     const deleting = (fields, claims = keeping(foreign).claims) => {
       const cluster = { deletion: { ...deletion("SnapshotThenDelete").deletion, ...fields } };
       return plan(keeping(foreign, { ...stopped, claims, cluster })).step;
