@@ -79,7 +79,7 @@ const keeping = (copy, overrides = {}) =>
 const reporting = (ordinal) =>
   pod(ordinal, { process: running(ordinal, { plainConnections: 1, policy: { checksum: "a" } }) });
 
-const backup = (ordinal) => ({ name: "b", ordinal, state: "Whole", raftTerm: 1, raftIndex: 1, terminating: true });
+const wholeBackup = (ordinal) => ({ name: "b", ordinal, state: "Whole", raftTerm: 1, raftIndex: 1, terminating: true });
 
 describe("a cluster of two with a kept copy at ordinal 1", () => {
   const foreign = waiting(1, "Foreign");
@@ -124,8 +124,8 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
       const cluster = { deletion: { ...deletion("SnapshotThenDelete").deletion, ...fields } };
       return plan(keeping(foreign, { ...stopped, claims, cluster })).step;
     };
-    expect(deleting({ volumeBackups: [backup(0)] })).toMatchObject({ kind: "FinalBackup", ordinal: 2 });
-    expect(deleting({ finalBackup: backup(0) }, [claim(1, { isKept: true })]).kind).toBe("RemoveFinalizer");
+    expect(deleting({ volumeBackups: [wholeBackup(0)] })).toMatchObject({ kind: "FinalBackup", ordinal: 2 });
+    expect(deleting({ finalBackup: wholeBackup(0) }, [claim(1, { isKept: true })]).kind).toBe("RemoveFinalizer");
   });
 });
 
