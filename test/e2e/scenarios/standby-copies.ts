@@ -28,7 +28,7 @@ const withVariables = (variables) => (commands) => `${variables}\n${commands}`;
 /** The pod stays down until it is deleted. */
 async function stopPod(two, pod) {
   const site = two.sites[pod.split("-")[0]];
-  await site.kubectl("set", "image", `pod/${pod}`, "*=missing.invalid/none:0");
+  await site.kubectl("set", "image", `pod/${pod}`, "*=localhost/missing:0");
   await site.kubectl(
     "wait",
     `pod/${pod}`,
