@@ -1,5 +1,4 @@
 import type { Command } from "commander";
-import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import { ConnectionError } from "../../kube/connection.ts";
 import { KubeError } from "../../kube/kube-error.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
@@ -11,7 +10,16 @@ import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { follow, requireActive, rereadCluster, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import { chooseSurvivor, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
-import type { OpenSession, Session } from "../session.ts";
+import type { OpenSession } from "../session.ts";
+import {
+  fencePlan,
+  laterFence,
+  liftAdvice,
+  ownFlags,
+  partnerName,
+  rejoinAdvice,
+  type OldSite,
+} from "../standby/failover-advice.ts";
 import { failoverWarning } from "../standby/failover-warning.ts";
 import { fence, markReplaced } from "../standby/fence.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
@@ -20,9 +28,6 @@ import { warnIfStale } from "../status/stale-status.ts";
 interface Flags extends RecoveryFlags {
   readonly partnerContext?: string;
 }
-
-/** The old site, or the reason why the command cannot fence it. */
-type OldSite = Site | string;
 
 /** The old site's Kubernetes is often down, and must not delay the failover. */
 const OLD_SITE_LIMITS = { timeoutMs: 10_000, attemptsMax: 1 };
@@ -133,23 +138,6 @@ function requireNeeded({ session, cluster }: Site, { member }: Flags): void {
     );
 }
 
-function fencePlan(site: Site, old: OldSite, flags: Flags): string {
-  const other = partnerName(site.cluster);
-  const clients = `Remove ${other} from every client's endpoints, and suspend any GitOps tool in both sites.`;
-  if (typeof old !== "string")
-    return `This first fences ${other} in the context ${String(flags.partnerContext)}: it pauses that site, and stops its members.\n${clients}`;
-  return [
-    `This cannot fence ${other}, because ${old}.`,
-    `Make sure that it accepts no writes: keep its machines off or isolated. ${clients}`,
-    laterFence(site, flags),
-  ].join("\n");
-}
-
-function laterFence(site: Site, flags: Flags): string {
-  const command = `kubectl kvorum failover ${site.cluster.metadata.name}${ownFlags(site.session)} --partner-context ${oldContext(flags)}`;
-  return `As soon as the Kubernetes of ${partnerName(site.cluster)} responds, fence it with "${command}".`;
-}
-
 /** Waits until RecoveryPossible has one of these reasons. The members stay ready for some seconds without their primary. */
 async function awaitOutage(
   { session, cluster }: Site,
@@ -169,23 +157,6 @@ async function awaitOutage(
   return current;
 }
 
-/** The fence must stay once this site has become the primary, or while it still may. */
-async function liftAdvice({ session, cluster }: Site, old: Site, flags: Flags): Promise<string> {
-  const [name, other] = [cluster.metadata.name, partnerName(cluster)];
-  const current = await session.cluster(name).catch(() => cluster);
-  if (!followsPartner(current)) return `${other} stays fenced, because ${name} has become the primary.`;
-  return [
-    `${other} is still fenced. To go back to it, withdraw the failover, wait until ${name} has its old cluster ID, and lift the fence:`,
-    patchCommand(name, ownFlags(session), "recovery: null"),
-    `  kubectl wait etcdcluster ${name}${ownFlags(session)} --timeout=5m --for=jsonpath={.status.clusterID}=${String(cluster.status?.clusterID)}`,
-    patchCommand(other, ` --context ${oldContext(flags)} -n ${old.session.namespace}`, "paused: false"),
-  ].join("\n");
-}
-
-function patchCommand(site: string, flags: string, spec: string): string {
-  return `  kubectl patch etcdcluster ${site}${flags} --type=merge --patch 'spec: { ${spec} }'`;
-}
-
 async function finish(site: Site, old: OldSite, flags: Flags): Promise<void> {
   const { session, cluster } = site;
   const { clusterID, conditions } = cluster.status ?? {};
@@ -197,20 +168,5 @@ async function finish(site: Site, old: OldSite, flags: Flags): Promise<void> {
       if (!(error instanceof KubeError)) throw error;
       session.printNote(`warning: the PVCs of ${partnerName(cluster)} are not marked as replaced: ${error.message}`);
     });
-  const { name, namespace } = cluster.spec.partner ?? {};
-  const own = shellQuote(session.context ?? "CONTEXT");
-  const command = `kubectl kvorum rejoin ${String(name)} -n ${String(namespace)} --context ${oldContext(flags)} --partner-context ${own}`;
-  session.printNote(`Later, make ${partnerName(cluster)} the standby with "${command}".`);
-}
-
-function partnerName({ spec }: EtcdCluster): string {
-  return spec.partner?.name ?? "";
-}
-
-function ownFlags({ context, namespace }: Session): string {
-  return `${context === undefined ? "" : ` --context ${shellQuote(context)}`} -n ${namespace}`;
-}
-
-function oldContext({ partnerContext = "OLD_CONTEXT" }: Flags): string {
-  return shellQuote(partnerContext);
+  session.printNote(rejoinAdvice(site, flags));
 }
