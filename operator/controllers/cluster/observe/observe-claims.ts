@@ -42,7 +42,9 @@ function isTooSmall(cluster: EtcdCluster, { status }: StoredClaim): boolean {
 
 function unboundState({ spec, status }: StoredClaim, events: readonly StoredEvent[]): Pick<Claim, "unbound"> {
   const [className, report] = [spec?.storageClassName, eventReport(events)];
-  return { unbound: { phase: status?.phase ?? "", ...(className && { className }), ...(report && { report }) } };
+  const hasSource = [spec?.volumeName, spec?.dataSource, spec?.dataSourceRef].some(Boolean);
+  const details = { ...(className && { className }), ...(hasSource && { hasSource }), ...(report && { report }) };
+  return { unbound: { phase: status?.phase ?? "", ...details } };
 }
 
 function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: readonly StoredEvent[]): Expansion {

@@ -3,6 +3,8 @@ export interface UnboundClaim {
   /** Pending or Lost. */
   readonly phase: string;
   readonly className?: string;
+  /** Whether the claim names a volume or a snapshot, as after the restore of a namespace. */
+  readonly hasSource?: boolean;
   /** The explanation from the claim's events. */
   readonly report?: string;
 }

@@ -107,8 +107,12 @@ function judgeInStandby(observation: QuorateObservation, { ordinal }: Claim): Ve
   return operation?.memberId !== undefined && operation.target === pod?.name ? DELETE : { kind: "Keep", doubt };
 }
 
-/** Checks whether a claim is known to hold no data. A volume that has lost only its log still has a database. */
-export function isEmpty(observation: Observation, { ordinal, unbound }: Claim): boolean {
+/**
+ * Checks whether a claim is known to hold no data. A volume that has lost only its log still has a database. A kept claim
+ * once had data, so it is pending only if it was created again for that volume.
+ */
+export function isEmpty(observation: Observation, { ordinal, unbound, isKept }: Claim): boolean {
   const process = podAt(observation, ordinal)?.process;
-  return unbound?.phase === "Pending" || (process?.kind === "Waiting" && process.volume === "Empty");
+  if (process?.kind === "Waiting" && process.volume === "Empty") return true;
+  return unbound?.phase === "Pending" && !unbound.hasSource && !isKept;
 }

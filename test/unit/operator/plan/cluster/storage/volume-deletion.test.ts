@@ -4,6 +4,7 @@ import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cl
 import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
 import { majoritySurvives } from "../../../../../../operator/plan/cluster/lifecycle/survivors.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
+import { markClaimsFirst } from "../../../../../../operator/plan/cluster/storage/claim-marks.ts";
 import { unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
@@ -15,6 +16,11 @@ const deletion = (policy) => ({ deletion: { policy, startedMs: NOW_MS, volumeBac
 const inProgress = (fields) => ({ inPlaceRestore: { isRequested: false, inProgress: { kind: "Restore", ...fields } } });
 const KEPT = { claims: [claim(0), claim(1, { isKept: true })] };
 const STANDBY = { partner: partner("Standby") };
+const pending = (unbound, fields) => ({
+  members: undefined,
+  pods: [unreachable(1)],
+  claims: [claim(0), claim(1, { unbound: { phase: "Pending", ...unbound }, ...fields })],
+});
 const removal = { type: "Renew", phase: "RemoveMember", target: "x-1", memberId: "m1", startedMs: NOW_MS, attempt: 1 };
 
 test.each([
@@ -28,6 +34,8 @@ test.each([
   ["beyond spec.replicas", { pods: [leader([]), pod(1)], cluster: { desired: 1 } }, "DeleteClaim"],
   ["without a quorum", { members: undefined }, "Wait"],
   ["that is empty, without a quorum", { members: undefined, pods: [waiting(1, "Empty")] }, "DeleteClaim"],
+  ["that is pending, without a quorum", pending({}), "DeleteClaim"],
+  ["that is pending for an existing volume, without a quorum", pending({ hasSource: true }), "Wait"],
   ["of a standby's member that accepts its removal", { ...STANDBY, pods: [waiting(1, "Owned")] }, "DeleteClaim"],
   ["of a standby's member that still runs", STANDBY, "Wait"],
   ["of a standby's silent pod", { ...STANDBY, pods: [unreachable(1)] }, "MarkClaim"],
@@ -46,6 +54,11 @@ test.each([
 ])("the verdict on the deletion of a volume %s", (_, overrides, kind) => {
   const decision = { step: { kind: "DeleteClaim", ordinal: 1, uid: "c1" }, reason: "ScalingDown", message: "" };
   expect(unlessLastCopy(observed(2, { members: [voter(0)], ...overrides }), decision).step.kind).toBe(kind);
+});
+
+test("a kept claim that was created again keeps its mark until it is bound", () => {
+  const decision = { step: { kind: "Wait" }, reason: "QuorumLost", message: "" };
+  expect(markClaimsFirst(observed(2, pending({}, { isKept: true })), decision)).toBe(decision);
 });
 
 test("the status remembers the unknown member of a pod that falls silent", () => {
