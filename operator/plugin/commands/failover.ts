@@ -5,7 +5,7 @@ import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
-import { addChangeFlags, confirm, makeChange } from "../change.ts";
+import { addChangeFlags, confirm, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { follow, requireActive, rereadCluster, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -75,13 +75,29 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   try {
     if (fenced) await fence(fenced);
     const current = await awaitOutage(site, flags, ["SurvivorFound"]);
-    await makeChange(session, flags, recoveryChange(session, current, chooseSurvivor(current, flags.member), store));
+    const change = recoveryChange(session, current, chooseSurvivor(current, flags.member), store);
+    await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced) : change);
   } catch (error) {
     if (fenced) session.printNote(await liftAdvice(site, fenced, flags));
     throw error;
   }
-  if (flags.wait && !flags.dryRun)
-    await finish({ session, cluster: await rereadCluster(session, cluster) }, old, flags);
+  if (flags.wait && !flags.dryRun) printNext({ session, cluster: await rereadCluster(session, cluster) }, old, flags);
+}
+
+/** Marks the old site as soon as it has a successor. The new primary may take much longer to reach its size. */
+function markingReplaced(change: Change, { session, cluster }: Site, old: Site): Change {
+  let isMarked = false;
+  const progress = async (): Promise<Progress> => {
+    const result = await change.progress();
+    if (isMarked) return result;
+    const current = await rereadCluster(session, cluster);
+    const { clusterID } = current.status ?? {};
+    if (followsPartner(current) || clusterID === undefined || clusterID === cluster.status?.clusterID) return result;
+    isMarked = true;
+    await markReplaced(old, clusterID);
+    return result;
+  };
+  return { ...change, progress };
 }
 
 /** Fences the old primary of a site that has failed over earlier. */
@@ -98,7 +114,8 @@ async function fenceAfterwards(site: Site, old: OldSite, flags: Flags): Promise<
   if (flags.dryRun) return;
   if (!flags.yes) await confirm(session);
   await fence(old);
-  await finish(site, old, flags);
+  if (cluster.status.clusterID !== undefined) await markReplaced(old, cluster.status.clusterID);
+  printNext(site, old, flags);
 }
 
 /** Names alone could lead to another pair's site, such as a staging system, so the cluster ID must fit too. */
@@ -157,16 +174,10 @@ async function awaitOutage(
   return current;
 }
 
-async function finish(site: Site, old: OldSite, flags: Flags): Promise<void> {
+function printNext(site: Site, old: OldSite, flags: Flags): void {
   const { session, cluster } = site;
-  const { clusterID, conditions } = cluster.status ?? {};
-  const kept = findCondition(conditions, "VolumesKept");
+  const kept = findCondition(cluster.status?.conditions, "VolumesKept");
   if (kept) session.printNote(kept.message);
   if (typeof old === "string") session.printNote(laterFence(site, flags));
-  else if (clusterID !== undefined)
-    await markReplaced(old, clusterID).catch((error: unknown) => {
-      if (!(error instanceof KubeError)) throw error;
-      session.printNote(`warning: the PVCs of ${partnerName(cluster)} are not marked as replaced: ${error.message}`);
-    });
   session.printNote(rejoinAdvice(site, flags));
 }

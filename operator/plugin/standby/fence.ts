@@ -1,5 +1,5 @@
 import { claimKind, statefulSetKind } from "../../kube/kinds.ts";
-import { isFault } from "../../kube/kube-error.ts";
+import { isFault, KubeError } from "../../kube/kube-error.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { HexId } from "../../types/hex-id.ts";
@@ -10,9 +10,9 @@ import type { Site } from "./partner-site.ts";
 import { siteClaims } from "./remove-site.ts";
 
 /** How long the site's operator gets to finish its last step. If it is down, it sees the pause when it starts. */
-export const PAUSE_WAIT_MS = 15_000;
+const PAUSE_WAIT_MS = 15_000;
 /** How long the pods get to stop. A pod on a dead node never does. */
-export const STOP_WAIT_MS = 60_000;
+const STOP_WAIT_MS = 60_000;
 
 /** Pauses a site, and stops its members. */
 export async function fence({ session, cluster }: Site): Promise<void> {
@@ -40,9 +40,15 @@ export async function fence({ session, cluster }: Site): Promise<void> {
 
 /** Records the successor on a site's claims. Its own operator can do that only once it sees the successor. */
 export async function markReplaced({ session, cluster }: Site, successor: HexId): Promise<void> {
+  const { name } = cluster.metadata;
   const patch = { metadata: { annotations: { [ANNOTATIONS.successor]: successor } } };
-  for (const { metadata } of await siteClaims(session, cluster.metadata.name))
-    await session.client.mergePatch(claimKind, session.key(metadata.name), patch);
+  try {
+    for (const { metadata } of await siteClaims(session, name))
+      await session.client.mergePatch(claimKind, session.key(metadata.name), patch);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+    session.printNote(`warning: the PVCs of ${name} are not marked as replaced: ${error.message}`);
+  }
 }
 
 /** Waits while `pending` describes something, and returns without an error at the limit. */

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();
@@ -53,6 +53,51 @@ test("failover fences the old site before it makes its request, and then marks t
   const { code, stderr } = await run(FAILOVER, ["y\n"]);
   expect([code, wasFenced, west.cluster.spec.recovery.member, successor()]).toEqual([0, true, "west-0", "c2"]);
   expect(stderr).toContain("kubectl kvorum rejoin east -n ns --context east");
+});
+
+test("failover marks the old site although the new primary has not reached its size", async () => {
+  loseEast();
+  west.after("patch", () => promote([condition("Ready", "False", "ScalingUp")]));
+  const { code, stderr } = await run(`${FAILOVER} --yes`);
+  expect([code, stderr, successor()]).toEqual([1, expect.stringContaining("timed out"), "c2"]);
+});
+
+/** Moves the clock once the fence has made this many writes, and ends the cause of its wait at the next poll. */
+function delayFence(writes, delayMs, end) {
+  const now = performance.now.bind(performance);
+  let [reads, shiftMs] = [0, 0];
+  vi.spyOn(performance, "now").mockImplementation(() => now() + shiftMs);
+  onTestFinished(() => vi.restoreAllMocks());
+  east.kube.fail(({ verb }) => {
+    if (verb === "patch" || east.writes.length !== writes) return;
+    if (++reads === 1) shiftMs = delayMs;
+    else if (reads === 2) end();
+  });
+  west.after("patch", promote);
+}
+
+test.each([
+  [5000, true],
+  [15_000, false],
+])("after %i ms, the fence still waits for the old site's operator: %s", async (delayMs, isWaiting) => {
+  loseEast();
+  east.report({ conditions: [] });
+  let hasWaited = false;
+  delayFence(1, delayMs, () => {
+    hasWaited = true;
+    east.report({ conditions: [condition("Paused", "True", "Paused")] });
+  });
+  expect([(await run(`${FAILOVER} --yes`)).code, isFenced(), hasWaited]).toEqual([0, true, isWaiting]);
+});
+
+test.each([
+  [50_000, () => east.objects.delete("pods", "east-0"), "east is fenced"],
+  [60_000, () => undefined, "warning: east-0 did not stop"],
+])("the fence reports a pod that has not stopped after %i ms", async (delayMs, end, text) => {
+  loseEast();
+  east.startPod();
+  delayFence(2, delayMs, end);
+  expect(await run(`${FAILOVER} --yes`)).toMatchObject({ code: 0, stderr: expect.stringContaining(text) });
 });
 
 describe("failover fences nothing, says why, and prints the command for later", () => {
