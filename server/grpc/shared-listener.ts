@@ -1,5 +1,6 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { guardSocket } from "../ports/guard-socket.ts";
+import { enableTcpKeepalive } from "../ports/tcp-keepalive.ts";
 import { setupShare } from "../scheduling/connection-schedulers.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { ConnectionSetup, type ListenerTls, type Protocol, type ProtocolHandlers } from "./connection-setup.ts";
@@ -49,6 +50,7 @@ export class SharedListener {
     this.#server = createServer({ noDelay: true, pauseOnConnect: delegate !== undefined }, (accepted) => {
       // More connections may be waiting in the backlog.
       setupShare.record(0);
+      enableTcpKeepalive(accepted);
       const delegation = delegate?.(accepted);
       const socket = delegation?.socket ?? accepted;
       if (protocols.limiter?.admit(socket) === false) return void accepted.destroy();

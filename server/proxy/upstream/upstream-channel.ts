@@ -53,7 +53,8 @@ export class UpstreamChannel {
     const target = targetOf(endpoint);
     const options = channelOptions(settings);
     if (!isEncrypted(endpoint, settings.tls)) {
-      this.grpc = redialingClient(target, credentials.createInsecure(), options);
+      const plaintext = new RenewableCredentials(() => credentials.createInsecure(), { isSecure: false });
+      this.grpc = redialingClient(target, plaintext, options);
       return;
     }
     const name = hostOf(target);
@@ -128,10 +129,11 @@ function tlsCredentials({ pems, isUnverified = false }: UpstreamTls, name: strin
     checkServerIdentity: (_serverName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       isUnverified ? undefined : checkServerIdentity(name, certificate),
   };
-  return new RenewableCredentials(() => {
+  const create = (): ChannelCredentials => {
     const { ca, cert, key } = pems();
     return credentials.createSsl(toBuffer(ca), toBuffer(key), toBuffer(cert), verification);
-  });
+  };
+  return new RenewableCredentials(create, { isSecure: true });
 }
 
 function toBuffer(pem: string | undefined): Buffer | null {
