@@ -6,7 +6,7 @@ import { guardSocket, formatRemoteAddress } from "../ports/guard-socket.ts";
 import { SHORT_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { eventLoop } from "../timers/event-loop.ts";
-import { peekFirstBytes, TLS_CLOSED_MESSAGE } from "./first-bytes.ts";
+import { peekFirstBytes } from "./first-bytes.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { underlyingSocket } from "./underlying-socket.ts";
 
@@ -18,6 +18,9 @@ const TLS_HANDSHAKE_RECORD = 0x16;
  * The number was measured.
  */
 const HANDSHAKE_COPIES = 4;
+
+/** The errors that only say that the other side has gone. HAProxy ends each of its checks with a reset. */
+const DISCONNECT_CODES: ReadonlySet<string | undefined> = new Set(["ECONNRESET", "EPIPE", "ETIMEDOUT"]);
 
 export type Protocol = "http1" | "http2";
 
@@ -56,8 +59,10 @@ export interface ProtocolHandlers {
   readonly accounts?: SetupAccounts | undefined;
   readonly http1: (socket: Socket) => void;
   readonly http2: (socket: Socket) => void;
-  /** Called for a connection that closed or failed before it was passed to a handler. */
+  /** Called for a connection that either side has refused before it was passed to a handler. */
   readonly onRejected: (error: Error, remote: string) => void;
+  /** Called for a TLS connection that its client has closed without a request or an alert, as a health check does. */
+  readonly onAbandoned?: (remote: string) => void;
 }
 
 /** Takes a listener's new connections through their TLS handshake, and detects their protocol. It runs on any thread. */
@@ -117,15 +122,8 @@ export class ConnectionSetup {
     if (rawSocket.destroyed) return;
     const socket = tls.accept(rawSocket, ["h2", "http/1.1"], waitForTimeSlice);
     this.track(socket);
-    const onClose = (): void => onError(new Error(TLS_CLOSED_MESSAGE));
-    const onError = (error: NodeJS.ErrnoException): void => {
-      socket.off("close", onClose).destroy();
-      if (!this.#isStopped)
-        this.#handlers.onRejected(
-          error.code === "ECONNRESET" ? new Error(TLS_CLOSED_MESSAGE) : translateTlsAlert(error),
-          remote,
-        );
-    };
+    const onClose = (): void => this.#fail(socket, remote);
+    const onError = (error: Error): void => this.#fail(socket.off("close", onClose), remote, error);
     socket.once("error", onError).once("close", onClose);
     socket.once("secure", () => {
       socket.off("error", onError).off("close", onClose);
@@ -140,25 +138,34 @@ export class ConnectionSetup {
    */
   async #serve(socket: Socket): Promise<void> {
     socket.setNoDelay(true);
+    // A closed socket does not provide its address.
+    const remote = formatRemoteAddress(socket);
     let protocol: Protocol | undefined;
     try {
       protocol = await detectProtocol(socket);
-      const refusal = protocol && socket instanceof TLSSocket ? await this.#tls?.verifyPeer(socket) : undefined;
+      if (protocol === undefined) return this.#fail(socket, remote);
+      const refusal = socket instanceof TLSSocket ? await this.#tls?.verifyPeer(socket) : undefined;
       if (refusal !== undefined) throw new Error(refusal);
     } catch (error) {
-      // Stopping the listener closes all connections, which is not an error.
-      if (!this.#isStopped) this.#handlers.onRejected(translateTlsAlert(error as Error), formatRemoteAddress(socket));
-      socket.destroy();
-      return;
+      return this.#fail(socket, remote, error as Error);
     }
     await this.handOver(socket, protocol);
   }
 
+  /** Ends a connection that reaches no handler. Without an error, the connection has closed. */
+  #fail(socket: Socket, remote: string, error?: NodeJS.ErrnoException): void {
+    socket.destroy();
+    // Stopping the listener closes all connections, which is not an error.
+    if (this.#isStopped) return;
+    if (error && !DISCONNECT_CODES.has(error.code)) this.#handlers.onRejected(translateTlsAlert(error), remote);
+    else if (socket instanceof TLSSocket) this.#handlers.onAbandoned?.(remote);
+  }
+
   /** Passes a connection whose protocol is known to its handler. */
-  async handOver(socket: Socket, protocol: Protocol | undefined): Promise<void> {
+  async handOver(socket: Socket, protocol: Protocol): Promise<void> {
     await this.#newConnectionQueue.next();
     this.#handlers.accounts?.release(underlyingSocket(socket));
-    if (protocol !== undefined && !socket.destroyed) this.#handlers[protocol](socket);
+    if (!socket.destroyed) this.#handlers[protocol](socket);
   }
 
   /** Includes a connection in `destroyConnections`. */
@@ -184,8 +191,7 @@ function translateTlsAlert(error: Error): Error {
 
 /**
  * Detects a connection's protocol from its first bytes. The HTTP/2 preface begins with `PRI`, and no HTTP/1 method
- * does. Resolves to undefined on a timeout, or if a plaintext connection closes first. Rejects if the connection fails,
- * or if a TLS connection closes first.
+ * does. Resolves to undefined if the connection closes first. Rejects if it fails.
  */
 async function detectProtocol(socket: Socket): Promise<Protocol | undefined> {
   const first = await peekFirstBytes(socket, canDetectProtocol);

@@ -1,5 +1,4 @@
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import { bufferedInput } from "../ports/buffered-input.ts";
 import { after } from "../timers/after.ts";
 
@@ -10,18 +9,8 @@ import { after } from "../timers/after.ts";
 const FIRST_BYTES_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * The error message for a client that closes a new TLS connection before sending data. A cluster member does this when
- * it rejects the names in the server's certificate, because it cannot send a TLS alert.
- */
-export const TLS_CLOSED_MESSAGE =
-  "the connection was closed during or right after the TLS handshake without any data; " +
-  'from a member, this is equivalent to "remote error: tls: bad certificate" and means ' +
-  "that it does not accept this server's certificate";
-
-/**
  * Reads a connection's first bytes until `isEnough` returns true, and then pushes them back into the stream. Resolves
- * to undefined on a timeout, or if a plaintext connection closes first. Rejects if the connection fails, or if a TLS
- * connection closes first.
+ * to undefined if the connection closes first, as it does after a timeout. Rejects if the connection fails.
  */
 export function peekFirstBytes(
   socket: Socket,
@@ -29,10 +18,7 @@ export function peekFirstBytes(
 ): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
     let firstBytes = Buffer.alloc(0);
-    const timer = after(FIRST_BYTES_TIMEOUT_MS, () => {
-      resolve(undefined);
-      socket.destroy();
-    });
+    const timer = after(FIRST_BYTES_TIMEOUT_MS, () => socket.destroy());
     const onReadable = (): void => {
       const next = socket.read() as Buffer | null;
       if (next === null) return;
@@ -51,8 +37,7 @@ export function peekFirstBytes(
     };
     const onClose = (): void => {
       timer.cancel();
-      if (socket instanceof TLSSocket) reject(new Error(TLS_CLOSED_MESSAGE));
-      else resolve(undefined);
+      resolve(undefined);
     };
     socket.once("error", onError);
     socket.on("readable", onReadable);

@@ -25,6 +25,11 @@ import { bindUrl, groupByAddress, type ListenUrls } from "./bind-url.ts";
 const MEMBERS_PATH = "/members";
 /** The maximum number of URLs that `waitingPeerUrls` returns. No realistic cluster has this many peer URLs. */
 const MAX_WAITING_PEER_URLS = 32;
+/** A member that rejects the names in a server's certificate closes the connection, because Node cannot send an alert. */
+const ABANDONED_MESSAGE =
+  "the connection was closed during or right after the TLS handshake without any data; " +
+  'from a member, this is equivalent to "remote error: tls: bad certificate" and means ' +
+  "that it does not accept this server's certificate";
 
 /**
  * Listens on the peer URLs. Like the client URLs, they are bound early in startup, and requests wait until the member's
@@ -69,9 +74,8 @@ export class PeerPort {
           http1: (socket) => this.#server.emit("connection", socket),
           // Peers use only HTTP/1.1.
           http2: (socket) => socket.destroy(),
-          onRejected: (error, remote) => {
-            this.#logger.warn("rejected connection on peer endpoint", { "remote-addr": remote, error: error.message });
-          },
+          onRejected: (error, remote) => this.#logRejection(remote, error.message),
+          onAbandoned: (remote) => this.#logRejection(remote, ABANDONED_MESSAGE),
         },
         urls.some(isTlsUrl) ? tls : undefined,
         { acceptsPlaintext: !urls.every(isTlsUrl) },
@@ -111,6 +115,10 @@ export class PeerPort {
    */
   trust(connection: Socket): void {
     this.#connectionLimiter.trust(connection);
+  }
+
+  #logRejection(remote: string, error: string): void {
+    this.#logger.warn("rejected connection on peer endpoint", { "remote-addr": remote, error });
   }
 
   readonly #onEarlyRequest: RequestListener = (request, response) => {

@@ -18,6 +18,7 @@ const onBug = (cause: unknown) => strictGuard.onBug(new Error("the I/O thread ha
  */
 export async function listenTls(
   files: TlsFiles | ServerTls,
+  onAbandoned?: () => void,
 ): Promise<{ readonly port: number; readonly rejections: string[] }> {
   const rejections: string[] = [];
   const tls = files instanceof ServerTls ? files : new ServerTls(files, silentLogger);
@@ -30,6 +31,7 @@ export async function listenTls(
       http1: (socket) => socket.end(HELLO_RESPONSE),
       http2: (socket) => socket.destroy(),
       onRejected,
+      ...(onAbandoned && { onAbandoned }),
     },
     tls,
     { delegate: thread && ((socket) => thread.delegate(socket, "tls")) },

@@ -39,13 +39,13 @@ test.each([
   expect(rejections).toEqual(["client certificate authentication failed"]);
 });
 
-test("a connecting member checks the server's certificate against the allowed names, and sends a TLS alert on a mismatch", async () => {
+test("a connecting member checks the server's certificate against the allowed names, and abandons the connection on a mismatch", async () => {
   const { server, createClient } = await setUp();
-  const { port, rejections } = await listenTls(server);
+  let isAbandoned;
+  const { port } = await listenTls(server, () => (isAbandoned = true));
   const strictClient = await createClient("strict", [], { allowedCommonNames: ["somebody"] });
   await expect(requestOverTls(port, strictClient)).rejects.toThrow("client certificate authentication failed");
-  await waitUntil("a rejection", () => rejections[0]);
-  expect(rejections[0]).toContain("remote error: tls: bad certificate");
+  expect(await waitUntil("the server notices", () => isAbandoned)).toBe(true);
 });
 
 test("rejects a client certificate from an untrusted CA and reports the reason", async () => {
