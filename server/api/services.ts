@@ -116,7 +116,10 @@ export function clientServices(
     ...bindService(Election, electionService({ node, kv, lease })),
     ...bindService(Membership, membershipService(node, access)),
     ...bindService(Auth, authService({ node, access, hasher })),
-    ...bindService(Health, healthService(serving, node.clock, requestTimeoutMs(node.config))),
+    ...bindService(
+      Health,
+      healthService(serving, node.clock, requestTimeoutMs(node.config), () => node.impairment.isStopAnnounced),
+    ),
   ];
   return wrapCalls(methods, { node, maxTxnOps: limits.maxTxnOps, tracer, auditLog, limiter });
 }

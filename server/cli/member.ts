@@ -1,22 +1,17 @@
 import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/values/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
-import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
-import { observeThreads } from "../observability/thread-metrics.ts";
 import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
 import type { Logger } from "../ports/logger.ts";
-import { createServiceAuth } from "../main/create-service-auth.ts";
 import { ClientHttp } from "../main/listeners/client-http.ts";
-import { ClientPort } from "../main/listeners/client-port.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
-import { PeerServer } from "../main/listeners/peer-server.ts";
+import { openMemberProcess } from "../main/member-process.ts";
 import { memberEndpointHandler } from "../main/pod/member-endpoints.ts";
 import {
   podHealthUrl,
@@ -29,15 +24,12 @@ import {
 } from "./member-flags.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
-import { MemberPolicy } from "../main/policy/member-policy.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { peerChecker } from "../main/pod/peer-checks.ts";
 import { identityResponse, type IdentityResponse } from "../main/pod/phase.ts";
 import { ServicePresence } from "../main/pod/service-presence.ts";
 import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
-import { setUpTls } from "../main/listeners/tls.ts";
-import { createTracer } from "../main/create-tracer.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { PodAddresses } from "../transport/pod-addresses.ts";
 import { siteReport } from "../main/pod/site-report.ts";
@@ -145,31 +137,19 @@ async function superviseMember(
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
-  const { onFatal, guard } = handleFailures(logger);
+  const failures = handleFailures(logger);
   logStart(logger, config, recipient);
   try {
-    const metrics = prometheusMetrics();
-    registerBugMetrics(guard, metrics);
+    const member = await openMemberProcess(config, logger, failures, peerSecurity);
+    const { metrics, clientPort, peerServer, peerTls, policy, verifier } = member;
     observeEventLoopDelay(metrics);
-    const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, peer } = await setUpTls(config, logger);
-    const peerTls = { ...peer, security: peerSecurity };
-    const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
-    const auth = await createServiceAuth(config, logger);
-    const tracer = await createTracer(config, logger);
-    const policy = await MemberPolicy.load(config, logger);
-    await peerServer.listen();
-    await clientPort.listen(clientServer, onFatal);
-    observeThreads(metrics, clientPort.ioThreads);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Do not serve requests until `MemberRun.open` has inspected the volume, because the operator acts on the
     // responses.
     const links = { peerServer, podAddresses, presence: new ServicePresence(nodeClock) };
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
     const clientHttp = new ClientHttp({ config, logger, sources, clientPort });
-    const ports = { clientPort, clientHttp, peerTls, ...links };
-    const services = { auth, logger, metrics, tracer, policy, guard };
-    const run = await MemberRun.open({ recipient, config, ...services, ...ports, onFatal, onStep });
+    const run = await MemberRun.open({ ...member, ...links, recipient, clientHttp, onStep });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);
@@ -186,7 +166,7 @@ async function superviseMember(
           ...(run.phase.kind === "running" && runningReports(run.phase.node, config, freeSpace())),
         }),
         isSigned: (permit) => key.hasSigned(permit),
-        verify: (request) => run.verifier.request(request),
+        verify: (request) => verifier.request(request),
         promote: (request) => run.promote(request),
         offer: (permit) => run.offer(permit),
       }),
@@ -194,15 +174,12 @@ async function superviseMember(
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await run.stop();
-      peerServer.stop();
-      await policy?.audit.flush();
-      await tracer?.close();
       // Exit with code 0, because a requested shutdown is not a failure of the pod.
       process.exit(0);
     });
     await run.begin();
   } catch (error) {
-    onFatal(error);
+    failures.onFatal(error);
   }
 }
 

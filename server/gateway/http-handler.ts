@@ -8,6 +8,8 @@ const MAX_URL_LENGTH = 8 * 1024;
 
 const PEER_LINKS_CHECK = "peer_links";
 const THREADS_CHECK = "io_threads";
+const SHUTDOWN_CHECK = "shutdown";
+const STOPPING: CheckResult = { isHealthy: false, reason: "this member is stopping" };
 
 /** The data sources for health probes and metrics scrapes. */
 export interface ProbeSources {
@@ -16,6 +18,8 @@ export interface ProbeSources {
     readonly excludedAlarms: ReadonlySet<string>;
   }) => Promise<CheckResult>;
   readonly check: (name: CheckName, probe: "livez" | "readyz") => Promise<CheckResult>;
+  /** Whether the member has begun its stop. /readyz and /health then fail, and /livez does not. */
+  readonly isStopping: () => boolean;
   /** An additional check of /readyz, which only a member in a pod has. */
   readonly checkPeerLinks?: (() => CheckResult) | undefined;
   /** An additional check of all three probes, which only a member with I/O threads has. */
@@ -96,8 +100,8 @@ async function serveHealth(sources: Sources, query: URLSearchParams, response: S
     isSerializable: query.get("serializable") === "true",
     excludedAlarms: new Set(query.getAll("exclude")),
   };
-  const threads = await sources.checkThreads?.();
-  const { isHealthy, reason } = threads?.isHealthy === false ? threads : await sources.health(options);
+  const own = sources.isStopping() ? STOPPING : await sources.checkThreads?.();
+  const { isHealthy, reason } = own?.isHealthy === false ? own : await sources.health(options);
   const body = JSON.stringify({ health: String(isHealthy), reason });
   send(response, isHealthy ? 200 : 503, "application/json", body);
 }
@@ -114,6 +118,7 @@ async function serveProbe(
   );
   if (probe === "readyz" && sources.checkPeerLinks) checks.set(PEER_LINKS_CHECK, sources.checkPeerLinks);
   if (sources.checkThreads) checks.set(THREADS_CHECK, sources.checkThreads);
+  if (probe === "readyz" && sources.isStopping()) checks.set(SHUTDOWN_CHECK, () => STOPPING);
   const excluded = new Set(query.getAll("exclude"));
   const selected = [...checks].filter(([name]) =>
     requestedCheck === undefined ? !excluded.has(name) : name === requestedCheck,

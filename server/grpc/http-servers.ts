@@ -4,6 +4,7 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
 import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
+import { Http1Connections } from "./http1-connections.ts";
 import { serializeRequests, type SerialRequestHandler } from "./serialize-requests.ts";
 import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpResponder } from "./guarded-requests.ts";
@@ -25,6 +26,7 @@ const MAX_CONCURRENT_STREAMS = 250;
 export interface HttpServers {
   readonly handler: RequestListener;
   readonly http1: HttpServer;
+  readonly http1Connections: Http1Connections;
   readonly http2: GrpcServer;
 }
 
@@ -40,6 +42,7 @@ export function enableTimeoutChecks(server: HttpServer): void {
  */
 export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts?: SocketAccounts): HttpServers {
   const handler = guardRequests(guard, respond);
+  const http1Connections = new Http1Connections();
   const http1 = createServer(
     {
       headersTimeout: HEADERS_TIMEOUT_MS,
@@ -50,13 +53,14 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
       // As in Go, a client that requests an upgrade to HTTP/2 gets an HTTP/1.1 response.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
-    serializeRequests(withHalfClose(handler)),
+    serializeRequests(withHalfClose(http1Connections.track(handler))),
   );
   // Otherwise Node closes a connection when its input ends, regardless of the socket's `allowHalfOpen`.
   Object.assign(http1, { httpAllowHalfOpen: true });
   http1.maxHeadersCount = MAX_HEADERS;
   enableTimeoutChecks(http1);
   http1.prependListener("connection", paceInput);
+  http1.prependListener("connection", (socket: Socket) => http1Connections.add(socket));
   // Without a `data` listener, Node's parser reads directly from the socket's handle, which would bypass `paceInput`.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
   if (accounts) trackRequestMemory(http1, accounts);
@@ -69,7 +73,7 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
     keepaliveTimeMs: Infinity,
     keepaliveTimeoutMs: Infinity,
   });
-  return { handler, http1, http2 };
+  return { handler, http1, http1Connections, http2 };
 }
 
 /**

@@ -74,6 +74,7 @@ export function nodeHttpSources(node: Node, metrics: ScrapableMetrics): HttpSour
     }),
     health: (options) => checkHealth(node, options),
     check: (name, probe) => runCheck(node, name, probe),
+    isStopping: () => node.impairment.isStopAnnounced,
     metrics: () => metrics.text(),
     debugVariables: () => debugVariables(node),
   };

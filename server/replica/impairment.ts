@@ -10,6 +10,7 @@ export class Impairment {
   #cause: ImpairmentCause | undefined;
   #sinceMs = 0;
   #movesStreams = false;
+  #isStopAnnounced = false;
   #isStopping = false;
 
   constructor(clock: Clock, logger: Logger) {
@@ -32,7 +33,12 @@ export class Impairment {
     return this.#movesStreams;
   }
 
-  /** Whether the member is shutting down, and accepts no more connections. */
+  /** Whether the member has begun its stop. It may still serve for many seconds. */
+  get isStopAnnounced(): boolean {
+    return this.#isStopAnnounced;
+  }
+
+  /** Whether the stop has reached the point at which the streams end. */
   get isStopping(): boolean {
     return this.#isStopping;
   }
@@ -57,7 +63,11 @@ export class Impairment {
     this.#notify();
   }
 
-  beginStop(): void {
+  announceStop(): void {
+    this.#isStopAnnounced = true;
+  }
+
+  endStreams(): void {
     this.#isStopping = true;
     this.#notify();
   }

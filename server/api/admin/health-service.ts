@@ -17,11 +17,15 @@ import type { ServingState } from "./serving-state.ts";
  *
  * A member learns only after a delay that its fault has ended, whereas etcd passes a check at once. An impaired member
  * therefore lets a check wait for its recovery, for at most `maxWaitMs` and half of the call's timeout.
+ *
+ * A stopping member fails a check, so that load balancers send it nothing new. It tells no watcher of its status, because
+ * that client would make no calls until its connection is drained.
  */
 export function healthService(
   serving: ServingState,
   clock: Pick<Clock, "after">,
   maxWaitMs: number,
+  isStopping: () => boolean,
 ): Implementation<typeof Health> {
   const checkAfterChange = (timeoutMs = Infinity): Promise<HealthCheckResponse> =>
     new Promise((resolve) => {
@@ -36,6 +40,7 @@ export function healthService(
   return {
     check({ service }, call) {
       if (service !== "") throw new RpcError(Code.NOT_FOUND, "unknown service");
+      if (isStopping()) return create(HealthCheckResponseSchema, { status: ServingStatus.NOT_SERVING });
       return serving.isImpaired
         ? checkAfterChange(parseTimeoutMs(call.metadata("grpc-timeout")))
         : currentStatus(serving);

@@ -35,7 +35,6 @@ export class ClientHttp {
   readonly all: HttpHandler;
   readonly #access: AccessControlOptions;
   readonly #isGatewayEnabled: boolean;
-  #closesConnections = false;
   #active: { readonly gateway: Gateway; readonly node: Node } | undefined;
 
   constructor({ config, logger, sources, clientPort: { checkThreads } }: ClientHttpOptions) {
@@ -50,14 +49,13 @@ export class ClientHttp {
         logger.warn("rejecting HTTP request to prevent DNS rebinding attacks", { host });
       },
     };
-    const { health, check, checkPeerLinks, metrics } = sources;
-    const checks = { health, check, checkPeerLinks, checkThreads };
+    const { health, check, isStopping, checkPeerLinks, metrics } = sources;
+    const checks = { health, check, isStopping, checkPeerLinks, checkThreads };
     // /debug/vars is left out, because it would expose the flags to clients that have presented no certificate.
     this.probes = withNormalizedTarget(withCleanPathRedirect(httpHandler({ ...checks, metrics })));
     this.health = withNormalizedTarget(withCleanPathRedirect(httpHandler(checks)));
     const nonGatewayHandler = httpHandler({ ...sources, checkThreads });
     const all = withCleanPathRedirect((request, response) => {
-      if (this.#closesConnections && request.httpVersionMajor === 1) response.setHeader("Connection", "close");
       const active = this.#active;
       const isGateway = active !== undefined && Gateway.handlesPath(request.url ?? "/");
       return isGateway ? active.gateway.handle(request, response) : nonGatewayHandler(request, response);
@@ -69,11 +67,6 @@ export class ClientHttp {
   serveGateway(node: Node, methods: readonly BoundMethod[], options: JsonCallOptions): void {
     if (!this.#isGatewayEnabled) return;
     this.#active = { node, gateway: new Gateway(methods, options) };
-  }
-
-  /** Tells each HTTP/1 client to close its connection after the next response, because the member is about to stop. */
-  disableKeepAlive(): void {
-    this.#closesConnections = true;
   }
 
   stopGateway(): void {

@@ -51,12 +51,8 @@ export interface HttpServices {
 }
 
 /** The gRPC and HTTP services on the client URLs. */
-export interface ClientServices extends GrpcServices {
+export interface ClientServices {
   readonly http: HttpServices;
-}
-
-/** The gRPC methods and their observers. */
-export interface GrpcServices {
   readonly methods: readonly BoundMethod[];
   readonly onCallStart?: GrpcServerOptions["onCallStart"];
   readonly onCallEnd?: GrpcServerOptions["onCallEnd"];
@@ -86,6 +82,8 @@ export class ClientPort {
   readonly #guard: ProcessGuard;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #listeners: SharedListener[] = [];
+  /** The listeners for probes and scrapes, which stay open during a stop. */
+  readonly #probeListeners: SharedListener[] = [];
   readonly #urls: ServerUrl[] = [];
   readonly #earlyConnections = new EarlyConnections();
   readonly #earlyProbeConnections = new EarlyConnections();
@@ -168,14 +166,9 @@ export class ClientPort {
     this.#earlyConnections.start();
   }
 
-  /** Starts serving HTTP and gRPC, beginning with the connections that have been waiting. */
+  /** Starts serving gRPC, and HTTP unless it runs already. It begins with the connections that have been waiting. */
   start(services: ClientServices): void {
-    this.#createHttpServers(services.http);
-    this.startGrpc(services);
-  }
-
-  /** Starts serving gRPC. HTTP must have been started first. */
-  startGrpc(services: GrpcServices): void {
+    if (!this.#http) this.#createHttpServers(services.http);
     const plainHttpHandler = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
     const { onReceived, onSent } = services;
     this.#grpc = new GrpcServer(services.methods, {
@@ -213,24 +206,40 @@ export class ClientPort {
     await grpc?.stop(graceMs);
   }
 
-  /** Stops accepting connections. Existing connections are served as before. */
+  /** Tells each HTTP/1.1 client of the client URLs to close its connection after the next response. */
+  disableKeepAlive(): void {
+    this.#http?.http1Connections.disableKeepAlive();
+  }
+
+  /** Stops accepting connections on the client URLs. Existing connections are served as before. */
   stopAccepting(): void {
-    if (this.#isStopped) return;
     this.#isStopped = true;
     for (const listener of this.#listeners) listener.stopAccepting();
   }
 
-  /** Drains the gRPC connections, gives running calls a grace period to finish, and then closes every connection. */
-  async stop(graceMs: number): Promise<void> {
-    this.stopAccepting();
-    await this.stopGrpc(graceMs);
-    for (const listener of this.#listeners) listener.destroyConnections();
+  /** Closes each connection of the client URLs once its calls have finished. Waits at most `graceMs` for that. */
+  async drain(graceMs: number): Promise<void> {
+    const { http1Connections, http2 } = this.#http ?? {};
+    await Promise.all([this.stopGrpc(graceMs), http1Connections?.stop(graceMs), http2?.stop(graceMs)]);
+  }
+
+  /** Closes all URLs and their remaining connections. */
+  close(): void {
+    this.#isStopped = true;
+    for (const listener of [...this.#listeners, ...this.#probeListeners]) {
+      listener.stopAccepting();
+      listener.destroyConnections();
+    }
   }
 
   #createHttpServers({ all, probes, health, upgrade }: HttpServices): void {
     this.#health = httpServers(this.#guard, health, this.accounts);
-    this.#http = httpServers(this.#guard, all, this.accounts);
-    this.#http.http1.on("upgrade", upgrade);
+    const servers = httpServers(this.#guard, all, this.accounts);
+    this.#http = servers;
+    servers.http1.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+      servers.http1Connections.onUpgrade(socket);
+      upgrade(request, socket, head);
+    });
     if (!this.#probes) this.startProbes(probes);
   }
 
@@ -270,7 +279,8 @@ export class ClientPort {
       onRejected: this.#onRejected,
     };
     // Probes and scrapes are few, and must not wait behind a busy thread.
-    const hasThreads = this.#ioThreads.length > 0 && "host" in url && (grpc || http === "all");
+    const isForClients = grpc || http === "all";
+    const hasThreads = this.#ioThreads.length > 0 && "host" in url && isForClients;
     const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
       acceptsPlaintext: security === "both",
       delegate: hasThreads ? (socket) => leastLoaded(this.#ioThreads).delegate(socket, security) : undefined,
@@ -282,7 +292,7 @@ export class ClientPort {
         cause: error,
       });
     }
-    this.#listeners.push(listener);
+    (isForClients ? this.#listeners : this.#probeListeners).push(listener);
     this.#urls.push(...urls);
   }
 

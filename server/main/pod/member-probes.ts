@@ -28,6 +28,7 @@ export function memberHttpSources(
     version: () => sources().version(),
     health: (options) => sources().health(options),
     check: (name, probe) => sources().check(name, probe),
+    isStopping: () => sources().isStopping(),
     checkPeerLinks: () => checkPeerLinks(currentPhase(), links),
     metrics: () => metrics.text(),
   };
@@ -52,6 +53,7 @@ function waitingSources(message: string, metrics: ScrapableMetrics, etcdVersion:
     health: async () => unhealthy,
     // This is the only check of /livez. It passes, because having no data to read yet is not a failure.
     check: async (name) => (name === "serializable_read" ? { isHealthy: true, reason: "" } : unhealthy),
+    isStopping: () => false,
     metrics: () => metrics.text(),
   };
 }

@@ -1,8 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { hexId, NO_NODE } from "../../base/ids.ts";
-import { registerNodeMetrics } from "../../api/telemetry/node-metrics.ts";
-import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
@@ -23,15 +21,10 @@ import {
   type VolumeContents,
   type VolumeState,
 } from "../../data-dir/permits/volume-verdict.ts";
-import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import { DamageError, damageOf, type Damage } from "../../ports/damage-error.ts";
 import type { DiskLock } from "../../ports/disk.ts";
-import type { ClientGuard } from "../../ports/client-guard.ts";
-import type { Logger } from "../../ports/logger.ts";
 import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
-import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
-import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import type { IdentityResponse, Phase } from "./phase.ts";
 import { progressReport, type ProgressReport } from "./progress-report.ts";
@@ -39,13 +32,10 @@ import type { CatchUpStats } from "../../replica/catch-up-stats.ts";
 import { Promotion } from "./promotion.ts";
 import type { PromotionRequest } from "./promotion-request.ts";
 import type { PromotionStep } from "../../data-dir/restore/promote-member.ts";
-import type { ServicePresence } from "./service-presence.ts";
-import { nodeIdentity } from "../node-identity.ts";
-import { callObservers, nodeMethods, type MethodDependencies } from "../node-services.ts";
-import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
-import { lockFolder, resolveDataFolder, startMember, type MemberOptions } from "../start-member.ts";
-import { stopServing } from "../stop-serving.ts";
-import { DataVerifier } from "../verification/data-verifier.ts";
+import { SERVICE_EXIT_MS, type ServicePresence } from "./service-presence.ts";
+import { lockFolder, startMember, type MemberOptions } from "../start-member.ts";
+import { prepareNode, serveClients, type MemberProcess } from "../member-process.ts";
+import { stopMember } from "../stop-member.ts";
 import { takeReasonToHold } from "../verification/reason-to-hold.ts";
 
 /**
@@ -60,6 +50,8 @@ const GRANTED_RETRY_MS = 30_000;
  * peers, and giving up loses no data.
  */
 const STARTED_RETRY_MS = 300_000;
+/** Together with the grace period for running calls, this fits into the 30 s that a pod gets by default. */
+const DRAIN_DEADLINE_MS = SERVICE_EXIT_MS + 10_000;
 /** The grace period for running calls after the cluster has removed the member. */
 const REMOVED_GRACE_MS = 1000;
 /**
@@ -71,19 +63,11 @@ const LEADERLESS_TIMEOUT_MS = 10_000;
 /** The steps of a start. Tests use these names to crash the process between two steps. */
 export type MemberStep = PromotionStep | "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
 
-export interface MemberRunOptions extends MethodDependencies {
+export interface MemberRunOptions extends MemberProcess {
   readonly recipient: PermitRecipient;
-  readonly config: Config;
-  readonly logger: Logger;
-  readonly metrics: ScrapableMetrics;
-  readonly peerServer: PeerServer;
-  readonly clientPort: ClientPort;
   readonly clientHttp: ClientHttp;
-  readonly peerTls: PeerTlsSettings;
   readonly podAddresses: PodAddresses;
   readonly presence: ServicePresence;
-  readonly guard: ClientGuard;
-  readonly onFatal: (error: unknown) => void;
   readonly onStep: (step: MemberStep) => void;
 }
 
@@ -98,7 +82,6 @@ export interface MemberRunOptions extends MethodDependencies {
 export class MemberRun {
   readonly #options: MemberRunOptions;
   readonly #folder: DataFolder;
-  readonly verifier: DataVerifier;
   readonly #promotion: Promotion;
   #lock: DiskLock | undefined;
   #contents: VolumeContents;
@@ -114,9 +97,6 @@ export class MemberRun {
     this.#options = options;
     this.#folder = folder;
     this.#lock = lock;
-    const { config, logger, metrics } = options;
-    this.verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
-    this.verifier.registerMetrics(metrics);
     this.#contents = contents;
     this.#phase = phaseForVolume(options.recipient, contents);
     this.#promotion = new Promotion(options, folder, (prepared) => {
@@ -142,7 +122,7 @@ export class MemberRun {
   /** The fields of the pod's identity that describe the member's data. */
   get report(): ProgressReport &
     Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
-    const { damage, requested } = this.verifier;
+    const { damage, requested } = this.#options.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
     const dataFormat = this.#node?.machine.membership.hasSeenStandby ? DataFormat.standby : this.#dataFormat;
     const promotion = this.#promotion.report(this.#phase, this.#contents);
@@ -194,23 +174,13 @@ export class MemberRun {
     return undefined;
   }
 
-  /**
-   * Shuts down gracefully: transfers leadership, serves until the pod has left the Service, lets running calls finish,
-   * and flushes and closes the data. gRPC clients get GOAWAY only after that wait, or they could reconnect to this pod.
-   */
+  /** Shuts down gracefully. A running member serves until its pod has left the Service. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     const node = this.#node;
     this.#node = undefined;
-    if (node) {
-      this.#options.clientHttp.disableKeepAlive();
-      await Promise.all([node.transferLeadershipAway(), this.#options.presence.waitForExit()]);
-      // The member may have won an election in the meantime.
-      await node.transferLeadershipAway();
-      await stopServing(node, this.#options.clientPort);
-      this.verifier.stop();
-      await node.stop();
-    } else this.verifier.stop();
+    const leaveService = (): Promise<void> => this.#options.presence.waitForExit();
+    await stopMember(this.#options, node, { leaveService, drainDeadlineMs: DRAIN_DEADLINE_MS });
     await this.#lock?.release();
   }
 
@@ -306,7 +276,7 @@ export class MemberRun {
    */
   async #refuse(owner: OwnerFile, error: unknown, damage: Damage): Promise<void> {
     const message = messageOf(error);
-    await this.verifier.reportRefusal(damage);
+    await this.#options.verifier.reportRefusal(damage);
     this.#options.logger.error(message, { error: message });
     const lock = this.#lock;
     this.#lock = undefined;
@@ -315,7 +285,7 @@ export class MemberRun {
   }
 
   #memberOptions(owner: OwnerFile): MemberOptions {
-    const { config, logger, peerServer, peerTls, onFatal } = this.#options;
+    const { config, logger, peerServer, peerTls, verifier, onFatal } = this.#options;
     const startConfig = memberStartConfig(config, owner);
     assert(startConfig.ok, "the permit in an owner file was validated when it was accepted");
     return {
@@ -324,7 +294,7 @@ export class MemberRun {
       peerServer,
       peerTls,
       onFatal,
-      verifier: this.verifier,
+      verifier,
       supervision: {
         joinsAs: ownerMember(owner),
         podAddresses: this.#options.podAddresses,
@@ -368,22 +338,11 @@ export class MemberRun {
    * for a while.
    */
   async #serve(node: Node): Promise<void> {
-    const { config, logger, clientPort, clientHttp, metrics, policy, guard, onFatal } = this.#options;
-    await policy?.start(node, metrics, onFatal);
-    if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
+    const { logger, clientHttp } = this.#options;
+    await prepareNode(this.#options, node);
     await this.#waitUntilPublishedOrLeaderless(node);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
-    registerNodeMetrics(node, metrics, nodeIdentity(config));
-    const methods = nodeMethods(node, config, this.#options);
-    const observers = callObservers(methods, metrics, { config, logger });
-    clientHttp.serveGateway(node, methods, {
-      maxReceiveBytes: maxMessageBytes(config),
-      accounts: clientPort.accounts,
-      guard,
-      clock: nodeClock,
-      ...observers,
-    });
-    clientPort.startGrpc({ methods, ...observers });
+    serveClients(this.#options, node, clientHttp);
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
     // Keep the data that a restore replaced until the member is published, because it may still be needed.
     await node.published;
@@ -446,8 +405,9 @@ export class MemberRun {
       `member ${hexId(member.selfId)} was removed from the cluster: delete its PersistentVolumeClaim, then the pod`,
       member,
     );
-    this.verifier.stop();
+    this.#options.verifier.stop();
     this.#options.clientHttp.stopGateway();
+    node.impairment.endStreams();
     await this.#options.clientPort.stopGrpc(REMOVED_GRACE_MS);
     await node.stop();
   }

@@ -126,7 +126,7 @@ test.each([
     const stream = watch(member, ["quiet", "k"], metadata);
     await putTimes(cluster, 3);
     await cluster.write({ compaction: { revision } }, cluster.members.indexOf(member));
-    member.node!.impairment.beginStop();
+    member.node!.impairment.endStreams();
     await cluster.advance(10);
     expect([stream.fault, stream.progress()]).toEqual(["stopped", places]);
   },

@@ -149,7 +149,7 @@ describe("an impaired member", () => {
     impairment.update("store-stalled", 5000, true);
     await advance(60_000);
     expect(call.outcome).toBe("open");
-    impairment.beginStop();
+    impairment.endStreams();
     await advance(70);
     expect(call.outcome).toBe("etcdserver: server stopped");
   });
@@ -170,7 +170,7 @@ test("a stopping member ends the endless streams of every client, and lets a sna
   const calls = [WATCH, KEEP_ALIVE, "etcdserverpb.Maintenance/Snapshot"].map((name) =>
     start(name, "bidi_streaming", {}),
   );
-  impairment.beginStop();
+  impairment.endStreams();
   await advance(0);
   expect(calls.map(({ outcome }) => outcome)).toEqual([
     "etcdserver: server stopped",
@@ -187,7 +187,7 @@ test.each([
   async ({ members, lingerMs }) => {
     const { impairment, start, advance } = setUp(members);
     const call = start(WATCH, "bidi_streaming", { "kvorum-linger": "true" });
-    impairment.beginStop();
+    impairment.endStreams();
     await advance(lingerMs - 1);
     expect(call.outcome).toBe("open");
     await advance(1);

@@ -11,7 +11,8 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const request = (service: string) => ({ service }) as HealthCheckRequest;
 const MAX_WAIT_MS = 7000;
-const serviceOf = (serving: ServingState, clock = new ManualClock()) => healthService(serving, clock, MAX_WAIT_MS);
+const serviceOf = (serving: ServingState, clock = new ManualClock()) =>
+  healthService(serving, clock, MAX_WAIT_MS, () => false);
 
 /** Creates a fake client that watches one service and records the statuses it receives. */
 function watchClient(service: string) {
@@ -82,3 +83,13 @@ test.each([
     expect(await response).toMatchObject({ status });
   },
 );
+
+test("a stopping member fails a check, but lets its watchers continue to call it", async () => {
+  const service = healthService(new ServingState(), new ManualClock(), MAX_WAIT_MS, () => true);
+  const { call, statuses, leave } = watchClient("");
+  const watching = service.watch(call);
+  await settle();
+  expect([service.check(request("")).status, statuses]).toEqual([ServingStatus.NOT_SERVING, [ServingStatus.SERVING]]);
+  leave();
+  await watching;
+});

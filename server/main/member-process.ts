@@ -1,0 +1,81 @@
+import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
+import { registerNodeMetrics } from "../api/telemetry/node-metrics.ts";
+import type { Config } from "../config/config.ts";
+import { nodeClock } from "../host/node-clock.ts";
+import type { Node } from "../node/node.ts";
+import { prometheusMetrics, type ScrapableMetrics } from "../observability/prometheus-metrics.ts";
+import { observeThreads } from "../observability/thread-metrics.ts";
+import type { Logger } from "../ports/logger.ts";
+import type { PeerSecurity } from "../transport/dial-schemes.ts";
+import { createServiceAuth } from "./create-service-auth.ts";
+import { createTracer } from "./create-tracer.ts";
+import type { FailureHandling } from "./fatal.ts";
+import type { ClientHttp } from "./listeners/client-http.ts";
+import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
+import { PeerServer } from "./listeners/peer-server.ts";
+import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
+import { setUpTls } from "./listeners/tls.ts";
+import { nodeIdentity } from "./node-identity.ts";
+import { callObservers, nodeMethods, type MethodDependencies } from "./node-services.ts";
+import { MemberPolicy } from "./policy/member-policy.ts";
+import { resolveDataFolder } from "./start-member.ts";
+import { DataVerifier } from "./verification/data-verifier.ts";
+
+/**
+ * The components that a member's process has before its node starts. Both `etcd` and `kvorum member` go through the same
+ * steps: `openMemberProcess`, `startMember`, `prepareNode`, `serveClients` and `stopMember`.
+ */
+export interface MemberProcess extends FailureHandling, MethodDependencies {
+  readonly config: Config;
+  readonly logger: Logger;
+  readonly metrics: ScrapableMetrics;
+  readonly clientPort: ClientPort;
+  readonly peerServer: PeerServer;
+  readonly peerTls: PeerTlsSettings;
+  readonly verifier: DataVerifier;
+}
+
+/**
+ * Loads the files that the flags name, and binds the ports. It does not open the data, so that a wrong flag or a port in
+ * use leaves no half-initialized data directory behind.
+ */
+export async function openMemberProcess(
+  config: Config,
+  logger: Logger,
+  { onFatal, guard }: FailureHandling,
+  peerSecurity?: PeerSecurity,
+): Promise<MemberProcess> {
+  const metrics = prometheusMetrics();
+  registerBugMetrics(guard, metrics);
+  const clientPort = new ClientPort(config, logger, guard);
+  const { clientServer, peer } = await setUpTls(config, logger);
+  const peerTls = { ...peer, ...(peerSecurity && { security: peerSecurity }) };
+  const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
+  const auth = await createServiceAuth(config, logger);
+  const tracer = await createTracer(config, logger);
+  const policy = await MemberPolicy.load(config, logger);
+  await peerServer.listen();
+  await clientPort.listen(clientServer, onFatal);
+  observeThreads(metrics, clientPort.ioThreads);
+  const verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
+  verifier.registerMetrics(metrics);
+  return { config, logger, onFatal, guard, metrics, clientPort, peerServer, peerTls, auth, tracer, policy, verifier };
+}
+
+/** Connects a node that has started to the metrics and the policy, and compares its data if the flags ask for that. */
+export async function prepareNode({ config, metrics, policy, onFatal }: MemberProcess, node: Node): Promise<void> {
+  registerNodeMetrics(node, metrics, nodeIdentity(config));
+  await policy?.start(node, metrics, onFatal);
+  if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
+}
+
+/** Starts serving the node's methods over gRPC and JSON. */
+export function serveClients(member: MemberProcess, node: Node, http: ClientHttp): void {
+  const { config, metrics, clientPort, guard } = member;
+  const methods = nodeMethods(node, config, member);
+  const observers = callObservers(methods, metrics, member);
+  const { accounts } = clientPort;
+  const maxReceiveBytes = maxMessageBytes(config);
+  http.serveGateway(node, methods, { maxReceiveBytes, accounts, guard, clock: nodeClock, ...observers });
+  clientPort.start({ methods, http, ...observers });
+}
