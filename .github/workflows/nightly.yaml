@@ -68,7 +68,7 @@ jobs:
           go-version: stable
           cache: false
       # The runner has the other programs, such as gcc, Java and cargo. The throwaway Kubernetes installs its own.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends age skopeo spin strace zstd
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends age haproxy nginx skopeo spin strace zstd
       - run: npm ci
       - name: Run the steps
         env:

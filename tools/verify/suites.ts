@@ -38,6 +38,7 @@ export const SUITES = {
   "operator-idle": "test/integration/operator-idle.ts",
   permits: "test/integration/permits.ts",
   "pin-base": "tools/release/pin-base.ts",
+  "real-networks": "test/integration/real-networks.ts",
   "restart-loop": "test/integration/restart-loop.ts",
   robustness: "tools/etcd-suites/robustness.ts",
   sbom: "tools/release/sbom.ts",

@@ -152,6 +152,7 @@ const verify: readonly Step[] = [
   { name: "kubeadm-patches", command: testFiles("test/package/kubeadm-patches") },
   { name: "systemd", command: testFiles("test/package/systemd") },
   { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
+  { name: "real-networks", command: suite("real-networks") },
   { name: "soak", command: suite("soak") },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
   { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },

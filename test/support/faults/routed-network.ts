@@ -84,6 +84,16 @@ export class RoutedNetwork {
     );
   }
 
+  /** Makes the router a stateful firewall, which silently drops a connection's packets once it has been idle this long. */
+  async forgetIdleFlows(seconds: number): Promise<void> {
+    const run = (...command: readonly string[]): Promise<string> =>
+      this.#changes.run(...this.#enter("router"), ...command);
+    await run("iptables", "-A", "FORWARD", "-m", "conntrack", "--ctstate", "INVALID", "-j", "DROP");
+    // Without the second setting, any packet would make the router track its connection again.
+    const settings = [`timeout_established=${String(seconds)}`, "loose=0"];
+    await run("sysctl", ...settings.map((setting) => `net.netfilter.nf_conntrack_tcp_${setting}`));
+  }
+
   /** Restores all links. */
   async reconnect(): Promise<void> {
     const rules = [...this.#dropRules];
