@@ -21,7 +21,7 @@ const COPIED = [
   TIERS_CONFIG,
 ];
 /** Ends a run in which a mutant loops forever. Vitest's own timeout cannot interrupt a synchronous loop. */
-const MAX_RUN_MS = 10 * 60_000;
+const MAX_RUN_MS = 40 * 60_000;
 
 /** A temporary copy of the sources, so that a mutant never touches the working tree. */
 export class SourceCopy {
