@@ -29,6 +29,7 @@ export async function checkInstallAtFullQuota(cluster: Cluster, verdicts: Verdic
   await hashAgreement(cluster.members, { timeoutMs: TIMEOUT_MS });
   await follower.stop();
   await cluster.leader();
+  await lengthenLog(writer, 0.6 * KEYS * VALUE.length);
   const refusal = await putEach(writer, KEYS, (number) => `more/${String(number)}`).then(() => "none", details);
   verdicts.check(refusal.includes("database space exceeded"), `${label}: the quota refuses writes: ${refusal}`);
   const neededMib = (KEYS * VALUE.length) / MIB;
@@ -53,6 +54,13 @@ async function fillWithGarbage(member: ClusterMember): Promise<void> {
   );
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
   await putEach(member, Math.floor(KEYS / 3), (number) => `new/${String(number)}`);
+}
+
+/** Proposes puts that are never executed. A follower gets a snapshot only if it has missed more than half of the store. */
+async function lengthenLog({ client }: ClusterMember, totalBytes: number): Promise<void> {
+  const put = { key: bytes("never"), value: new Uint8Array(MIB) };
+  const txn = { failure: [{ request: { case: "requestPut", value: put } }] } as const;
+  for (let sent = 0; sent < totalBytes; sent += MIB) await client.call(KV.method.txn, txn, TIMEOUT_MS);
 }
 
 async function putEach({ client }: ClusterMember, count: number, key: (number: number) => string): Promise<void> {
