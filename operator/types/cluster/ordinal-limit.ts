@@ -13,12 +13,12 @@ export interface CopyOrdinals {
  * each kept copy moves one member to a higher ordinal. The old copy does that only to make room for a second member.
  */
 export function ordinalsForMembers(replicas: number, { kept, old }: CopyOrdinals): number {
-  const copyAt = (ordinal: number): number => Number(ordinal === old && ordinal < replicas && !kept.includes(ordinal));
   let [limit, usable, free] = [0, 0, 0];
   for (; limit < MAX_REPLICAS && (usable < replicas || free < Math.min(replicas, 2)); limit++) {
     if (kept.includes(limit)) continue;
+    // An old copy beyond the members' ordinals is deleted.
+    if (limit !== old || usable >= replicas) free++;
     usable++;
-    free += 1 - copyAt(limit);
   }
   return Math.max(limit, replicas);
 }

@@ -1,3 +1,4 @@
+import { ordinalsForMembers } from "../../../types/cluster/ordinal-limit.ts";
 import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
 import { damagedVoters } from "../known-damage.ts";
@@ -6,7 +7,7 @@ import { claimAt, podAt } from "../member-pod.ts";
 import { verificationProof, type CopyProof } from "../membership/copy-proof.ts";
 import type { Claim } from "../observation.ts";
 import { healthyVoters, type QuorateObservation } from "../quorum.ts";
-import { oldCopy } from "../storage/kept-copies.ts";
+import { keptCopies, oldCopy } from "../storage/kept-copies.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 
 /**
@@ -42,8 +43,9 @@ export function isOldCopyDispensable(observation: QuorateObservation, claim: Cla
   const copies = healthyVoters(observation).filter(
     ({ ordinal }) => claimAt(observation, ordinal)?.terminating === false,
   );
+  const kept = keptCopies(observation).map(({ ordinal }) => ordinal);
   return (
-    claim.ordinal >= desired ||
+    claim.ordinal >= ordinalsForMembers(desired, { kept, old: undefined }) ||
     (copies.length >= Math.min(desired, 2) && bestProof(observation, claim)?.kind === "Proven")
   );
 }
