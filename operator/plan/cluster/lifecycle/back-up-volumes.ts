@@ -2,7 +2,7 @@ import { claimName, podName } from "../../../types/names.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt } from "../member-pod.ts";
-import type { Observation } from "../observation.ts";
+import type { Claim, Observation } from "../observation.ts";
 import { runningMembers } from "./survivors.ts";
 import { isEmpty, keepStep } from "../storage/volume-deletion.ts";
 
@@ -25,7 +25,7 @@ export function volumesNeedingBackup(observation: Observation): readonly number[
 /**
  * Backs up the volumes that `volumesNeedingBackup` chose when a recovery from a lost quorum began. A Job reads each
  * volume after all pods have stopped and before any volume is changed. An unreadable volume or a deleted claim is
- * skipped, and a failover keeps such a volume unless it is the seed's. Any other failure blocks the recovery.
+ * skipped, and a failover keeps such a volume. Any other failure blocks the recovery.
  */
 export function backUpVolumes(observation: Observation): Decision | undefined {
   const { recovery, cluster, recorded } = observation;
@@ -42,8 +42,8 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
       };
     const backupMessage = `EtcdBackup ${backup.name}: ${backup.message}`;
     const isFailover = observation.inPlaceRestore?.inProgress?.kind === "Failover";
-    if (backup.state === "Unreadable" && isFailover && ordinal > 0 && !claim.isKept)
-      return act(keepStep(claim), "Recovering", `keeping ${name}, which has no backup. ${backupMessage}`, inFlight);
+    if (backup.state === "Unreadable" && isFailover && !claim.isKept)
+      return keepUnreadable(observation, claim, backupMessage);
     const location = claim.node ? ` on the node ${claim.node.name}` : "";
     const lostDiskAdvice = `if that disk${location} is lost, run "kubectl delete pvc ${name} --wait=false"`;
     if (backup.state === "Pending")
@@ -54,6 +54,17 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
     }
   }
   return undefined;
+}
+
+/** The restore writes to the volume of ordinal 0, so a failover through a store cannot keep that one. */
+function keepUnreadable({ cluster, recorded: { operation } }: Observation, claim: Claim, cause: string): Decision {
+  const name = claimName(cluster.name, claim.ordinal);
+  if (claim.ordinal > 0)
+    return act(keepStep(claim), "Recovering", `keeping ${name}, which has no backup. ${cause}`, operation);
+  const keep = "to keep it, remove spec.recovery, and then fail over without a store";
+  const giveUp = `to give up its data, run "kubectl delete pvc ${name} --wait=false"`;
+  const message = `the restore would replace ${name}, which has no backup: ${keep}; ${giveUp}. ${cause}`;
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, operation);
 }
 
 /**

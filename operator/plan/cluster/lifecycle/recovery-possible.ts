@@ -117,7 +117,7 @@ function silentStandbyMembers(observation: Observation): readonly string[] {
   return silent.length === 0
     ? []
     : [
-        `${silent.map(({ name }) => name).join(", ")} may have later writes, but the operator gets no response, so a failover keeps their volumes`,
+        `${silent.map(({ name }) => name).join(", ")} may have later writes, but the operator gets no response, so a failover without a store keeps their volumes`,
       ];
 }
 

@@ -98,3 +98,23 @@ test("a backup reads a kept copy beside its waiting pod, on that pod's node", as
   expect(["y-0", "y-1"].map((name) => objects.get("backups", name).status.phase)).toEqual(["Failed", "Verified"]);
   expect(JSON.stringify(jobs[0].spec.template.spec.affinity)).toContain('"values":["n1"]');
 });
+
+test("a second failover keeps its old copy, although a kept copy has moved that member", async () => {
+  await failOverToLaggingMember(2);
+  await play(["startPods", "y"], ["applyManifest", "x"], ["switchOver", "x"], ["write", "x"], ["loseSite", "x"]);
+  await play(["followAdvice", "y"]);
+  expect(voters()).toEqual([0, 2]);
+});
+
+test("a failover through a store does not restore over a volume that it cannot back up", async () => {
+  await start(2);
+  await play(["stopPod", "y", 1], ["write", "x"]);
+  const write = moves.primaryOf("x").history.at(-1);
+  await play(["loseSite", "x"], ["swapPods", "y"]);
+  course.simulation.environment.jobs.volumeFailure = "VolumeUnreadable";
+  await play(["recover", "y", true]);
+  expect([moves.condition("y", "Progressing").reason, copiesOf(write)]).toEqual(["RecoveryBlocked", 1]);
+  course.simulation.objects.patch("clusters", "y", { spec: { recovery: null } });
+  await play(["toggleLink"], ["toggleLink"], ["stopPod", "y", 0], ["recover", "y", false]);
+  expect([voters().length, copiesOf(write)]).toEqual([2, expect.toSatisfy((copies) => copies >= 1)]);
+});
