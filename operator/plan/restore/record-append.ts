@@ -5,6 +5,8 @@ import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 
 /** How long one Job may take, with its retries. The cluster is stopped meanwhile. */
 export const APPEND_LIMIT_MS = 900_000;
+/** A Job that has failed to reach its store gets no further attempt after this time. */
+export const UNREACHABLE_LIMIT_MS = 180_000;
 /** Keeps the causes for all volumes within one status message. */
 const MAX_CAUSE_LENGTH = 300;
 
@@ -33,6 +35,8 @@ export function recordAppend(
   if (job.kind !== "Running") return undefined;
   if (job.strandedOn !== undefined)
     return withVolume(archive, task, { failure: `its Job does not stop on the node ${job.strandedOn}` });
+  if (job.problem?.reason === "StoreUnreachable" && jobAgeMs >= UNREACHABLE_LIMIT_MS)
+    return withFailure(archive, task, job.problem);
   if (jobAgeMs < APPEND_LIMIT_MS) return undefined;
   const cause = job.problem ? `: ${job.problem.message}` : "";
   return giveUp(archive, "TimedOut", `its Job took more than ${String(APPEND_LIMIT_MS / 60_000)} minutes${cause}`);

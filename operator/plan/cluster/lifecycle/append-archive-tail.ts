@@ -45,7 +45,10 @@ export function appendArchiveTail(observation: Observation, { tail, job }: SeedR
   const recorded = recordAppend(archive, task, job, observation.nowMs - tail.job.createdMs);
   if (recorded) return record(observation, recorded);
   const { problem, progress } = job.kind === "Running" ? job : {};
-  const message = withProgress(describeTask(observation, task), progress) + (problem ? `; ${problem.message}` : "");
+  const skip = "to restore without these writes, suspend the schedule";
+  const message = [withProgress(describeTask(observation, task), progress), problem?.message ?? [], skip]
+    .flat()
+    .join("; ");
   return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 

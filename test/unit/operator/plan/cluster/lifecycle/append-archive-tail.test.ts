@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { appendArchiveTail } from "../../../../../../operator/plan/cluster/lifecycle/append-archive-tail.ts";
+import { UNREACHABLE_LIMIT_MS } from "../../../../../../operator/plan/restore/record-append.ts";
 import { claim, NOW_MS, observed } from "../../observed.ts";
 
 const LOGS = [0, 1, 2].map((ordinal) => ({ ordinal, logTerm: 2, logRevision: 20 }));
@@ -51,4 +52,12 @@ test.each([
 test("gives up on a store that is still unreachable after the Job's retries, without trying another volume", () => {
   const job = { kind: "Failed", reason: "StoreUnreachable", message: "no route", isTerminal: true, endedMs: NOW_MS };
   expect(nextStep({ job, tailJob: { taskId: "s/0/0", createdMs: NOW_MS } }).archive.outcome).toBe("StoreFailed");
+});
+
+test.each([
+  [UNREACHABLE_LIMIT_MS - 1, undefined],
+  [UNREACHABLE_LIMIT_MS, "StoreFailed"],
+])("a Job that is %i ms old and has failed to reach its store has the outcome %s", (ageMs, outcome) => {
+  const job = { kind: "Running", problem: { reason: "StoreUnreachable", message: "no response" }, isRetrying: true };
+  expect(nextStep({ job, tailJob: { taskId: "s/0/0", createdMs: NOW_MS - ageMs } }).archive?.outcome).toBe(outcome);
 });
