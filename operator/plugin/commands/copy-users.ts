@@ -4,8 +4,9 @@ import { secretKind } from "../../kube/kinds.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
 import { mergePatch } from "../../kube/merge-patch.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { findCondition } from "../../types/condition.ts";
+import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { userName } from "../../types/user/user-names.ts";
 import { parseDuration } from "../flag-values.ts";
 import { follow, reread, WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -38,7 +39,8 @@ export function addCopyUsers(program: Command, open: OpenSession): void {
       if (users.length === 0) session.printNote(`${name} has no EtcdUsers`);
       for (const copy of await listUsers(standby)) {
         if (users.some((user) => isSameUser(user, copy))) continue;
-        if (flags.prune) await deleteCopy(standby, copy, flags.timeout);
+        if (isOnlyOwner(copy, users)) session.printNote(onlyOwnerWarning(name, copy));
+        else if (flags.prune) await deleteCopy(standby, copy, flags.timeout);
         else
           session.printNote(
             `warning: ${name} has no EtcdUser like the standby's ${copy.metadata.name}: to delete it, pass --prune`,
@@ -58,6 +60,18 @@ async function listUsers({ session, cluster }: Site): Promise<readonly EtcdUser[
 function isSameUser({ metadata, spec }: EtcdUser, other: EtcdUser): boolean {
   const hasSameLogin = (spec.login === "Password") === (other.spec.login === "Password");
   return metadata.name === other.metadata.name && spec.name === other.spec.name && hasSameLogin;
+}
+
+/** Checks whether a user still exists, and only this copy has its spec and its password, as after a rejoin. */
+function isOnlyOwner(copy: EtcdUser, users: readonly EtcdUser[]): boolean {
+  return isTrue(copy.status?.conditions, "Ready") && !users.some((user) => userName(user) === userName(copy));
+}
+
+function onlyOwnerWarning(primary: string, copy: EtcdUser): string {
+  return (
+    `warning: the standby's EtcdUser ${copy.metadata.name} stays, because the user ${userName(copy)} existed at the last comparison: ` +
+    `create its EtcdUser for ${primary}. If you have just deleted that, repeat this command in five minutes`
+  );
 }
 
 async function deleteCopy({ session }: Site, copy: EtcdUser, timeoutMs: number | undefined): Promise<void> {

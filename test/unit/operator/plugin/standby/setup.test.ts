@@ -164,6 +164,14 @@ describe("copy-users", () => {
     expect(copies().toSorted()).toEqual(["app", "unrelated"]);
   });
 
+  test("does not prune the only EtcdUser of a user that exists", async () => {
+    createPair();
+    east.objects.delete("users", "app");
+    createCopy({});
+    reportUser("True", "UserReady");
+    expect([(await run(`${COPY} --prune`)).stderr, copies()]).toEqual([expect.stringContaining("app stays"), ["app"]]);
+  });
+
   test("replaces an EtcdUser whose immutable fields differ only with --prune", async () => {
     createPair();
     createCopy({ login: "Certificate" });
