@@ -32,3 +32,6 @@ export interface Connection {
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
 }
+
+/** Thrown when the kubeconfig lacks the requested context. */
+export class UnknownContextError extends ConnectionError {}

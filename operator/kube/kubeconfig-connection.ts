@@ -2,7 +2,7 @@ import type { Agent, OutgoingHttpHeaders } from "node:http";
 import type { RequestOptions } from "node:https";
 import { delimiter } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
-import { ConnectionError, type Connection, type Credentials } from "./connection.ts";
+import { ConnectionError, UnknownContextError, type Connection, type Credentials } from "./connection.ts";
 
 /**
  * Load options that skip incomplete entries. kubectl checks only the entries that it uses, so an incomplete context or
@@ -59,7 +59,7 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
   }
   if (context !== undefined) {
     if (config.getContextObject(context) === null) {
-      throw new ConnectionError(`the kubeconfig has no context "${context}" (${describeContexts(config)})`);
+      throw new UnknownContextError(`the kubeconfig has no context "${context}" (${describeContexts(config)})`);
     }
     config.setCurrentContext(context);
   }

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ConnectionError } from "../../kube/connection.ts";
+import { ConnectionError, UnknownContextError } from "../../kube/connection.ts";
 import { KubeError } from "../../kube/kube-error.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -15,6 +15,7 @@ import {
   fencePlan,
   laterFence,
   liftAdvice,
+  oldSiteState,
   ownFlags,
   partnerName,
   rejoinAdvice,
@@ -65,15 +66,15 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
     throw new PluginError(`${partnerName(cluster)} still serves, and must be fenced first, but ${old}`);
   if (!isRefused) chooseSurvivor(cluster, flags.member);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
-  const lines = await failoverWarning(session, cluster);
+  const lines = [...(await failoverWarning(session, cluster, store)), ...oldSiteState(site, old)];
   session.printNote(
     [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
   );
   if (flags.dryRun && isRefused) return;
   if (!flags.dryRun && !flags.yes) await confirm(session);
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
+  if (fenced) await fence(fenced);
   try {
-    if (fenced) await fence(fenced);
     const current = await awaitOutage(site, flags, ["SurvivorFound"]);
     const change = recoveryChange(session, current, chooseSurvivor(current, flags.member), store);
     await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced) : change);
@@ -105,7 +106,10 @@ async function fenceAfterwards(site: Site, old: OldSite, flags: Flags): Promise<
   const { session, cluster } = site;
   const [name, other] = [cluster.metadata.name, partnerName(cluster)];
   if (!cluster.status?.lastFailover || isTrue(cluster.status.conditions, "StandbyInSync"))
-    throw new PluginError(`${name} is the primary: run this command for ${other}, in its Kubernetes`);
+    throw new PluginError(
+      `${name} is the primary: run this command for ${other}, in its Kubernetes. ` +
+        "If both are primaries, fence the old one by hand, as in docs/operator/failover.md",
+    );
   if (typeof old === "string")
     throw new PluginError(`${name} has failed over, and ${other} is not fenced, because ${old}`);
   if (!isTrue(cluster.status.conditions, "Available"))
@@ -129,6 +133,8 @@ async function findOldSite(open: OpenSession, cluster: EtcdCluster, { partnerCon
       : cluster.status?.lastFailover?.formerClusterID;
     return clusterID === expected ? old : `its cluster ID in that context is ${clusterID}, and not ${String(expected)}`;
   } catch (error) {
+    // A typing error is no outage.
+    if (error instanceof UnknownContextError) throw error;
     if (error instanceof PluginError || error instanceof KubeError || error instanceof ConnectionError)
       return error.message;
     throw error;

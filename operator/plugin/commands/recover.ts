@@ -46,7 +46,7 @@ async function warning(
   if (followsPartner(cluster))
     return [
       `This is a failover, which makes ${name} the primary with the data of ${member}.`,
-      ...(await failoverWarning(session, cluster)),
+      ...(await failoverWarning(session, cluster, store)),
       unseen ?? `Fence ${String(cluster.status?.partner?.name)} first: see docs/operator/failover.md.`,
     ];
   const others = store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`;

@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { UnknownContextError } from "../../kube/connection.ts";
 import { PluginError } from "../plugin-error.ts";
 import { kubectlFlags, type ConnectionFlags } from "./kubectl-flags.ts";
 
@@ -34,7 +35,7 @@ export async function kubectlContext(flags: ConnectionFlags): Promise<KubectlCon
   const context = contexts.find((entry) => entry.name === name)?.context;
   if (name && !context) {
     const contextNames = contexts.map((entry) => entry.name).join(", ");
-    throw new PluginError(`the kubeconfig has no context "${name}" (contexts: ${contextNames || "none"})`);
+    throw new UnknownContextError(`the kubeconfig has no context "${name}" (contexts: ${contextNames || "none"})`);
   }
   return {
     name,

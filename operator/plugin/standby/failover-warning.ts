@@ -6,15 +6,21 @@ import type { Session } from "../session.ts";
 import { userAgreement } from "./user-agreement.ts";
 
 /** Returns the lines that a person reads before a failover: each member's data, what may be lost, and the users. */
-export async function failoverWarning(session: Session, cluster: EtcdCluster): Promise<readonly string[]> {
+export async function failoverWarning(
+  session: Session,
+  cluster: EtcdCluster,
+  store: string | undefined,
+): Promise<readonly string[]> {
   const { members = [], partner, conditions } = cluster.status ?? {};
   const age =
     partner?.lastSyncTime === undefined ? "at an unknown time" : relativeTime(partner.lastSyncTime, Date.now());
   const silent = members.filter(({ phase }) => phase !== "Running").map(({ name }) => name);
   const possible = findCondition(conditions, "FailoverPossible");
+  const fate =
+    store === undefined ? "keeps their volumes" : `backs their volumes up to ${store}, and then replaces them`;
   return [
     ...members.map((member) => `  ${describeMember(member)}`),
-    ...(silent.length > 0 ? [`The operator cannot compare ${silent.join(", ")}, so it keeps their volumes.`] : []),
+    ...(silent.length > 0 ? [`The operator cannot compare ${silent.join(", ")}, so it ${fate}.`] : []),
     `The standby was last level with the primary ${age}. Writes that were acknowledged since then may be lost.`,
     ...(await userAgreement(session, cluster)),
     ...(possible ? [`FailoverPossible is ${possible.status}: ${possible.message}.`] : []),

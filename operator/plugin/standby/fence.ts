@@ -15,7 +15,18 @@ const PAUSE_WAIT_MS = 15_000;
 const STOP_WAIT_MS = 60_000;
 
 /** Pauses a site, and stops its members. */
-export async function fence({ session, cluster }: Site): Promise<void> {
+export async function fence(site: Site): Promise<void> {
+  try {
+    await pauseAndStop(site);
+  } catch (error) {
+    const remedy = "repeat the command, or fence it by hand, as in docs/operator/failover.md";
+    const undo = "To keep that site instead, check that its spec.paused is not set";
+    site.session.printNote(`${site.cluster.metadata.name} is not fenced, and may still serve: ${remedy}. ${undo}.`);
+    throw error;
+  }
+}
+
+async function pauseAndStop({ session, cluster }: Site): Promise<void> {
   const { name } = cluster.metadata;
   await session.client.mergePatch(clusterKind, session.key(name), { spec: { paused: true } });
   await waitAtMost(session, PAUSE_WAIT_MS, async () => {

@@ -2,6 +2,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
 import { findCondition } from "../../types/condition.ts";
+import { ANNOTATIONS } from "../../types/names.ts";
 import { isKeptClaim } from "../../resources/storage/claim-record.ts";
 import { collectStatusInputs } from "../commands/status.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -62,7 +63,10 @@ export function onlyCopyRisk(
     return `it is a standby that has stopped following ${name}`;
   if (!wasBootstrapped(cluster) && claims.length > 0) return "the age of its retained PVCs is unknown";
   if (highestRevision > (status?.highestRevision ?? 0)) return `its revision is higher than that of ${name}`;
-  return status?.life === undefined ? `${name} has not failed over from it` : undefined;
+  // An EtcdCluster that has adopted the new primary's volumes does not know of the failover.
+  const successors = claims.map(({ metadata }) => metadata.annotations?.[ANNOTATIONS.successor]);
+  const isSuccessor = status?.clusterID !== undefined && successors.includes(status.clusterID);
+  return status?.life === undefined && !isSuccessor ? `${name} has not failed over from it` : undefined;
 }
 
 /** Throws if the site has no host for a member of the primary. Such a member may become the leader. */

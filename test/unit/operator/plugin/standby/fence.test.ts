@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { BUCKET, etcdBackupStore } from "../../../../support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();
@@ -53,6 +54,29 @@ test("failover fences the old site before it makes its request, and then marks t
   const { code, stderr } = await run(FAILOVER, ["y\n"]);
   expect([code, wasFenced, west.cluster.spec.recovery.member, successor()]).toEqual([0, true, "west-0", "c2"]);
   expect(stderr).toContain("kubectl kvorum rejoin east -n ns --context east");
+});
+
+test("failover says that a primary which is only cut off still serves, and how far it is ahead", async () => {
+  loseEast();
+  east.report({ highestRevision: 54, conditions: SERVING });
+  expect((await run(FAILOVER, ["n\n"])).stderr).toMatch(/at least revision 54[^]*still serves[^]*Continue\?/);
+});
+
+test("failover promises to keep no volume that a restore replaces", async () => {
+  loseEast();
+  west.objects.create("stores", etcdBackupStore(BUCKET));
+  expect((await run(`${FAILOVER} --store s`, ["n\n"])).stderr).toContain(
+    "backs their volumes up to s, and then replaces",
+  );
+});
+
+test.each([0, 1])("a fence whose write number %i is refused is not reported as a fence", async (number) => {
+  loseEast();
+  east.kube.fail(({ verb }) =>
+    verb === "patch" && east.writes.length > number ? { kind: "status", code: 403 } : undefined,
+  );
+  const { code, stderr } = await run(`${FAILOVER} --yes`);
+  expect([code, west.writes, stderr.match(/east is .*?fenced/g)]).toEqual([1, [], ["east is not fenced"]]);
 });
 
 test("failover marks the old site although the new primary has not reached its size", async () => {
@@ -133,6 +157,7 @@ test.each([
     "kubectl kvorum switchover west",
   ],
   ["a primary serves that it cannot fence", "failover west", BESIDE_PRIMARY, "must be fenced first"],
+  ["the context is mistyped", "failover west --partner-context nope", CUT_OFF, 'no context "nope"'],
   ["the member is down", `${FAILOVER} --member west-1`, BESIDE_PRIMARY, "west-1 is not running"],
 ])("failover changes nothing if %s", async (_, command, conditions, text) => {
   loseEast(conditions);

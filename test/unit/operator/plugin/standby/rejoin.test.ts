@@ -141,3 +141,13 @@ test("rejoin changes nothing while the site has no host for a member that a kept
   west.report({ members, conditions: [...SERVING, condition("VolumesKept", "True", "CopyKept")] });
   expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringContaining("has no host"), []]);
 });
+
+test.each([
+  ["c2", 0],
+  ["another", 1],
+])("beside an adopted primary, rejoin of a site whose successor is %s exits with %i", async (successor, code) => {
+  failOver();
+  west.report({ life: null });
+  east.objects.patch("claims", "data-east-0", { metadata: { annotations: { "kvorum.io/successor": successor } } });
+  expect((await run(`${REJOIN} --dry-run`)).code).toBe(code);
+});
