@@ -10,6 +10,6 @@ interface KeepaliveSocket {
  * Enables TCP keepalive with etcd's settings. The probes keep a quiet connection in the tables of firewalls and NATs, and
  * end it if the other machine has died. Node's default of one probe a second would end it after a short outage.
  */
-export function enableTcpKeepalive(socket: KeepaliveSocket): void {
-  socket.setKeepAlive(true, IDLE_MS, PROBE_INTERVAL_MS, MAX_PROBES);
+export function enableTcpKeepalive(socket: KeepaliveSocket, idleMs: number = IDLE_MS): void {
+  socket.setKeepAlive(true, idleMs, PROBE_INTERVAL_MS, MAX_PROBES);
 }
