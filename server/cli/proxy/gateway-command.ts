@@ -12,9 +12,11 @@ import { jsonLogger } from "../../observability/json-logger.ts";
 import { standardStream } from "../../observability/standard-stream.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Remote } from "../../proxy/tcp/remote-picker.ts";
+import { MIN_SILENCE_TIMEOUT_MS } from "../../proxy/tcp/member-probe.ts";
 import { discoverEndpoints, type DiscoveredEndpoint } from "../../proxy/tcp/srv-discovery.ts";
 import { TcpGateway } from "../../proxy/tcp/tcp-gateway.ts";
 import { handleFailures } from "../../main/fatal.ts";
+import { followEndpointsFile, parseRemotes, readEndpointsFile } from "./gateway-endpoints.ts";
 import { GATEWAY } from "./gateway-options.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
@@ -29,13 +31,12 @@ async function start(flags: FlagValues): Promise<void> {
   const logger = jsonLogger(standardStream("stderr"), "info", "kvorum/gateway");
   const { guard } = handleFailures(logger);
   logger.info("Running: ", { args: process.argv.slice(1) });
-  const discovered = await discoverSrvEndpoints(flags, logger);
-  const remotes =
-    discovered.length > 0
-      ? discovered.map(({ url: _url, ...remote }) => remote)
-      : parseRemotes(flags.list("endpoints"));
+  const silenceTimeoutMs = parseSilenceTimeout(flags);
+  const file = flags.optionalText("endpoints-file");
+  const remotes = await initialRemotes(flags, logger);
   const listenAddress = parseListenAddress(flags.text("listen-addr"));
-  await refuseLoops(remotes, listenAddress);
+  // A gateway that follows the cluster must start while a member's pod, and with it the member's name, is missing.
+  await refuseLoops(remotes, listenAddress, { mustResolve: silenceTimeoutMs === undefined && file === undefined });
   if (remotes.length === 0) throw new ProxyStartupError("no endpoints found", "stdout");
   const retryDelayMs = flags.number("retry-delay");
   const maxConnections = Math.floor(computeMaxConnections(openFilesMax()).clientConnections / 2);
@@ -43,6 +44,7 @@ async function start(flags: FlagValues): Promise<void> {
     guard,
     remotes,
     retryDelayMs,
+    silenceTimeoutMs,
     maxConnections,
     logger,
     clock: nodeClock,
@@ -53,10 +55,35 @@ async function start(flags: FlagValues): Promise<void> {
   } catch (error) {
     throw new ProxyStartupError(`listen tcp ${listenAddress.text}: ${messageOf(error)}`);
   }
+  if (file !== undefined) {
+    followEndpointsFile(file, { initial: remotes, clock: nodeClock, logger }, async (changed) => {
+      await refuseLoops(changed, listenAddress, { mustResolve: false });
+      await gateway.replaceRemotes(changed);
+    });
+  }
   onShutdownSignal(async () => {
     gateway.close();
   });
   await notifyReady(logger);
+}
+
+function parseSilenceTimeout(flags: FlagValues): number | undefined {
+  const timeoutMs = flags.number("silence-timeout");
+  if (timeoutMs === 0) return undefined;
+  if (timeoutMs >= MIN_SILENCE_TIMEOUT_MS) return timeoutMs;
+  throw new ProxyStartupError(`--silence-timeout must be 0 or at least ${String(MIN_SILENCE_TIMEOUT_MS / 1000)}s`);
+}
+
+async function initialRemotes(flags: FlagValues, logger: Logger): Promise<readonly Remote[]> {
+  const file = flags.optionalText("endpoints-file");
+  if (file !== undefined) {
+    if (flags.text("discovery-srv") !== "")
+      throw new ProxyStartupError("--endpoints-file and --discovery-srv cannot be used together");
+    return await readEndpointsFile(file);
+  }
+  const discovered = await discoverSrvEndpoints(flags, logger);
+  if (discovered.length === 0) return parseRemotes(flags.list("endpoints"));
+  return discovered.map(({ url: _url, ...remote }) => remote);
 }
 
 /**
@@ -85,16 +112,6 @@ export async function discoverSrvEndpoints(
   }
 }
 
-/** Parses endpoints into hosts and ports, ignoring any scheme. */
-function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
-  return endpoints.map((endpoint) => {
-    const hostAndPort = /^[a-z]+:\/\/([^/]+)/i.exec(endpoint)?.[1] ?? endpoint;
-    const address = splitHostPort(hostAndPort);
-    if (!address) throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort)}`, "stdout");
-    return { ...address, priority: 0, weight: 0 };
-  });
-}
-
 interface ListenAddress {
   readonly host: string;
   readonly port: number;
@@ -108,12 +125,18 @@ function parseListenAddress(text: string): ListenAddress {
 }
 
 /** Rejects an endpoint that resolves to the gateway's own address, because connections to it would loop forever. */
-async function refuseLoops(remotes: readonly Remote[], listenAddress: ListenAddress): Promise<void> {
+async function refuseLoops(
+  remotes: readonly Remote[],
+  listenAddress: ListenAddress,
+  { mustResolve }: { readonly mustResolve: boolean },
+): Promise<void> {
   const listenIps = new Set(
     await resolveHost(listenAddress.host, `failed to resolve listen host: ${listenAddress.host}`),
   );
   for (const { host, port } of remotes) {
-    const addresses = await resolveHost(host, `failed to resolve endpoint host: ${host}`);
+    if (!mustResolve && port !== listenAddress.port) continue;
+    const resolving = resolveHost(host, `failed to resolve endpoint host: ${host}`);
+    const addresses = await (mustResolve ? resolving : resolving.catch(() => []));
     const loopingAddress =
       port === listenAddress.port ? addresses.find((address) => listenIps.has(address)) : undefined;
     if (loopingAddress === undefined) continue;

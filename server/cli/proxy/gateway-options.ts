@@ -59,6 +59,20 @@ export const GATEWAY: ProxyCommand = {
       status: "works",
     },
     {
+      name: "silence-timeout",
+      kind: "duration",
+      default: "0s",
+      help: "probe the endpoints, and close the connections to a machine that is silent for this long (at least 2s; 0 to disable)",
+      status: "works",
+    },
+    {
+      name: "endpoints-file",
+      kind: "string",
+      default: "",
+      help: "path to a file that replaces --endpoints, and is read again every second",
+      status: "works",
+    },
+    {
       name: "trusted-ca-file",
       kind: "string",
       default: "",

@@ -1,24 +1,31 @@
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
 import { messageOf } from "../../base/message-of.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { guardSocket } from "../../ports/guard-socket.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Random } from "../../base/prng.ts";
-import { RemotePicker, type Remote } from "./remote-picker.ts";
+import { Link } from "./link.ts";
+import { MemberProbe } from "./member-probe.ts";
+import { addressOf, RemotePicker, type Remote } from "./remote-picker.ts";
+import { RemoteResolver } from "./remote-resolver.ts";
+import { PROBE_INTERVAL_MS, SilenceMonitor, type Silence } from "./silence-monitor.ts";
 
 /** The retry delay to use if the configured one is 0 (etcd's tcpproxy). */
 const DEFAULT_RETRY_DELAY_MS = 5 * 60 * 1000;
-/** How long a member may take to accept a connection. The kernel would try a dead node for two minutes. */
-export const DIAL_TIMEOUT_MS = 10_000;
-/** The TCP keepalive time of a connection to a member, for clients that send no pings of their own. */
-const KEEPALIVE_MS = 15_000;
+/** The kernel lowers this to `net.core.somaxconn`, which is the backlog that etcd uses. */
+const BACKLOG = 65_535;
 
 /** The configuration and dependencies of a TCP gateway. */
 export interface TcpGatewayOptions {
   readonly remotes: readonly Remote[];
   /** The interval at which remotes that refused a connection are tried again. */
   readonly retryDelayMs: number;
+  /**
+   * If set, the gateway probes the remotes, and resets its connections to a machine that is silent for this long. The
+   * probes then replace the retries.
+   */
+  readonly silenceTimeoutMs?: number | undefined;
   /**
    * The maximum number of client connections. Further ones are closed. Each accepted connection also needs a connection
    * to a member.
@@ -34,13 +41,14 @@ export interface TcpGatewayOptions {
 /** Forwards each TCP connection unchanged to a member that accepts it. */
 export class TcpGateway {
   readonly #options: TcpGatewayOptions;
-  readonly #picker: RemotePicker<Remote>;
-  readonly #retryDelayMs: number;
+  readonly #picker: RemotePicker;
   readonly #server: Server;
+  readonly #links = new Set<Link>();
+  #resolver: RemoteResolver | undefined;
+  #monitor: SilenceMonitor | undefined;
 
   constructor(options: TcpGatewayOptions) {
     this.#options = options;
-    this.#retryDelayMs = options.retryDelayMs === 0 ? DEFAULT_RETRY_DELAY_MS : options.retryDelayMs;
     this.#picker = new RemotePicker(options.remotes, options.random);
     // When one side half-closes the connection, the other side can keep sending until it closes too.
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (client) => {
@@ -51,94 +59,122 @@ export class TcpGateway {
 
   /** Resolves with the port once the gateway is listening. Rejects with the system's error. */
   async listen(target: { readonly host: string; readonly port: number }): Promise<number> {
+    const { logger, clock, remotes, silenceTimeoutMs } = this.#options;
+    if (silenceTimeoutMs === undefined) clock.every(this.#retryDelayMs, () => this.#retryInactive());
+    else await this.#startProbing(silenceTimeoutMs);
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
       // As in Go, 0.0.0.0 includes IPv6. Without a host, Node listens on both families if the machine has them.
-      this.#server.listen(target.host === "0.0.0.0" ? { port: target.port } : target, () => {
+      this.#server.listen({ ...(target.host === "0.0.0.0" ? { port: target.port } : target), backlog: BACKLOG }, () => {
         this.#server.off("error", reject);
         resolve();
       });
     });
-    const { logger, clock, remotes } = this.#options;
     logger.info("ready to proxy client requests", { endpoints: remotes.map(addressOf) });
-    clock.every(this.#retryDelayMs, () => {
-      for (const remote of this.#picker.inactive) void this.#tryReactivate(remote);
-    });
     const address = this.#server.address();
     return typeof address === "object" && address !== null ? address.port : target.port;
   }
 
+  /** Sends new connections to these remotes. Existing connections stay where they are. */
+  async replaceRemotes(remotes: readonly Remote[]): Promise<void> {
+    if (this.#resolver) await this.#resolver.replace(remotes);
+    else this.#picker.replace(remotes);
+  }
+
   close(): void {
     this.#server.close();
+    this.#resolver?.close();
+    this.#monitor?.close();
   }
 
+  get #retryDelayMs(): number {
+    return this.#options.retryDelayMs || DEFAULT_RETRY_DELAY_MS;
+  }
+
+  /** Connects a client to the first remote that accepts a connection. */
   async #serve(client: Socket): Promise<void> {
     client.on("error", () => client.destroy());
-    const member = await this.#connect();
-    if (!member) {
-      client.destroy();
+    for (let remote = this.#picker.pick(); remote !== undefined; remote = this.#picker.pick()) {
+      const link = this.#dial(remote);
+      try {
+        await link.connected;
+      } catch (error) {
+        this.#deactivate(remote, error);
+        continue;
+      }
+      link.carry(client);
+      const [monitor, address] = [this.#monitor, addressOf(remote)];
+      if (monitor) link.member.on("data", () => monitor.recordData(address));
       return;
     }
-    pipeBothWays(client, member);
+    client.destroy();
   }
 
-  /** Connects to a member. Returns undefined if no remote accepts the connection. */
-  async #connect(): Promise<Socket | undefined> {
-    for (let remote = this.#picker.pick(); remote !== undefined; remote = this.#picker.pick()) {
-      try {
-        return await dial(remote, this.#options.clock);
-      } catch (error) {
-        this.#picker.deactivate(remote);
-        this.#options.logger.warn("deactivated endpoint", this.#logFields(remote, error));
-      }
-    }
-    return undefined;
+  #dial(remote: Remote): Link {
+    const link = new Link(remote, this.#options.clock);
+    this.#links.add(link);
+    link.member.once("close", () => this.#links.delete(link));
+    return link;
+  }
+
+  #retryInactive(): void {
+    for (const remote of this.#picker.inactive) void this.#tryReactivate(remote);
   }
 
   async #tryReactivate(remote: Remote): Promise<void> {
-    const { logger } = this.#options;
     try {
-      (await dial(remote, this.#options.clock)).destroy();
-      this.#picker.activate(remote);
-      logger.info("activated", { address: addressOf(remote) });
+      const link = this.#dial(remote);
+      await link.connected;
+      link.member.destroy();
+      this.#activate(remote);
     } catch (error) {
-      logger.warn("failed to activate endpoint (stay inactive for another interval)", this.#logFields(remote, error));
+      const fields = this.#logFields(remote, error);
+      this.#options.logger.warn("failed to activate endpoint (stay inactive for another interval)", fields);
     }
   }
 
-  #logFields(remote: Remote, error: unknown): Readonly<Record<string, unknown>> {
-    const reason = messageOf(error);
-    return { address: addressOf(remote), interval: `${String(this.#retryDelayMs / 1000)}s`, error: reason };
-  }
-}
-
-/** Formats a remote as `host:port` for the log. */
-export function addressOf({ host, port }: Remote): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${String(port)}`;
-}
-
-function dial({ host, port }: Remote, clock: Clock): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
-    const timer = clock.after(DIAL_TIMEOUT_MS, () => socket.destroy(new Error("the connection attempt timed out")));
-    socket.once("error", reject).once("close", () => timer.cancel());
-    socket.once("connect", () => {
-      timer.cancel();
-      socket.setKeepAlive(true, KEEPALIVE_MS);
-      socket.off("error", reject);
-      resolve(socket);
+  async #startProbing(timeoutMs: number): Promise<void> {
+    const { clock, logger, remotes } = this.#options;
+    this.#resolver = new RemoteResolver({ clock, logger, onChange: (resolved) => this.#picker.replace(resolved) });
+    await this.#resolver.replace(remotes);
+    this.#monitor = new SilenceMonitor({
+      timeoutMs,
+      clock,
+      // A machine may lose its name, or its place in the list, before its clients have left.
+      remotes: () => [...this.#picker.remotes, ...[...this.#links].map(({ remote }) => remote)],
+      createProbe: (remote, onAnswer) => new MemberProbe(remote, timeoutMs, onAnswer),
+      onAnswer: (remote, answer) => {
+        if (answer === "accepted") this.#activate(remote);
+        else this.#deactivate(remote, "connection refused");
+      },
+      onSilence: (remote, silence) => this.#avoid(remote, silence),
     });
-  });
-}
+  }
 
-/** Pipes data in both directions. When either socket fails or closes, the other is destroyed. */
-function pipeBothWays(client: Socket, member: Socket): void {
-  for (const [from, to] of [
-    [client, member],
-    [member, client],
-  ] as const) {
-    from.pipe(to);
-    from.on("error", () => to.destroy());
-    from.on("close", () => to.destroy());
+  /** Sends new and waiting clients to the other remotes. Only a dead machine loses the clients that it has. */
+  #avoid(remote: Remote, silence: Silence): void {
+    const [address, reason] = [addressOf(remote), "connection attempts get no answer"];
+    const links = [...this.#links].filter((link) => addressOf(link.remote) === address);
+    this.#deactivate(remote, reason);
+    if (silence === "dead") {
+      const connections = links.filter(({ member }) => !member.connecting).length;
+      this.#options.logger.warn("closing the connections to a silent machine", { address, connections });
+      for (const link of links) link.reset();
+    }
+    for (const link of links) link.cancelDial(reason);
+  }
+
+  #activate(remote: Remote): void {
+    if (this.#picker.activate(remote)) this.#options.logger.info("activated", { address: addressOf(remote) });
+  }
+
+  #deactivate(remote: Remote, error: unknown): void {
+    if (this.#picker.deactivate(remote))
+      this.#options.logger.warn("deactivated endpoint", this.#logFields(remote, error));
+  }
+
+  #logFields(remote: Remote, error: unknown): Readonly<Record<string, unknown>> {
+    const intervalMs = this.#monitor ? PROBE_INTERVAL_MS : this.#retryDelayMs;
+    return { address: addressOf(remote), interval: `${String(intervalMs / 1000)}s`, error: messageOf(error) };
   }
 }

@@ -9,6 +9,9 @@ const PROXY = ["grpc-proxy", "start"] as const;
 /** Adapts etcd's usage text, because Kvorum's proxy sends keepalive pings by default. */
 const withPings = (text: string): string => text.replace("(default 0, disable).", "(0 to disable). (default 10s)");
 
+/** Removes the flags that only Kvorum's gateway has from its usage text. */
+const withoutOwnFlags = (text: string): string => text.replaceAll(/^ +--(silence-timeout|endpoints-file) .*\n/gm, "");
+
 test.each([
   [["gateway"]],
   [["gateway", "--help"]],
@@ -35,7 +38,24 @@ test.each([
   [[...PROXY, "--tls-min-version=TLS1.3", "--listen-cipher-suites=TLS_AES_128_GCM_SHA256"]],
 ])("%j exits with the same status and output as etcd", (args) => {
   const { stdout, stderr, ...expected } = runToExit("etcd", ...args);
-  expect(runToExit("kvorum", ...args)).toEqual({ ...expected, stdout: withPings(stdout), stderr: withPings(stderr) });
+  const actual = runToExit("kvorum", ...args);
+  expect({ ...actual, stdout: withoutOwnFlags(actual.stdout), stderr: withoutOwnFlags(actual.stderr) }).toEqual({
+    ...expected,
+    stdout: withPings(stdout),
+    stderr: withPings(stderr),
+  });
+});
+
+test.each([
+  [["--silence-timeout=1999ms"], "--silence-timeout must be 0 or at least 2s"],
+  [["--silence-timeout=-2s"], "--silence-timeout must be 0 or at least 2s"],
+  [["--endpoints-file=/nonexistent"], "cannot read --endpoints-file: ENOENT"],
+  [["--endpoints-file=/dev/null"], "no endpoints found in /dev/null"],
+  [["--endpoints-file=/dev/null", "--discovery-srv=x.invalid"], "cannot be used together"],
+  [["--silence-timeout=2s", "--endpoints=localhost:7777", "--listen-addr=127.0.0.1:7777"], "should not resolve to"],
+])("the gateway refuses %j", (flags, message) => {
+  const { status, stdout, stderr } = runToExit("kvorum", ...GATEWAY, ...flags);
+  expect([status, stdout + stderr]).toEqual([1, expect.stringContaining(message)]);
 });
 
 test("the proxy refuses to start if its client certificate has a common name, because every client would act as that user", async () => {

@@ -153,7 +153,7 @@ export class RoutedNetwork {
     this.#changes.undoWith("ip", "netns", "del", namespace);
     this.#changes.undoWith("sh", "-c", 'ip netns pids "$0" | xargs -r kill -KILL', namespace);
     await this.#changes.run("ip", "netns", "add", namespace);
-    await this.#ip("router", "link", "add", host, "type", "veth", "peer", "name", "eth0", "netns", namespace);
+    await this.#ip("router", "link", "add", "name", host, "type", "veth", "peer", "name", "eth0", "netns", namespace);
     await this.#ip(host, "address", "add", this.address(host), "peer", router, "dev", "eth0");
     for (const link of ["lo", "eth0"]) await this.#ip(host, "link", "set", link, "up");
     await this.#ip(host, "route", "add", `${this.#address(0)}/24`, "via", router);
@@ -162,7 +162,7 @@ export class RoutedNetwork {
 
   async #attachToRouter(host: string): Promise<void> {
     await this.#ip("router", "address", "add", this.#address(ROUTER_OCTET), "peer", this.address(host), "dev", host);
-    await this.#ip("router", "link", "set", host, "up");
+    await this.#ip("router", "link", "set", "dev", host, "up");
   }
 
   #ip(host: string, ...args: readonly string[]): Promise<string> {

@@ -4,7 +4,7 @@ import { RemotePicker, type Remote } from "../../../../server/proxy/tcp/remote-p
 
 const remote = (port: number, priority = 0, weight = 0): Remote => ({ host: "h", port, priority, weight });
 
-function picks(picker: RemotePicker<Remote>, count: number): (number | undefined)[] {
+function picks(picker: RemotePicker, count: number): (number | undefined)[] {
   return Array.from({ length: count }, () => picker.pick()?.port);
 }
 
@@ -38,4 +38,12 @@ test("picks remotes in proportion to their weights, and a remote with weight 0 a
   expect(share(2)).toBeCloseTo(0.99 * 0.25, 1);
   expect(share(3)).toBeGreaterThan(0.005);
   expect(share(3)).toBeLessThan(0.02);
+});
+
+test("after a replacement, a remote stays inactive only if it was listed throughout", () => {
+  const picker = new RemotePicker([remote(1), remote(2)], seededRandom(1));
+  expect([1, 1, 2, 3].map((port) => picker.deactivate(remote(port)))).toEqual([true, false, true, false]);
+  picker.replace([remote(1), remote(3)]);
+  picker.replace([remote(1), remote(2), remote(3)]);
+  expect(picker.inactive).toEqual([remote(1)]);
 });

@@ -1,12 +1,15 @@
 import dns from "node:dns";
-import { connect, createServer, type AddressInfo } from "node:net";
+import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
+import { Duplex } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import type { Remote } from "../../../../server/proxy/tcp/remote-picker.ts";
-import { DIAL_TIMEOUT_MS, TcpGateway } from "../../../../server/proxy/tcp/tcp-gateway.ts";
+import { DIAL_TIMEOUT_MS, Link } from "../../../../server/proxy/tcp/link.ts";
+import { PROBE_INTERVAL_MS } from "../../../../server/proxy/tcp/silence-monitor.ts";
+import { TcpGateway } from "../../../../server/proxy/tcp/tcp-gateway.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { recordingGuard } from "../../../support/harness/strict-guard.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
@@ -23,11 +26,15 @@ async function startMember(name: string, port = 0): Promise<Remote & { readonly 
   });
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   const stop = (): Promise<void> => new Promise((resolve) => server.close(() => resolve()));
-  onTestFinished(() => stop());
+  // The server's close completes only after the gateway has closed its probes.
+  onTestFinished(() => void stop());
   return { host: "127.0.0.1", port: (server.address() as AddressInfo).port, priority: 0, weight: 0, stop };
 }
 
-async function startGateway(remotes: readonly Remote[], random = seededRandom(1), host = "127.0.0.1") {
+async function startGateway(
+  remotes: readonly Remote[],
+  { random = seededRandom(1), host = "127.0.0.1", silenceTimeoutMs = undefined as number | undefined } = {},
+) {
   const lines: string[] = [];
   const bugs: unknown[] = [];
   const record = (message: string, fields: Readonly<Record<string, unknown>> = {}): void => {
@@ -38,10 +45,10 @@ async function startGateway(remotes: readonly Remote[], random = seededRandom(1)
   const clock = new ManualClock();
   const guard = recordingGuard(bugs);
   const options = { remotes, retryDelayMs: 1000, maxConnections: 100, guard, logger, clock, random };
-  const tcpGateway = new TcpGateway(options);
+  const tcpGateway = new TcpGateway({ ...options, silenceTimeoutMs });
   const port = await tcpGateway.listen({ host, port: 0 });
   onTestFinished(() => tcpGateway.close());
-  return { port, clock, lines, bugs };
+  return { port, clock, lines, bugs, tcpGateway };
 }
 
 /** Sends a message and returns the response, which is empty if the connection was dropped. */
@@ -99,7 +106,7 @@ test("an internal error while serving one client disconnects only that client", 
       return 0;
     },
   };
-  const { port, bugs } = await startGateway([{ ...(await startMember("a")), weight: 1 }], random);
+  const { port, bugs } = await startGateway([{ ...(await startMember("a")), weight: 1 }], { random });
   expect(await send(port, "1")).toBe("");
   isBroken = false;
   expect(await send(port, "2")).toBe("a heard 2");
@@ -122,7 +129,7 @@ test("a member that neither accepts nor refuses a connection is skipped after th
 });
 
 test("a gateway on 0.0.0.0 accepts connections on every loopback address", async () => {
-  const { port } = await startGateway([await startMember("a")], undefined, "0.0.0.0");
+  const { port } = await startGateway([await startMember("a")], { host: "0.0.0.0" });
   const loopbacks = Object.values(networkInterfaces())
     .flat()
     .filter(({ address }) => ["127.0.0.1", "::1"].includes(address));
@@ -130,4 +137,51 @@ test("a gateway on 0.0.0.0 accepts connections on every loopback address", async
     const [reply] = await once(connect(port, address).end("hello"), "data");
     expect(String(reply)).toBe("a heard hello");
   }
+});
+
+test("a client that has half-closed gets the rest of the response after the member has closed", async () => {
+  const link = new Link(await startMember("a"), new ManualClock());
+  await link.connected;
+  const memberClosed = once(link.member, "close");
+  // This client's send buffer is full until then.
+  const client = new Duplex({
+    read: () => {},
+    write: (_piece, _encoding, done) => void memberClosed.then(() => done()),
+  });
+  link.carry(Object.assign(client, { setKeepAlive: () => {} }) as unknown as Socket);
+  client.push(null);
+  await once(client, "close");
+  expect(client.writableFinished).toBe(true);
+});
+
+test.each([undefined, 2000])(
+  "with a silence timeout of %s, replacing the remotes moves only new connections",
+  async (silenceTimeoutMs) => {
+    const { port, tcpGateway } = await startGateway([await startMember("a")], { silenceTimeoutMs });
+    const early = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
+    await once(early, "connect");
+    expect(await send(port, "1")).toBe("a heard 1");
+    await tcpGateway.replaceRemotes([await startMember("b")]);
+    expect([await send(port, "2"), await send(port, "3")]).toEqual(["b heard 2", "b heard 3"]);
+    expect(String((await once(early.end("4"), "data"))[0])).toBe("a heard 4");
+  },
+);
+
+test("a probe finds that a member refuses connections, and that it is back, and each is logged once", async () => {
+  const stopped = await startMember("gone");
+  await stopped.stop();
+  const { port, clock, lines } = await startGateway([stopped], { silenceTimeoutMs: 2000 });
+  const probeUntil = (count: number): Promise<true> =>
+    waitUntil("the change is logged", () => {
+      clock.advance(PROBE_INTERVAL_MS);
+      return lines.length >= count || undefined;
+    });
+  await probeUntil(2);
+  clock.advance(4 * PROBE_INTERVAL_MS);
+  expect(await send(port, "1")).toBe("");
+  await startMember("back", stopped.port);
+  await probeUntil(3);
+  expect(await send(port, "2")).toBe("back heard 2");
+  const address = `127.0.0.1:${String(stopped.port)}`;
+  expect(lines.slice(1)).toEqual([`deactivated endpoint ${address}`, `activated ${address}`]);
 });

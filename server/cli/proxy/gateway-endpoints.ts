@@ -1,0 +1,64 @@
+import { readFile } from "node:fs/promises";
+import { messageOf } from "../../base/message-of.ts";
+import { splitHostPort } from "../../config/values/server-url.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { addressOf, type Remote } from "../../proxy/tcp/remote-picker.ts";
+import { ProxyStartupError } from "../proxy-main.ts";
+
+/** The file is polled, because the kubelet replaces a mounted one by swapping a symbolic link further up. */
+const READ_EVERY_MS = 1000;
+const MAX_PORT = 65_535;
+
+/** Parses endpoints into hosts and ports, ignoring any scheme. */
+export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
+  return endpoints.map((endpoint) => {
+    const hostAndPort = /^[a-z]+:\/\/([^/]+)/i.exec(endpoint)?.[1] ?? endpoint;
+    const address = splitHostPort(hostAndPort);
+    if (!address) throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort)}`, "stdout");
+    // As in etcd, a port that is out of range becomes 0, on which nothing listens.
+    return { host: address.host, port: address.port > MAX_PORT ? 0 : address.port, priority: 0, weight: 0 };
+  });
+}
+
+/** Reads the endpoints of --endpoints-file, which commas or white space separate. Rejects if it lists none. */
+export async function readEndpointsFile(path: string): Promise<readonly Remote[]> {
+  const text = await readFile(path, "utf8").catch((error: unknown) => {
+    throw new ProxyStartupError(`cannot read --endpoints-file: ${messageOf(error)}`);
+  });
+  const remotes = parseRemotes(text.match(/[^\s,]+/g) ?? []);
+  if (remotes.length === 0) throw new ProxyStartupError(`no endpoints found in ${path}`);
+  return remotes;
+}
+
+/**
+ * Calls `apply` whenever the file lists other endpoints. If the file is unusable or `apply` rejects, the last endpoints
+ * stay, and the problem is logged once.
+ */
+export function followEndpointsFile(
+  path: string,
+  { initial, clock, logger }: { readonly initial: readonly Remote[]; readonly clock: Clock; readonly logger: Logger },
+  apply: (remotes: readonly Remote[]) => Promise<void>,
+): void {
+  let applied = initial.map(addressOf);
+  let lastProblem: string | undefined;
+  const check = async (): Promise<void> => {
+    try {
+      const remotes = await readEndpointsFile(path);
+      const endpoints = remotes.map(addressOf);
+      if (endpoints.join() !== applied.join()) {
+        await apply(remotes);
+        applied = endpoints;
+        logger.info("the endpoints file has changed", { endpoints });
+      }
+      lastProblem = undefined;
+    } catch (error) {
+      const problem = messageOf(error);
+      if (problem !== lastProblem)
+        logger.warn("ignoring the endpoints file; keeping the endpoints", { error: problem });
+      lastProblem = problem;
+    }
+    clock.after(READ_EVERY_MS, () => void check());
+  };
+  clock.after(READ_EVERY_MS, () => void check());
+}

@@ -1,0 +1,57 @@
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { followEndpointsFile, readEndpointsFile } from "../../../../server/cli/proxy/gateway-endpoints.ts";
+import { addressOf } from "../../../../server/proxy/tcp/remote-picker.ts";
+import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
+
+function fileWith(text: string): string {
+  const path = join(tempFolder(), "endpoints");
+  writeFileSync(path, text);
+  return path;
+}
+
+test.each([
+  ["https://a:1,http://b:2", ["a:1", "b:2"]],
+  [" a:1\r\n[::1]:2,\n", ["a:1", "[::1]:2"]],
+  ["a:65535 a:65536", ["a:65535", "a:0"]],
+])("the file %j lists %j", async (text, addresses) => {
+  expect((await readEndpointsFile(fileWith(text))).map(addressOf)).toEqual(addresses);
+});
+
+test("each change of the file is applied once, and each problem is logged once and changes nothing", async () => {
+  const path = fileWith("a:1");
+  const events: string[] = [];
+  const warn = (_: string, fields?: Readonly<Record<string, unknown>>): void =>
+    void events.push(String(fields?.["error"]));
+  const logger = { debug: () => {}, info: () => {}, warn, error: warn };
+  let idle = Promise.withResolvers<void>();
+  const clock = new (class extends ManualClock {
+    override after(delayMs: number, run: () => void) {
+      idle.resolve();
+      return super.after(delayMs, run);
+    }
+  })();
+  followEndpointsFile(path, { initial: await readEndpointsFile(path), clock, logger }, async (remotes) => {
+    if (remotes[0]?.host === "self") throw new Error("a loop");
+    events.push(remotes.map(addressOf).join());
+  });
+  for (const text of ["a:1\n", "a:1,b:2", "", "b", "self:1", undefined, "a:1,b:2", "b:2"]) {
+    if (text === undefined) rmSync(path);
+    else writeFileSync(path, text);
+    for (let count = 0; count < 2; count++) {
+      idle = Promise.withResolvers<void>();
+      clock.advance(1000);
+      await idle.promise;
+    }
+  }
+  expect(events).toEqual([
+    "a:1,b:2",
+    `no endpoints found in ${path}`,
+    'error parsing endpoint "b"',
+    "a loop",
+    expect.stringContaining("ENOENT"),
+    "b:2",
+  ]);
+});
