@@ -6,6 +6,7 @@ import { clientService } from "./network/client-service.ts";
 import { clusterCertificates, type DesiredCertificate } from "./tls/cluster-certificates.ts";
 import { connectionConfig, type ConnectionState } from "./network/connection-config.ts";
 import { headlessService } from "./network/headless-service.ts";
+import { memberEndpointsEntry } from "./network/member-endpoints.ts";
 import type {
   Claim,
   ConfigMap,
@@ -126,16 +127,22 @@ function desiredNetworkPolicy(
 function desiredCertificateSecrets(
   cluster: EtcdCluster,
   { clusterDomain }: Platform,
-  { tls }: ClusterState,
+  { tls, connection }: ClusterState,
 ): readonly DesiredObject[] {
   if (!tls) return [];
   const canIssue = tls.hasCA || cluster.spec.tls?.secrets !== undefined;
   const isNotMountedYet = ({ ordinal }: DesiredCertificate): boolean =>
     ordinal !== undefined && !tls.mountedOrdinals.includes(ordinal);
+  const memberEndpoints = memberEndpointsEntry(cluster.metadata, connection.ordinals, true);
   return clusterCertificates(cluster, tls.externalHosts, tls.members, clusterDomain)
     .filter(
       ({ purpose }) =>
         purpose === "Authority" || (canIssue && (purpose !== "Connection" || tls.isAcceptedByAllMembers)),
+    )
+    .map((certificate) =>
+      certificate.purpose === "Connection"
+        ? { ...certificate, extraData: { ...certificate.extraData, ...memberEndpoints } }
+        : certificate,
     )
     .toSorted((a, b) => Number(isNotMountedYet(a)) - Number(isNotMountedYet(b)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));

@@ -174,7 +174,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["client Service with a load balancer", clientService(etcdCluster({ service: { type: "LoadBalancer" } }))],
     ["client Service that is changed back to internal access", clientService(minimal)],
     ["client Service of a fully specified cluster", clientService(fullySpecified)],
-    ["ConfigMap for applications", connectionConfig(minimal, { hasTls: true, ca: "a certificate" })],
+    ["ConfigMap for applications", connectionConfig(minimal, { hasTls: true, ca: "a certificate", ordinals: [0] })],
     ["PodDisruptionBudget", budget ?? {}],
     [
       "NetworkPolicy",

@@ -1,9 +1,10 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { votersToKeep } from "../../plan/cluster/disruption.ts";
-import type { Pod } from "../../plan/cluster/observation.ts";
+import type { Member, Pod } from "../../plan/cluster/observation.ts";
 import { claimSettings } from "../../resources/storage/member-claim.ts";
 import type { ExternalAddress } from "../../resources/network/external-addresses.ts";
+import { ordinalsToPublish, publishedOrdinals } from "../../resources/network/member-endpoints.ts";
 import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
 import { restartBaseline } from "../../resources/workload/restart-request.ts";
 import { podTlsMode } from "../../resources/tls/tls-mode.ts";
@@ -14,10 +15,10 @@ import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { hasCertificateFor } from "../../types/cluster/provided-secret.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { incarnationOf } from "../../types/cluster/incarnation.ts";
-import { ANNOTATIONS, LABELS, memberObjectName, PORTS } from "../../types/names.ts";
+import { ANNOTATIONS, certificateSecretName, LABELS, memberObjectName, PORTS } from "../../types/names.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
 import { desiredClaimRecords } from "./claim-records.ts";
-import type { StoredStatefulSet } from "./cluster-objects.ts";
+import { copyOrdinals, memberOrdinals, type StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { memberData } from "../tls/leaf-data.ts";
 import { objectNames } from "./object-names.ts";
@@ -33,6 +34,8 @@ import { desiredInheritedUpdates } from "./inherited-updates.ts";
 export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
   readonly templateChange: TemplateChange | undefined;
   readonly pods: readonly Pod[];
+  /** Undefined if the member list is unknown. */
+  readonly members: readonly Member[] | undefined;
   readonly minAvailable: number | undefined;
   /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
   readonly isRestricted: boolean;
@@ -84,6 +87,7 @@ export function desiredObjects(
     connection: {
       hasTls: tlsMode === "Required",
       ca: tlsMode === "Disabled" ? undefined : secretText(trustSource, "ca.crt"),
+      ordinals: endpointOrdinals(dependencies, cluster, objects, inputs.members),
     },
     tls: hasCertificates
       ? {
@@ -102,6 +106,23 @@ export function desiredObjects(
     ...baseObjects,
     ...desiredClaimRecords(dependencies, cluster, objects, { tlsMode, isRestricted }),
   ];
+}
+
+function endpointOrdinals(
+  { informers }: ControllerDependencies,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+  members: readonly Member[] | undefined,
+): readonly number[] {
+  const { name, namespace } = cluster.metadata;
+  const key = keyText({ name: certificateSecretName(name, "Connection"), namespace });
+  const { kept, old } = copyOrdinals(cluster, objects);
+  const ordinals = Array.from({ length: memberOrdinals(cluster, objects) }, (_, ordinal) => ordinal);
+  return ordinalsToPublish({
+    published: publishedOrdinals(cluster.metadata, ownObject(cluster, informers.configMaps.get(key))?.data),
+    planned: ordinals.filter((ordinal) => ordinal !== old && !kept.includes(ordinal)),
+    voters: (members ?? []).flatMap(({ ordinal, isLearner }) => (isLearner ? [] : (ordinal ?? []))),
+  });
 }
 
 /**

@@ -125,8 +125,9 @@ export async function observeCluster(
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
-  const inputs = { minAvailable, isRestricted, externalAddresses, tlsMode: tls.mode, templateChange: safeChange };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, policyConfig, pods });
+  const access = { isRestricted, externalAddresses, tlsMode: tls.mode };
+  const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };

@@ -21,6 +21,11 @@ const voters = () =>
     .primaryOf("y")
     .voters.map(({ peerUrl }) => Number(/y-(\d)/.exec(peerUrl)[1]))
     .toSorted((a, b) => a - b);
+const published = () =>
+  course.simulation.objects
+    .get("configMaps", "y-connection")
+    .data["member-endpoints"].split(",")
+    .map((url) => Number(/y-(\d)/.exec(url)[1]));
 const copiesOf = (write) => moves.disks("y").filter(({ history = [] }) => history.includes(write)).length;
 
 /** A write reaches every member but y-0, and then only y-0 runs during the failover. Returns that write. */
@@ -45,6 +50,7 @@ describe.each([
       replicas - 1,
       "True",
     ]);
+    expect(published()).toEqual(spareOrdinals);
     await play(["silencePod", "y", 1], ["endSilence"], ["startPods", "y"]);
     expect(copiesOf(write)).toBe(replicas - 1);
     expect(moves.condition("y", "VolumesKept").message).toContain("kubectl delete pvc/data-y-1 pod/y-1");
@@ -52,6 +58,7 @@ describe.each([
     for (let ordinal = 1; ordinal < replicas; ordinal++) await play(["loseDisk", "y", ordinal]);
     expect([voters(), claimUids().length]).toEqual([[0, 1, 2].slice(0, replicas), replicas]);
     expect(moves.condition("y", "VolumesKept")).toBeUndefined();
+    expect(published()).toEqual(voters());
   });
 
   test.each([0, 1, 3, 8])(
