@@ -4,10 +4,13 @@ import { writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { connectionConfig } from "../../../operator/resources/network/connection-config.ts";
+import { memberClientUrl } from "../../../operator/types/names.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/members/secured-member.ts";
+import { etcdCluster } from "../../support/operator/operator-objects.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { writeConfigFolder, runExample } from "./example-pod.ts";
 
@@ -24,7 +27,7 @@ function fetchText(url: string): Promise<string | undefined> {
   });
 }
 
-test("the kube-apiserver example stores its objects in a member that requires client certificates", async () => {
+test("the kube-apiserver example stores its objects, through its gateway, in a member that requires client certificates", async () => {
   const { endpoint, secrets } = await securedMember();
   const folder = tempFolder();
   const { privateKey } = generateKeyPairSync("rsa", {
@@ -33,10 +36,18 @@ test("the kube-apiserver example stores its objects in a member that requires cl
     publicKeyEncoding: { type: "spki", format: "pem" },
   });
   writeFileSync(join(folder, "service-account.key"), privateKey, { mode: 0o600 });
-  const [port = 0] = await freePorts(1);
+  const [port = 0, gatewayPort = 0] = await freePorts(2);
+  const { data } = connectionConfig(etcdCluster(), { hasTls: true, ca: undefined, ordinals: [0] });
+  const localUrl = (text: string): string => text.replace(memberClientUrl(etcdCluster().metadata, 0, true), endpoint);
+  for (const [key, text] of Object.entries(data ?? {})) writeFileSync(join(folder, key), localUrl(text));
   runExample("client-kube-apiserver", {
-    endpoints: endpoint,
-    folders: { "/etc/etcd": mountedSecret(secrets.Connection), "/etc/control-plane": folder, "/tmp": folder },
+    folders: {
+      "/etc/etcd": mountedSecret(secrets.Connection),
+      "/etc/gateway": folder,
+      "/etc/control-plane": folder,
+      "/tmp": folder,
+      ":23790": `:${String(gatewayPort)}`,
+    },
     flags: [`--secure-port=${String(port)}`, "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1"],
   });
   await expect.poll(() => fetchText(`https://127.0.0.1:${String(port)}/readyz`), { timeout: 240_000 }).toBe("ok");

@@ -6,19 +6,25 @@ import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 
 interface ExampleObject {
   readonly kind: string;
   readonly data?: Readonly<Record<string, string>>;
-  readonly spec?: { readonly containers: readonly [{ readonly command: readonly string[] }] };
+  readonly spec?: { readonly initContainers?: readonly Container[]; readonly containers: readonly [Container] };
+}
+
+interface Container {
+  readonly command: readonly string[];
 }
 
 /** The settings that differ between a local run and a pod. */
 export interface LocalOverrides {
-  readonly endpoints: string;
-  /** The local folder that replaces each mount path of the pod. */
+  /** The value of ETCD_ENDPOINTS. */
+  readonly endpoints?: string;
+  /** The local folder that replaces each mount path of the pod. A fixed port can be replaced in the same way. */
   readonly folders: Readonly<Record<string, string>>;
-  /** Flags to append to those of the example. */
+  /** Flags to append to those of the main container. */
   readonly flags: readonly string[];
 }
 
@@ -39,11 +45,21 @@ export function writeConfigFolder(name: string, folders: LocalOverrides["folders
   return folder;
 }
 
-/** Runs the command of the example's pod with the real binary. The process is killed when the test finishes. */
-export function runExample(name: string, { endpoints, folders, flags }: LocalOverrides): void {
-  const [program = "", ...args] = exampleObjects(name).flatMap(({ spec }) => spec?.containers[0].command ?? []);
-  const localArgs = args.map((arg) => replaceMountPaths(arg.replace("$(ETCD_ENDPOINTS)", endpoints), folders));
-  const child = spawn(kubernetesBinary(program.replace("/", "")), [...localArgs, ...flags], {
+/** Runs the commands of the example's pod with the real programs. They are killed when the test finishes. */
+export function runExample(name: string, overrides: LocalOverrides): void {
+  for (const { spec } of exampleObjects(name)) {
+    for (const sidecar of spec?.initContainers ?? []) runContainer(sidecar, { ...overrides, flags: [] });
+    if (spec) runContainer(spec.containers[0], overrides);
+  }
+}
+
+function runContainer(
+  { command: [name = "", ...args] }: Container,
+  { endpoints, folders, flags }: LocalOverrides,
+): void {
+  const [program, ...prefix] =
+    name === "etcd" ? serverBinary("source-3.7").command : ([kubernetesBinary(name.replace("/", ""))] as const);
+  const child = spawn(program, [...prefix, ...args.map((arg) => replaceMountPaths(arg, folders)), ...flags], {
     env: { ...process.env, ETCD_ENDPOINTS: endpoints },
     stdio: "ignore",
   });
