@@ -23,6 +23,7 @@ export const SUITES = {
   explore: "test/simulation/operator/explore.ts",
   "full-disk": "test/integration/full-disk.ts",
   fuzz: "test/integration/fuzz.ts",
+  "gateway-cost": "test/bench/gateway-cost.ts",
   heartbeats: "test/integration/heartbeats.ts",
   kubeadm: "test/e2e/kubeadm.ts",
   "kubernetes-smoke": "tools/kubernetes/smoke.ts",

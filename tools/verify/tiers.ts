@@ -235,7 +235,10 @@ const verify: readonly Step[] = [
   { name: "threads-memory-limit", command: withIoThreads(suite("memory-limit")), notNightly: "needs cgroup v1" },
   { name: "threads-mild-faults", command: bench("faults", "--mild", "--flags=--io-threads=2") },
   ...judgingTime([
-    { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
+    {
+      name: "timed",
+      command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader", "gateway-silence")),
+    },
     { name: "conversion-large", command: withEnv("KVORUM_JUDGE_TIME=1", suite("conversion", "--only", "large")) },
     {
       name: "timed-unit",
@@ -244,6 +247,7 @@ const verify: readonly Step[] = [
     { name: "event-loop", command: suite("event-loop") },
     { name: "heartbeats", command: suite("heartbeats") },
     { name: "cost", command: suite("cost") },
+    { name: "gateway-cost", command: suite("gateway-cost") },
     { name: "login-time", command: suite("login-time") },
     { name: "reopen-time", command: suite("reopen-time") },
     { name: "list-times", command: suite("list-times") },

@@ -1,10 +1,13 @@
 import { join } from "node:path";
+import { SILENCE_FLAG } from "../../support/network/gateway-process.ts";
 import { CALLS_PER_SECOND, HOLDERS } from "./workload.ts";
 
 /** One way in which an application reaches the cluster. It is one table of the report. */
 export interface ClientKind {
-  readonly name: "go" | "others" | "balanced" | "node";
+  readonly name: "go" | "others" | "balanced" | "gateway" | "node";
   readonly title: string;
+  /** Whether the clients' only endpoint is Kvorum's gateway, on either server. */
+  readonly hasGateway?: true;
   /** Returns the command of a program that prints a history. The failing member is the first of the endpoints. */
   readonly command: (driverProgram: string, prefix: string, endpoints: readonly string[]) => readonly string[];
 }
@@ -20,6 +23,12 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
     name: "balanced",
     title: "etcd's Go client behind a load balancer that checks /readyz every 2 s",
     command: goClients("balanced-history"),
+  },
+  {
+    name: "gateway",
+    title: `etcd's Go client behind Kvorum's gateway with ${SILENCE_FLAG}`,
+    hasGateway: true,
+    command: goClients("history"),
   },
   {
     name: "node",

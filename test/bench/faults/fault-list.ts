@@ -45,6 +45,7 @@ export interface Fault {
 }
 
 const CUT_TARGETS = { go: { failedCalls: 10, lostLeases: 0, watchSilenceSeconds: 2.5 } };
+const VANISH_TARGETS = { gateway: { failedReads: 0, lostLeases: 0, watchSilenceSeconds: 3 } };
 const STALL_TARGETS = { go: { failedCalls: 0, watchSilenceSeconds: 2 } };
 const SLOW_TARGETS = { go: { slowCalls: 10 } };
 
@@ -69,8 +70,15 @@ export const FAULTS: readonly Fault[] = [
     name: "vanish",
     title: "The leader's machine vanishes",
     victim: "leader",
-    inject: cutFrom((scene) => [...peers(scene), CLIENTS]),
-    targets: { others: { failedCalls: 0 } },
+    inject: cutFrom(everyone),
+    targets: { others: { failedCalls: 0 }, ...VANISH_TARGETS },
+  },
+  {
+    name: "vanish-follower",
+    title: "A follower's machine vanishes",
+    victim: "follower",
+    inject: cutFrom(everyone),
+    targets: VANISH_TARGETS,
   },
   {
     name: "cut-leader",
@@ -156,6 +164,10 @@ function cutFrom(hosts: (scene: Scene) => readonly string[]): Fault["inject"] {
 
 function peers({ others }: Scene): readonly string[] {
   return others.map(({ name }) => name);
+}
+
+function everyone(scene: Scene): readonly string[] {
+  return [...peers(scene), CLIENTS];
 }
 
 async function reset({ machines, victim }: Scene): Promise<void> {

@@ -1,4 +1,5 @@
 import { Command, Option } from "commander";
+import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
 import { countOption } from "../shared/numbers.ts";
 import * as shared from "../shared/options.ts";
 import { CLIENT_KINDS, type ClientKind } from "./client-kinds.ts";
@@ -14,7 +15,8 @@ ${listing(CLIENT_KINDS)}
 Each member has its own network namespace and loop device, so the run needs root. A lost or repeated write, a stale read or a
 wrong watch event fails the run. The targets are in test/bench/faults/fault-list.ts.
 
-With --mild, each of these cases runs once on a new cluster, and fails the run unless its assertions hold:
+With --mild, each of these cases runs once on a new cluster, and fails the run unless its assertions hold and a gateway
+in front of the cluster takes no machine for dead:
 ${listing(MILD_CASES)}`;
 
 interface Values extends Pick<Options, "rounds" | "seconds">, shared.ComparisonValues {
@@ -29,6 +31,8 @@ interface Values extends Pick<Options, "rounds" | "seconds">, shared.ComparisonV
 export interface Options extends shared.ComparisonOptions {
   readonly faults: readonly Fault[];
   readonly clients: readonly ClientKind[];
+  /** The Kvorum whose gateway runs in front of both servers. */
+  readonly gateway: ServerBinary;
   readonly rounds: number;
   readonly seconds: number;
   readonly isVerbose: boolean;
@@ -36,7 +40,10 @@ export interface Options extends shared.ComparisonOptions {
   readonly fileName: string;
 }
 
-export interface MildOptions extends Pick<Options, "contenders" | "out" | "isVerbose" | "keepsLogs" | "fileName"> {
+export interface MildOptions extends Pick<
+  Options,
+  "contenders" | "gateway" | "out" | "isVerbose" | "keepsLogs" | "fileName"
+> {
   readonly cases: readonly MildCase[];
 }
 
@@ -80,6 +87,7 @@ function commonOptions(name: string, values: Values): Omit<MildOptions, "cases">
   const { fault = [], client = [], only } = values;
   return {
     out: values.out,
+    gateway: serverBinary(values.server),
     isVerbose: values.verbose,
     keepsLogs: values.keep,
     fileName: [name, ...fault, ...client, ...(only ? [only] : [])].join("-"),

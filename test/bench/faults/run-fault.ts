@@ -3,6 +3,7 @@ import { Lease } from "../../../server/proto/gen/rpc_pb.js";
 import type { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
+import { GatewayProcess } from "../../support/network/gateway-process.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import { perOperation } from "../shared/cpu-usage.ts";
 import type { Figures } from "../shared/driver.ts";
@@ -46,16 +47,14 @@ export async function runFault(fault: Fault, testbed: Testbed, options: Options)
   const others = members.filter((member) => member !== victim);
   const endpoints = [victim, ...others].map(({ clientUrl }) => clientUrl);
   await using programs = new AsyncDisposableStack();
-  const clients = options.clients
-    .filter(({ name }) => name !== "others" || fault.victim !== "each")
-    .map(({ name, command }) => {
-      const prefix = `/${fault.name}/${name}/`;
-      return {
-        name,
-        prefix,
-        program: programs.use(new ClientProgram(name, command(driverProgram, prefix, endpoints))),
-      };
-    });
+  const clients: { name: ClientKind["name"]; prefix: string; program: ClientProgram }[] = [];
+  for (const { name, command, hasGateway } of options.clients) {
+    if (name === "others" && fault.victim === "each") continue;
+    const prefix = `/${fault.name}/${name}/`;
+    const gateway = hasGateway && programs.use(await GatewayProcess.probing(options.gateway, endpoints));
+    const program = new ClientProgram(name, command(driverProgram, prefix, gateway ? [gateway.url()] : endpoints));
+    clients.push({ name, prefix, program: programs.use(program) });
+  }
   const pass = (timeMs: number): Promise<unknown> => Promise.all(clients.map(({ program }) => program.pass(timeMs)));
   await pass(monotonicMs());
   await sleep(WARM_UP_MS);

@@ -1,12 +1,23 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FaultMachines } from "../../support/faults/fault-machines.ts";
+import { CLIENTS } from "../../support/faults/routed-network.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
 import { ElectedController } from "./elected-controller.ts";
 import type { Run } from "./run.ts";
 
+export const FAULT_KINDS = ["cut", "stall", "vanish"] as const;
+export type FaultKind = (typeof FAULT_KINDS)[number];
+
+/** A fault that each member gets in turn. */
+export interface PlannedFault {
+  readonly kind: FaultKind;
+  readonly lastingMs: number;
+}
+
 /** What one fault did to the control plane. */
 export interface Impairment {
+  readonly kind: FaultKind;
   readonly fault: string;
   /** The controllers that lost their leadership. */
   readonly deposed: readonly string[];
@@ -16,17 +27,22 @@ export interface Impairment {
 }
 
 /**
- * Cuts each member off from its peers, and then stalls its disk. The second member is a follower when its faults begin,
- * and the others are the leader. Both controllers lead before each fault, and at the end.
+ * Gives each member these faults. The second member is a follower when its faults begin, and the others are the leader.
+ * Both controllers lead before each fault, and at the end.
  */
-export async function* impairMembers(machines: FaultMachines, run: Run, lastingMs: number): AsyncGenerator<Impairment> {
+export async function* impairMembers(
+  machines: FaultMachines,
+  run: Run,
+  faults: readonly PlannedFault[],
+): AsyncGenerator<Impairment> {
   const { cluster, plane, churn, times } = run;
   const { members } = cluster;
   const controllers = [plane.controllerManager, plane.scheduler].map((each) => new ElectedController(plane.api, each));
   const lead = (): Promise<unknown> => Promise.all(controllers.map((controller) => controller.lead()));
   for (const [index, victim] of members.entries()) {
     const leader = index === 1 ? cluster.member(0) : victim;
-    for (const [description, inject] of faultsOf(machines, victim, members)) {
+    for (const { kind, lastingMs } of faults) {
+      const [description, inject] = faultsOf(machines, victim, members)[kind];
       await makeLeader(members, leader);
       await lead();
       const [failedBefore, acknowledgedBefore] = [churn.unanswered, times.count];
@@ -37,6 +53,7 @@ export async function* impairMembers(machines: FaultMachines, run: Run, lastingM
       await agreedLeader(members);
       const hasKept = await Promise.all(controllers.map((controller) => controller.hasKeptLeadership()));
       yield {
+        kind,
         fault: `${victim.name}, ${victim === leader ? "the leader" : "a follower"}, ${description}`,
         deposed: controllers.filter((_, position) => !hasKept[position]).map(({ name }) => name),
         failedWrites: churn.unanswered - failedBefore,
@@ -49,8 +66,9 @@ export async function* impairMembers(machines: FaultMachines, run: Run, lastingM
 
 function faultsOf(machines: FaultMachines, victim: ClusterMember, members: readonly ClusterMember[]) {
   const peers = members.filter((member) => member !== victim).map(({ name }) => name);
-  return [
-    ["is cut off", () => machines.network.cut(victim.name, peers)],
-    ["has a stalled disk", () => machines.disk(victim).freeze()],
-  ] as const;
+  return {
+    cut: ["is cut off", () => machines.network.cut(victim.name, peers)],
+    stall: ["has a stalled disk", () => machines.disk(victim).freeze()],
+    vanish: ["vanishes", () => machines.network.cut(victim.name, [...peers, CLIENTS])],
+  } as const;
 }

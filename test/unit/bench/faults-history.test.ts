@@ -59,6 +59,7 @@ describe("the figures of the faults benchmark", () => {
       calls: 2,
       failedCalls: 1,
       failedPercent: 50,
+      failedReads: 0,
       failedAfterExit: 0,
       lostLeases: 0,
       slowCalls: 1,

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FaultMachines } from "../../../support/faults/fault-machines.ts";
 import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import { DEATH_MESSAGE, GatewayProcess } from "../../../support/network/gateway-process.ts";
 import { removeOnExit, type Contender } from "../../shared/contender.ts";
 import { buildDriver } from "../../shared/driver.ts";
 import { writeResults } from "../../shared/result-files.ts";
@@ -45,7 +46,7 @@ async function runOnNewCluster(
     server,
     driverProgram,
   }: { readonly mildCase: MildCase; readonly server: Contender; readonly driverProgram: string },
-  { isVerbose, keepsLogs }: MildOptions,
+  { isVerbose, keepsLogs, gateway: gatewayBinary }: MildOptions,
   verdicts: Verdicts,
 ): Promise<readonly Finding[]> {
   await using machines = await FaultMachines.create(mildCase.members);
@@ -54,11 +55,13 @@ async function runOnNewCluster(
   let hasPassed = false;
   try {
     await cluster.start();
+    await using gateway = await GatewayProcess.probing(gatewayBinary, cluster.endpoints);
     const evidence = await runCase(mildCase, { machines, members: cluster.members, driverProgram });
     saveEvidence(cluster.folder, evidence);
     verdicts.report(extent(evidence));
     const found = findings(mildCase, evidence, server.binary.isKvorum);
     for (const finding of found) judge(verdicts, finding, isVerbose);
+    verdicts.check(gateway.count(DEATH_MESSAGE) === 0, "the gateway has taken no machine for dead");
     hasPassed = !verdicts.hasFailed;
     return found;
   } finally {
