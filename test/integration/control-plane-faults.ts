@@ -98,6 +98,7 @@ async function runOn(setup: Setup): Promise<void> {
 async function testFaults(machines: FaultMachines, run: Run, setup: Setup): Promise<void> {
   const { plane, scaling, churn } = run;
   await scaling.round(options.replicas);
+  run.nodes.keepReady();
   churn.start();
   for await (const { kind, fault, deposed, ...writes } of impairMembers(machines, run, faults)) {
     const outcome = deposed.length === 0 ? "both controllers kept" : `${deposed.join(" and ")} lost`;
@@ -110,6 +111,7 @@ async function testFaults(machines: FaultMachines, run: Run, setup: Setup): Prom
   await scaling.round(options.replicas);
   await verifyDeploymentSizes(verdicts, run);
   await run.nodes.stop();
+  verdicts.report(`${run.nodes.recovered.size} of ${options.nodes} nodes were not ready for a time`);
   printStats(verdicts, run);
   printLogCounts(verdicts, plane.apiServer.log);
   await verifyNoObjectLost(verdicts, run);

@@ -18,7 +18,12 @@ export interface KubeObject {
     readonly labels?: Readonly<Record<string, string>>;
   };
   readonly spec?: { readonly nodeName?: string; readonly replicas?: number };
-  readonly status?: { readonly phase?: string; readonly readyReplicas?: number; readonly observedGeneration?: number };
+  readonly status?: {
+    readonly phase?: string;
+    readonly readyReplicas?: number;
+    readonly observedGeneration?: number;
+    readonly conditions?: readonly { readonly type: string; readonly status: string }[];
+  };
   readonly data?: Readonly<Record<string, string>>;
 }
 

@@ -4,6 +4,7 @@ import { PodLedger } from "./pod-ledger.ts";
 
 const LEASE_RENEWAL_MS = 10_000;
 const LEASE_SECONDS = 40;
+const READINESS_CHECK_MS = 2000;
 const RETRY_PAUSE_MS = 200;
 /** The maximum number of pods that are processed at once. The others wait. */
 const MAX_CONCURRENT_PODS = 32;
@@ -17,6 +18,8 @@ const LEASES_PATH = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/lea
  */
 export class SimulatedNodes {
   readonly ledger = new PodLedger();
+  /** The nodes that `keepReady` has found not ready. */
+  readonly recovered = new Set<string>();
   readonly #api: KubeApi;
   readonly #names: readonly string[];
   readonly #pods = new Map<string, KubeObject>();
@@ -24,6 +27,7 @@ export class SimulatedNodes {
   #activeSyncs = 0;
   #isStopped = false;
   #leaseRenewalLoop: Promise<void> = Promise.resolve();
+  #readinessLoop: Promise<void> = Promise.resolve();
 
   constructor(api: KubeApi, count: number) {
     this.#api = api;
@@ -39,10 +43,18 @@ export class SimulatedNodes {
     this.#leaseRenewalLoop = this.#renewLeases();
   }
 
+  /**
+   * From now on, reports nodes and running pods as ready again, as a kubelet does. The controller manager marks them as not
+   * ready if a fault keeps it from seeing a node's renewals.
+   */
+  keepReady(): void {
+    this.#readinessLoop = this.#reportReadiness();
+  }
+
   /** Stops starting new work, and resolves when the work in progress has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#leaseRenewalLoop;
+    await Promise.all([this.#leaseRenewalLoop, this.#readinessLoop]);
     while (this.#activeSyncs > 0) await sleep(RETRY_PAUSE_MS);
   }
 
@@ -114,6 +126,20 @@ export class SimulatedNodes {
     }
   }
 
+  async #reportReadiness(): Promise<void> {
+    for (; !this.#isStopped; await sleep(READINESS_CHECK_MS)) {
+      try {
+        for (const { metadata } of (await this.#api.list("/api/v1/nodes")).items.filter(isNotReady)) {
+          this.recovered.add(metadata.name);
+          await this.#api.mergePatch(`/api/v1/nodes/${metadata.name}/status`, { status: nodeStatus() });
+        }
+        for (const pod of [...this.#pods.values()].filter(isNotReady)) await this.#startPod(pod);
+      } catch (error) {
+        if (!(error instanceof KubeFailure)) throw error;
+      }
+    }
+  }
+
   async #retry(call: () => Promise<unknown>, acceptedStatus: number): Promise<void> {
     for (;;) {
       try {
@@ -134,21 +160,27 @@ function requiredAction({ metadata, spec, status }: KubeObject): "start" | "dele
   return status?.phase === "Running" ? "nothing" : "start";
 }
 
+function isNotReady({ metadata, status }: KubeObject): boolean {
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  return metadata.deletionTimestamp === undefined && ready !== undefined && ready.status !== "True";
+}
+
 function podPath({ metadata }: KubeObject): string {
   return `/api/v1/namespaces/${metadata.namespace ?? ""}/pods/${metadata.name}`;
 }
 
 function nodeBody(name: string): unknown {
+  return { metadata: { name, labels: { "kubernetes.io/hostname": name } }, status: nodeStatus() };
+}
+
+function nodeStatus(): unknown {
   const resources = { cpu: "64", memory: "256Gi", pods: "110" };
   const now = new Date().toISOString();
   const ready = { type: "Ready", status: "True", reason: "KubeletReady", message: "simulated" };
   return {
-    metadata: { name, labels: { "kubernetes.io/hostname": name } },
-    status: {
-      capacity: resources,
-      allocatable: resources,
-      conditions: [{ ...ready, lastHeartbeatTime: now, lastTransitionTime: now }],
-    },
+    capacity: resources,
+    allocatable: resources,
+    conditions: [{ ...ready, lastHeartbeatTime: now, lastTransitionTime: now }],
   };
 }
 
