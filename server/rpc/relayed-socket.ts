@@ -12,6 +12,8 @@ export interface RelayedSocket extends Socket {
   readonly tlsPeer: TlsPeer | undefined;
   /** The bytes that the kernel has accepted for sending. */
   readonly sentBytes: number;
+  /** The input that the socket itself has charged to its account, because its reader wanted none. */
+  readonly heldBytes: number;
 }
 
 export function isRelayed(socket: Socket): socket is RelayedSocket {

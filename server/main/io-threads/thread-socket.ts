@@ -61,6 +61,10 @@ export class ThreadSocket extends Socket implements RelayedSocket {
     this.remotePort = accepted.remotePort;
   }
 
+  get heldBytes(): number {
+    return this.#held?.account.isClosed === false ? this.#held.bytes : 0;
+  }
+
   onData(bytes: Uint8Array): void {
     this.bytesRead += bytes.length;
     this.#inputCost += inputCost(bytes);
