@@ -26,3 +26,8 @@ export async function decompress(
     slots.release();
   }
 }
+
+/** Returns the decompressed length that a gzip message states in its last four bytes. The client may lie. */
+export function declaredLength({ buffer, byteOffset, length }: Uint8Array): number {
+  return length < 4 ? 0 : new DataView(buffer).getUint32(byteOffset + length - 4, true);
+}

@@ -62,9 +62,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
 
   protected abstract readonly method: BoundMethod;
 
-  /** `overheadBytes` is the fixed amount of memory that an open call of this kind uses. */
-  constructor({ caller, stream, headers, timeoutMs }: IncomingCall, overheadBytes: number) {
-    this.memory = caller.session.openCall(overheadBytes + headers.size);
+  constructor({ caller, stream, headers, timeoutMs }: IncomingCall) {
+    this.memory = caller.session.openCall();
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
@@ -116,9 +115,9 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     else (this.#onFinished ??= []).push(run);
   }
 
-  abort(): void {
+  abort(code: ErrorCode = ErrorCode.CANCEL): void {
     const { session } = this.caller;
-    session.streams.abort(this.stream, ErrorCode.CANCEL);
+    session.streams.abort(this.stream, code);
     session.flushSoon();
   }
 

@@ -7,11 +7,13 @@ import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
+import { TINY_REQUEST_BYTES } from "../memory/limits.ts";
 import { inputScheduler, outputScheduler } from "../scheduling/connection-schedulers.ts";
 import type { ScheduledConnection } from "../scheduling/input-scheduler.ts";
 import { CONNECTION_INPUT_MS, NEW_CONNECTION_TURNS } from "../scheduling/limits.ts";
 import type { WritingConnection } from "../scheduling/output-scheduler.ts";
 import { after } from "../timers/after.ts";
+import { PREFIX_BYTES } from "./message-reader.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /**
@@ -25,6 +27,9 @@ export const PING_ACK_DELAY_MS = 50;
 const LINGER_MS = 1000;
 /** How long a client has to read that last response. */
 const LAST_RESPONSE_TIMEOUT_MS = 30_000;
+
+/** The stream window of a connection whose requests must wait for memory. Tiny requests still fit. */
+const THROTTLED_WINDOW_BYTES = PREFIX_BYTES + TINY_REQUEST_BYTES;
 
 const delayedAcks: { endPingAckDelay(): void }[] = [];
 
@@ -55,6 +60,8 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
+  readonly #windowBytes: number;
+  #isThrottled = false;
   #scheduledFlush: "ordinary" | "urgent" | undefined;
   #isPingAckScheduled = false;
   /** Whether input remains that `advance` has not processed. */
@@ -74,6 +81,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     this.#guarded = guarded;
     this.#connection = new Connection(limits, events);
     this.streams = this.#connection.streams;
+    this.#windowBytes = limits.streamWindowBytes;
     this.#memory = accounts.memory;
     this.#account = accounts.forSocket(socket);
     this.streams.sender.maxCountedBytes = accounts.memory.maxBytesCountedPerResponse;
@@ -97,13 +105,9 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     return this.streams.sender.queuedBytes;
   }
 
-  /**
-   * Opens an account that tracks one request's memory as part of the connection's total. The account starts at `bytes`.
-   */
-  openCall(bytes: number): CallAccount {
-    const account = new CallAccount(this.#memory, this.#account);
-    account.charge(bytes);
-    return account;
+  /** Opens an account that tracks one request's memory as part of the connection's total. */
+  openCall(): CallAccount {
+    return new CallAccount(this.#memory, this.#account);
   }
 
   /**
@@ -178,10 +182,23 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     const isQueued = this.#isQueuedForInput;
     const hasPendingInput = isQueued || this.#processInput(nowMs);
     this.#updateAccount();
+    this.#updateThrottle();
     this.#hasPendingInput = hasPendingInput;
     this.#updatePause();
     if (this.#connection.hasDelayedPingAck) this.#schedulePingAck();
     if ((hasPendingInput && !isQueued) || this.#connection.isFinished || this.#connection.hasOutput) this.flushSoon();
+  }
+
+  /**
+   * Shrinks the stream window while the connection's requests wait for memory, because each new stream may send a whole
+   * window unasked. Pausing the socket would also stop lease renewals, and the requests that have been admitted.
+   */
+  #updateThrottle(): void {
+    const { requests } = this.#memory;
+    const isThrottled = this.#isThrottled ? requests.isBusy : requests.holdsBack(this.#account);
+    if (isThrottled === this.#isThrottled || this.#connection.isFinished) return;
+    this.#isThrottled = isThrottled;
+    this.streams.announceWindow(isThrottled ? THROTTLED_WINDOW_BYTES : this.#windowBytes);
   }
 
   #updatePause(): void {

@@ -27,6 +27,11 @@ export class MessageReader {
     return this.#bufferedBytes > 0;
   }
 
+  /** The size of the incomplete message with its prefix, or undefined until a prefix has arrived. */
+  get partialMessageBytes(): number | undefined {
+    return this.#bufferedBytes < PREFIX_BYTES ? undefined : this.#neededBytes();
+  }
+
   /**
    * Calls `onMessage` for each message that `data` completes. Throws an `RpcError` as soon as a prefix announces an
    * oversized message.

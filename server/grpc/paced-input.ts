@@ -1,4 +1,5 @@
 import type { Readable } from "node:stream";
+import { must } from "../base/assert.ts";
 import { Fifo } from "../base/fifo.ts";
 import { bufferedInput } from "../ports/buffered-input.ts";
 import { requestWork } from "../scheduling/request-work.ts";
@@ -18,6 +19,8 @@ const MIN_CHUNK_COST_BYTES = 256;
 
 const usedBytesBySocket = new Map<Readable, number>();
 let totalUsedBytes = 0;
+/** For each paced socket, the function that adds to the number of holds on its input. */
+const holders = new WeakMap<Readable, (change: number) => void>();
 
 /**
  * Delivers a socket's input in slices, spread over event-loop iterations. Call this before any `data` listener is
@@ -30,18 +33,20 @@ let totalUsedBytes = 0;
  * resume a paused stream at any time.
  */
 export function paceInput(socket: Readable): void {
-  const unread = takeUnread(socket);
   const push = socket.push.bind(socket);
   // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
   const read = socket._read.bind(socket);
   /** The chunks that have not been delivered yet. A `rest` of null marks the end of the input. */
   const delayedChunks = new Fifo<{ rest: Uint8Array | null }>();
   let isScheduled = false;
+  let holds = 0;
+  /** The size of a read that the stream has requested during a hold. */
+  let heldReadSize: number | undefined;
 
   const deliverSlice = (): void => {
     isScheduled = false;
     const first = delayedChunks.peek();
-    if (!first || socket.destroyed) return;
+    if (!first || socket.destroyed || holds > 0) return;
     const { rest } = first;
     if (rest && rest.length > SLICE_BYTES) first.rest = rest.subarray(SLICE_BYTES);
     else delayedChunks.take();
@@ -53,17 +58,38 @@ export function paceInput(socket: Readable): void {
   };
   Object.assign(socket, {
     push(chunk: Uint8Array | null): boolean {
-      if (delayedChunks.length === 0 && (chunk === null || tryChargeBudget(socket, chunk.length))) return push(chunk);
+      const isNext = delayedChunks.length === 0 && holds === 0;
+      if (isNext && (chunk === null || tryChargeBudget(socket, chunk.length))) return push(chunk);
       if (delayedChunks.length === 0) scheduleSlice();
       delayedChunks.push({ rest: chunk });
       return false;
     },
     _read(size: number): void {
       if (delayedChunks.length > 0) scheduleSlice();
+      else if (holds > 0) heldReadSize = size;
       else read(size);
     },
   });
+  holders.set(socket, (change) => {
+    holds += change;
+    if (holds > 0) return;
+    const size = heldReadSize;
+    heldReadSize = undefined;
+    if (delayedChunks.length > 0) scheduleSlice();
+    else if (size !== undefined && !socket.destroyed) read(size);
+  });
+  // Without the hold, emptying the stream's buffer would fetch more input.
+  const resume = holdInput(socket);
+  const unread = takeUnread(socket);
   if (unread) socket.push(unread);
+  resume();
+}
+
+/** Stops delivering and reading a paced socket's input, until the returned function is called. */
+export function holdInput(socket: Readable): () => void {
+  const addHolds = must(holders.get(socket), "the socket's input is paced");
+  addHolds(1);
+  return () => addHolds(-1);
 }
 
 /**

@@ -4,8 +4,9 @@ import { Readable, Writable } from "node:stream";
 import { ErrorCode } from "../http2/error-code.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import { STREAM_BYTES } from "../memory/limits.ts";
+import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import type { IncomingRequest } from "../memory/request-budget.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** The unsent response bytes at which backpressure is applied to the writer. */
@@ -24,7 +25,8 @@ export class PlainExchange implements RequestHandler {
 
   constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders, onRequest: RequestListener) {
     this.#stream = stream;
-    this.#memory = session.openCall(STREAM_BYTES + headers.size);
+    this.#memory = session.openCall();
+    this.#memory.chargeStanding(STREAM_BYTES + headers.size);
     this.#request = new PlainRequest(session, stream, headers, this.#memory);
     this.#response = new PlainResponse(session, stream, this.#request.method === "HEAD");
     this.#response.once("close", () => {
@@ -36,7 +38,7 @@ export class PlainExchange implements RequestHandler {
   }
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
-    this.#request.onData(bytes, isEnd);
+    this.#request.onData(bytes, isEnd, this.#response.headersSent);
   }
 
   onReset(): void {
@@ -52,7 +54,7 @@ export class PlainExchange implements RequestHandler {
 }
 
 /** The subset of IncomingMessage that the handlers use. */
-class PlainRequest extends Readable {
+class PlainRequest extends Readable implements IncomingRequest {
   readonly httpVersion = "2.0";
   readonly method: string;
   url: string;
@@ -62,7 +64,11 @@ class PlainRequest extends Readable {
   readonly #session: HandledSession;
   readonly #stream: HandledStream;
   readonly #memory: CallAccount;
+  readonly #declaredBytes: number | undefined;
+  #receivedBytes = 0;
   #unreadBytes = 0;
+  /** The bytes that have been read, and that the client may send again once the request does not wait for memory. */
+  #unacknowledgedBytes = 0;
 
   constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders, memory: CallAccount) {
     super();
@@ -74,9 +80,16 @@ class PlainRequest extends Readable {
     this.url = headers.get(":path") ?? "/";
     this.headers = toHttp1Headers(headers);
     this.rawHeaders = headers.fields.flatMap(({ name, value }) => [name, value]);
+    this.#declaredBytes = Number(headers.get("content-length")) || undefined;
   }
 
-  onData(bytes: Uint8Array, isEnd: boolean): void {
+  /** A body that arrives beside its response is a stream of requests, which the method's own pace limits. */
+  onData(bytes: Uint8Array, isEnd: boolean, hasResponded: boolean): void {
+    this.#receivedBytes += bytes.length;
+    if (hasResponded) this.#stopReserving();
+    else if (isEnd) this.#memory.holdRequest(this.#receivedBytes, this);
+    else if (this.#declaredBytes !== undefined || this.#receivedBytes > MAX_UNDECLARED_BYTES)
+      this.#memory.reserveRequest(this.#declaredBytes ?? UNDECLARED_REQUEST_BYTES, this);
     this.#unreadBytes += bytes.length;
     this.#memory.charge(bytes.length);
     if (bytes.length > 0) this.push(bytes);
@@ -86,10 +99,35 @@ class PlainRequest extends Readable {
   /** Called when the received part of the body has been read. Lets the client send more. */
   override _read(): void {
     if (this.#unreadBytes === 0) return;
-    this.#session.streams.markConsumed(this.#stream, this.#unreadBytes);
-    this.#session.flushSoon();
+    this.#unacknowledgedBytes += this.#unreadBytes;
     this.#memory.charge(-this.#unreadBytes);
     this.#unreadBytes = 0;
+    if (!this.#memory.isWaitingForRequest) this.onAdmitted();
+  }
+
+  get isIncomplete(): boolean {
+    return !this.#stream.isRequestEnded;
+  }
+
+  receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  onAdmitted(): void {
+    this.#session.streams.markConsumed(this.#stream, this.#unacknowledgedBytes);
+    this.#session.flushSoon();
+    this.#unacknowledgedBytes = 0;
+  }
+
+  /** The handler may have acted on a part of the body, so the code does not invite the client to repeat the request. */
+  refuse(): void {
+    this.#session.streams.abort(this.#stream, ErrorCode.ENHANCE_YOUR_CALM);
+    this.#session.flushSoon();
+  }
+
+  #stopReserving(): void {
+    this.#memory.releaseRequest();
+    if (this.#unacknowledgedBytes > 0) this.onAdmitted();
   }
 }
 

@@ -3,13 +3,15 @@ import { messageOf } from "../base/message-of.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { MessageReader, PREFIX_BYTES } from "./message-reader.ts";
-import { decompress } from "./decompress.ts";
+import { declaredLength, decompress } from "./decompress.ts";
 
 /** The receiver of a call's request messages. */
 export interface MessageEvents {
   /** Tracks the call's memory usage. The bytes of the body are counted there until their messages are delivered. */
   readonly memory: Pick<CallMemory, "charge">;
   readonly onMessage: (message: Uint8Array) => void;
+  /** Called before a message is decompressed to about `bytes`. Returns a promise if that must wait for memory. */
+  readonly beforeDecompressing?: (bytes: number) => Promise<void> | undefined;
   /** Called after the last message. `error` is set if the body ended because of an invalid message. */
   readonly onEnd: (error?: RpcError) => void;
 }
@@ -53,11 +55,16 @@ export class RequestMessages {
     this.#reader = new MessageReader(maxBytes);
   }
 
+  /** The size of the message that is arriving, with its prefix. Undefined if that is not known. */
+  get partialMessageBytes(): number | undefined {
+    return this.#hasFramingError ? undefined : this.#reader.partialMessageBytes;
+  }
+
   /**
    * Accepts the next part of the body. `onDelivered` runs once all messages that are complete so far have been
    * delivered.
    */
-  push(bytes: Uint8Array, isEnd: boolean, onDelivered: () => void): void {
+  push(bytes: Uint8Array, isEnd: boolean, onDelivered?: () => void): void {
     if (this.#hasFramingError) return;
     this.#events.memory.charge(bytes.length);
     try {
@@ -68,7 +75,7 @@ export class RequestMessages {
       this.#runInOrder(() => this.#end(error));
       return;
     }
-    this.#runInOrder(onDelivered);
+    if (onDelivered) this.#runInOrder(onDelivered);
     if (!isEnd) return;
     const truncationError = this.#reader.hasPartialMessage ? new RpcError(Code.INTERNAL, "unexpected EOF") : undefined;
     this.#runInOrder(() => this.#end(truncationError));
@@ -124,6 +131,7 @@ export class RequestMessages {
       const text = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
       return new RpcError(Code.UNIMPLEMENTED, text);
     }
+    if (!this.#hasEnded) await this.#events.beforeDecompressing?.(Math.min(declaredLength(message), this.#maxBytes));
     if (this.#hasEnded) return undefined;
     const abortController = new AbortController();
     this.#cancelWait = () => abortController.abort();

@@ -16,6 +16,8 @@ export interface Protocols extends ProtocolHandlers {
   /** Limits the number of connections. If it is unset, there is no limit. */
   readonly limiter?: ConnectionLimiter | undefined;
   readonly accounts?: SocketAccounts | undefined;
+  /** Whether connections are accepted even if memory is short, as those of probes must be. */
+  readonly isEssential?: boolean;
 }
 
 /** A connection that another thread is about to take over. */
@@ -44,17 +46,24 @@ export class SharedListener {
     tls: ListenerTls | undefined,
     { acceptsPlaintext = false, delegate }: ListenerOptions = {},
   ) {
-    const setup = new ConnectionSetup(protocols, tls, acceptsPlaintext);
+    const hasMemory = (socket: Socket): boolean =>
+      protocols.isEssential === true || protocols.accounts?.admits(socket) !== false;
+    // A crowd is accepted while its connections are still small, so each is checked again after its setup.
+    const serve = (protocol: Protocol) => (socket: Socket) =>
+      hasMemory(socket) ? protocols[protocol](socket) : void socket.destroy();
+    const handlers = { ...protocols, http1: serve("http1"), http2: serve("http2") };
+    const setup = new ConnectionSetup(handlers, tls, acceptsPlaintext);
     this.#setup = setup;
     // A socket that has read anything cannot be transferred.
     this.#server = createServer({ noDelay: true, pauseOnConnect: delegate !== undefined }, (accepted) => {
       // More connections may be waiting in the backlog.
       setupShare.record(0);
+      if (!hasMemory(accepted)) return void accepted.destroy();
       enableTcpKeepalive(accepted);
       const delegation = delegate?.(accepted);
       const socket = delegation?.socket ?? accepted;
       if (protocols.limiter?.admit(socket) === false) return void accepted.destroy();
-      protocols.accounts?.chargeSocketOverhead(socket);
+      protocols.accounts?.beginSetup(socket);
       if (!delegation) return setup.begin(socket);
       setup.track(socket);
       guardSocket(protocols.guard, socket, () => {

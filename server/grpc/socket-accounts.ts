@@ -2,12 +2,11 @@ import type { Socket } from "node:net";
 import { CallAccount } from "../memory/call-account.ts";
 import { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
-import { SOCKET_BYTES, TLS_BYTES } from "../memory/limits.ts";
+import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../memory/limits.ts";
+import { isRelayed } from "../rpc/relayed-socket.ts";
 import { isSecure } from "../rpc/tls-peer.ts";
 import { every } from "../timers/after.ts";
 import { sentBytes } from "./sent-bytes.ts";
-
-const UNLIMITED = { responseBudgetBytes: Infinity, maxClientBytes: Infinity };
 
 /**
  * Tracks the memory that each open client socket uses. Each socket has an account, which is a running total of bytes.
@@ -19,7 +18,7 @@ export class SocketAccounts {
   /** The number of input bytes that have been processed on each HTTP/1.1 socket. */
   readonly #parsedBytes = new Map<Socket, number>();
 
-  constructor(memory = new ClientMemory(UNLIMITED, { every, nextIteration: setImmediate })) {
+  constructor(memory = new ClientMemory({}, { every, nextIteration: setImmediate })) {
     this.memory = memory;
   }
 
@@ -27,9 +26,21 @@ export class SocketAccounts {
     return this.#accounts.get(socket) ?? this.#open(socket);
   }
 
+  /** Checks whether there is memory for a connection that is not counted at the moment. */
+  admits(socket: Socket): boolean {
+    return this.memory.admitConnection(socket.remoteAddress ?? "");
+  }
+
+  /** Opens the account that a new connection has until its protocol is known. `release` closes it. */
+  beginSetup(socket: Socket): void {
+    this.memory.markUnfinished(this.forSocket(socket));
+    this.chargeSocketOverhead(socket);
+  }
+
   /** Adds the fixed memory overhead of an open connection to the socket's account. */
   chargeSocketOverhead(socket: Socket): void {
-    this.forSocket(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
+    const bytes = HEAP_FACTOR * SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0);
+    this.forSocket(socket).add(bytes, 0, bytes);
   }
 
   /** Closes a socket's account, which releases all bytes that were counted in it. */
@@ -62,7 +73,8 @@ export class SocketAccounts {
     const parsedBytes = Math.min(socket.bytesRead, previousBytes + bytes);
     this.#parsedBytes.set(socket, parsedBytes);
     const unsentBytes = Math.min(socket.writableLength, this.memory.maxBytesCountedPerResponse);
-    this.forSocket(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
+    const unparsedBytes = socket.bytesRead - parsedBytes - (isRelayed(socket) ? socket.heldBytes : 0);
+    this.forSocket(socket).setBuffered(unsentBytes, Math.max(unparsedBytes, 0));
   }
 
   #open(socket: Socket): ConnectionAccount {

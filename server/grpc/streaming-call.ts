@@ -35,7 +35,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   #drainWaiters: (() => void)[] = [];
 
   constructor(incomingCall: IncomingCall, method: StreamingMethod) {
-    super(incomingCall, STREAM_BYTES);
+    super(incomingCall);
+    this.memory.chargeStanding(STREAM_BYTES + incomingCall.headers.size);
     this.method = method;
     this.requests = new RequestQueue({
       onRead: () => {

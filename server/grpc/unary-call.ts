@@ -1,10 +1,12 @@
+import { ErrorCode } from "../http2/error-code.ts";
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
+import type { IncomingRequest } from "../memory/request-budget.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { CallRecord } from "../rpc/call-record.ts";
 import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
-import { extractSingleMessage } from "./message-reader.ts";
+import { extractSingleMessage, PREFIX_BYTES } from "./message-reader.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import { LARGE_MESSAGE_BYTES, RequestMessages } from "./request-messages.ts";
 
@@ -14,25 +16,30 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
  * A decoded request up to this size is not added to the call's memory usage, because the fixed overhead of a call,
  * `UNARY_CALL_BYTES`, already covers it.
  */
-const SMALL_REQUEST_BYTES = 1024;
+const UNCHARGED_REQUEST_BYTES = 1024;
 /**
- * An encoded request up to this size cannot decode to much more than `SMALL_REQUEST_BYTES`, so its decoded size is not
+ * An encoded request up to this size cannot decode to much more than `UNCHARGED_REQUEST_BYTES`, so its decoded size is not
  * estimated. Most read requests are this small.
  */
-const TINY_REQUEST_BYTES = 48;
+const UNSCANNED_REQUEST_BYTES = 48;
 
 const OK = { code: Code.OK, message: "" } as const;
 
 /** A unary gRPC call: decodes one request, runs the method's handler, and sends one response. */
-export class UnaryCall extends GrpcCall implements RequestHandler {
+export class UnaryCall extends GrpcCall implements RequestHandler, IncomingRequest {
   protected readonly method: UnaryMethod;
   /** Reassembles the request. Created only if the request does not arrive as one complete, uncompressed message. */
   #messages: RequestMessages | undefined;
+  /** The size of a request that arrives in parts, with its prefix, and how much of it has arrived. */
+  #messageBytes: number | undefined;
+  #receivedBytes = 0;
+  #resumeExpansion: (() => void) | undefined;
   #hasRequest = false;
 
   constructor(incomingCall: IncomingCall, method: UnaryMethod) {
-    super(incomingCall, UNARY_CALL_BYTES);
+    super(incomingCall);
     this.method = method;
+    this.memory.charge(UNARY_CALL_BYTES + incomingCall.headers.size);
   }
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
@@ -45,31 +52,69 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.#messages?.close();
   }
 
+  get isIncomplete(): boolean {
+    return this.#receivedBytes < (this.#messageBytes ?? 0);
+  }
+
+  receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  onAdmitted(): void {
+    if (this.#resumeExpansion) return this.#resumeExpansion();
+    this.caller.session.streams.markConsumed(this.stream, this.#messageBytes ?? 0);
+    this.caller.session.flushSoon();
+  }
+
+  /** gRPC clients repeat a refused stream by themselves, because no handler has seen it. */
+  refuse(): void {
+    this.abort(ErrorCode.REFUSED_STREAM);
+  }
+
+  /** The client gets a window for its whole message at once, when the message has its memory. */
   #reassembleRequest(bytes: Uint8Array, isEnd: boolean): void {
     this.#messages ??= new RequestMessages(this.metadata("grpc-encoding"), this.caller.options.maxReceiveBytes, {
       memory: this.memory,
       onMessage: (message) => this.#handle(message),
+      beforeDecompressing: (length) => this.#reserveExpansion(length),
       onEnd: (error) => {
         if (!this.#hasRequest) this.fail(error ?? new RpcError(Code.INTERNAL, "EOF"));
       },
     });
-    this.#messages.push(bytes, isEnd, () => {
-      this.caller.session.streams.markConsumed(this.stream, bytes.length);
-      this.caller.session.flushSoon();
-    });
+    this.#receivedBytes += bytes.length;
+    this.#messages.push(bytes, isEnd);
+    const { partialMessageBytes } = this.#messages;
+    if (partialMessageBytes === undefined) this.memory.holdRequest(this.#receivedBytes - PREFIX_BYTES, this);
+    else if (this.#messageBytes === undefined && !this.#hasRequest) {
+      this.#messageBytes = partialMessageBytes;
+      if (this.memory.reserveRequest(partialMessageBytes - PREFIX_BYTES, this)) this.onAdmitted();
+    }
   }
 
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
     this.dropInput();
+    this.memory.holdRequest(bytes.length, this);
     const { decodeInSlices } = this.method;
     if (decodeInSlices && bytes.length >= LARGE_MESSAGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
     const request = this.decode(bytes);
     if (request === undefined) return;
-    const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
-    if (size > SMALL_REQUEST_BYTES) this.memory.charge(size);
+    const size = bytes.length <= UNSCANNED_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
+    const wait = this.#reserveExpansion(size - bytes.length);
+    if (wait) return void this.#decodeAgainAfter(wait, bytes, size);
+    if (size > UNCHARGED_REQUEST_BYTES) this.memory.charge(size);
     this.#startHandler(request, bytes.length);
+  }
+
+  /** Keeps only the encoded request while it waits for the memory of the decoded one. */
+  async #decodeAgainAfter(wait: Promise<void>, bytes: Uint8Array, decodedBytes: number): Promise<void> {
+    this.memory.charge(bytes.length);
+    await wait;
+    await requestWork.next();
+    if (this.isCancelled) return;
+    this.memory.charge(decodedBytes - bytes.length);
+    this.#startHandler(this.method.decode(bytes), bytes.length);
   }
 
   /**
@@ -81,7 +126,9 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     let step: IteratorResult<undefined, unknown> | undefined;
     try {
       const { decodedBytes, slices } = decode(bytes);
-      this.memory.charge(decodedBytes);
+      this.memory.charge(bytes.length);
+      await this.#reserveExpansion(decodedBytes - bytes.length);
+      this.memory.charge(decodedBytes - bytes.length);
       while (step?.done !== true) {
         await requestWork.next();
         if (this.isCancelled) return;
@@ -91,6 +138,18 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
       return this.failDecoding(error);
     }
     this.#startHandler(step.value, bytes.length);
+  }
+
+  /** Returns a promise if the request must wait before it grows by `bytes`. It also resolves when the call finishes. */
+  #reserveExpansion(bytes: number): Promise<void> | undefined {
+    return this.memory.reserveExpansion(bytes, this) ? undefined : this.#waitForExpansion();
+  }
+
+  #waitForExpansion(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resumeExpansion = resolve;
+      this.onFinished(resolve);
+    });
   }
 
   #startHandler(request: unknown, wireBytes: number): void {

@@ -41,9 +41,10 @@ export interface ConnectionLimits {
 }
 
 /**
- * The flow-control window of the whole connection. As in grpc-go, backpressure applies per stream, not per connection.
+ * The flow-control window of the whole connection, as in Go's HTTP/2 server. Backpressure applies per stream, so this
+ * only limits what a client sends before it learns of a smaller stream window.
  */
-const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
+const CONNECTION_WINDOW_BYTES = 1024 * 1024;
 /** When more output than this is waiting for a client that does not read, the connection stops processing its input. */
 const MAX_UNSENT_BYTES = 256 * 1024;
 /**

@@ -1,3 +1,4 @@
+import { Setting, settingsPayload } from "./client-settings.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { DataSender } from "./data-sender.ts";
 import { DEFAULT_WINDOW_BYTES, FrameType, MAX_WINDOW_BYTES } from "./frame.ts";
@@ -29,6 +30,8 @@ export class Streams<Owner> {
    * consumed them.
    */
   readonly #windowBytes: number;
+  /** The window that the client was last told. Only the full window is enforced, because data may be in transit. */
+  #announcedWindowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #requestCount = 0;
   #open = new StreamTable<Owner>();
@@ -40,6 +43,7 @@ export class Streams<Owner> {
     this.#output = output;
     this.#events = events;
     this.#windowBytes = windowBytes;
+    this.#announcedWindowBytes = windowBytes;
     this.sender = new DataSender(output, this.encoder, {
       onSent: (stream) => events.onSent(stream),
       onEnd: (stream) => this.#onResponseWritten(stream),
@@ -101,13 +105,24 @@ export class Streams<Owner> {
     this.sender.end(stream, trailers);
   }
 
-  /** Records that `bytes` of the request body have been processed, so that the client may send that much more. */
+  /** Records that `bytes` of the request body have been processed or have room, so that the client may send that much more. */
   markConsumed(stream: Stream<Owner>, bytes: number): void {
     stream.unacknowledgedBytes += bytes;
-    if (stream.isRequestEnded || stream.unacknowledgedBytes < this.#windowBytes / 2 || !this.#isOpen(stream)) return;
+    if (stream.isRequestEnded || stream.unacknowledgedBytes < this.#announcedWindowBytes / 2) return;
+    if (!this.#isOpen(stream)) return;
     this.#output.uint32Frame(FrameType.WINDOW_UPDATE, stream.id, stream.unacknowledgedBytes);
     stream.receiveWindow += stream.unacknowledgedBytes;
     stream.unacknowledgedBytes = 0;
+  }
+
+  /**
+   * Changes the window of all streams, up to the full one (RFC 9113, section 6.9.2). A smaller window limits what new
+   * requests send before they are admitted. A stream whose data is consumed continues.
+   */
+  announceWindow(bytes: number): void {
+    this.#announcedWindowBytes = bytes;
+    this.#output.frame(FrameType.SETTINGS, 0, 0, settingsPayload([[Setting.INITIAL_WINDOW_SIZE, bytes]]));
+    for (const stream of this.#open.values()) this.markConsumed(stream, 0);
   }
 
   /** Resets a stream without notifying its handler. */

@@ -3,7 +3,8 @@ import { DomainError } from "../base/domain-error.ts";
 import type { CallMemory } from "./call-memory.ts";
 import type { ClientMemory, WaitingCall } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
-import { SMALL_RESPONSE_BYTES } from "./limits.ts";
+import { HEAP_FACTOR, SMALL_RESPONSE_BYTES, TINY_REQUEST_BYTES } from "./limits.ts";
+import { type IncomingRequest, RequestReservation } from "./request-budget.ts";
 
 /** An RPC method. All calls of a method pass the same object. */
 interface Method {
@@ -27,7 +28,7 @@ const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"])
  * Tracks the memory of one call, and adds it to the account of the call's connection. The transport closes this account
  * when the call finishes.
  *
- * There are two totals. Charged bytes are already allocated, and count against the limit on all client memory. Reserved
+ * There are two totals. Charged bytes are already allocated, and count against the limits on client memory. Reserved
  * bytes are set aside for a response that has not reached the transport yet, and count against the budget for
  * responses. A call waits if that budget has no space for its response.
  */
@@ -39,7 +40,11 @@ export class CallAccount implements CallMemory {
   #unencodedBytes = 0;
   /** The part of the charged bytes that a stream has queued for later responses. */
   #backlogBytes = 0;
+  #standingBytes = 0;
   #reservedBytes = 0;
+  /** The reservations for the request as it was sent, and for what it grows to when it is decompressed and decoded. */
+  #request: RequestReservation | undefined;
+  #expansion: RequestReservation | undefined;
   #waiter: WaitingCall | undefined;
   #isClosed = false;
   #isHandlerRunning = false;
@@ -63,10 +68,58 @@ export class CallAccount implements CallMemory {
     return this.#reservedBytes;
   }
 
+  get isWaitingForRequest(): boolean {
+    return this.#request?.state === "waiting";
+  }
+
   charge(bytes: number): void {
     if (this.#isClosed) return;
     this.#chargedBytes += bytes;
     this.#connection.add(bytes, 0);
+  }
+
+  chargeStanding(bytes: number): void {
+    if (this.#isClosed) return;
+    const countedBytes = HEAP_FACTOR * bytes;
+    this.#chargedBytes += countedBytes;
+    this.#standingBytes += countedBytes;
+    this.#connection.add(countedBytes, 0, countedBytes);
+  }
+
+  /** Reserves memory for a request that has begun to arrive. Returns false if it must wait for `onAdmitted`. */
+  reserveRequest(bytes: number, request: IncomingRequest): boolean {
+    if (bytes <= TINY_REQUEST_BYTES || this.isClosed || this.#request) return true;
+    this.#request = new RequestReservation(this.#connection, this, request, bytes);
+    this.#clientMemory.requests.add(this.#request);
+    return this.#request.state === "held";
+  }
+
+  /** Counts a request that has arrived in full, even if it was not admitted. */
+  holdRequest(bytes: number, request: IncomingRequest): void {
+    if ((bytes <= TINY_REQUEST_BYTES && !this.#request) || this.#isClosed) return;
+    this.#request ??= new RequestReservation(this.#connection, this, request, bytes);
+    this.#clientMemory.requests.hold(this.#request);
+  }
+
+  /**
+   * Like `reserveRequest`, for the bytes by which a complete request is about to grow. They have their own budget,
+   * because requests that held one part of a budget and waited for another could deadlock.
+   */
+  reserveExpansion(bytes: number, request: IncomingRequest): boolean {
+    if (bytes <= TINY_REQUEST_BYTES || this.#isClosed) return true;
+    const { expansions } = this.#clientMemory;
+    const earlier = this.#expansion;
+    this.#expansion = new RequestReservation(this.#connection, this, request, bytes + (earlier?.bytes ?? 0));
+    if (earlier) {
+      expansions.release(earlier);
+      expansions.hold(this.#expansion);
+    } else expansions.add(this.#expansion);
+    return this.#expansion.state === "held";
+  }
+
+  releaseRequest(): void {
+    if (this.#request) this.#clientMemory.requests.release(this.#request);
+    if (this.#expansion) this.#clientMemory.expansions.release(this.#expansion);
   }
 
   chargeUntilEncoded(bytes: number): void {
@@ -76,7 +129,7 @@ export class CallAccount implements CallMemory {
   }
 
   setBacklog(bytes: number): void {
-    const deltaBytes = Math.min(bytes, this.#clientMemory.limits.maxClientBytes / 2) - this.#backlogBytes;
+    const deltaBytes = Math.min(bytes, Math.floor(this.#clientMemory.maxTransitBytes / 2)) - this.#backlogBytes;
     this.#backlogBytes += deltaBytes;
     this.charge(deltaBytes);
   }
@@ -178,7 +231,8 @@ export class CallAccount implements CallMemory {
     this.#isClosed = true;
     // `0 - x` avoids the negative zero that `-x` can produce. A negative zero would turn all the sums into floats,
     // which V8 allocates on the heap.
-    this.#connection.add(0 - this.#chargedBytes, 0 - this.#reservedBytes);
+    this.#connection.add(0 - this.#chargedBytes, 0 - this.#reservedBytes, 0 - this.#standingBytes);
+    this.releaseRequest();
     if (this.#isHandlerRunning) {
       this.#abandonedBytes = this.#chargedBytes;
       this.#clientMemory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);

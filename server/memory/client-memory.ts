@@ -2,21 +2,43 @@ import { FairQueue, type Origin } from "../base/fair-queue.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { AbandonedRequests } from "./abandoned-requests.ts";
 import { ConnectionAccount, type AccountOwner, type ClientLink } from "./connection-account.ts";
+import { byTransitMemory, greedyConnections, type HostAccounts, isGreedyHost } from "./eviction-order.ts";
 import { Ledger } from "./ledger.ts";
 import {
   CONNECTION_POLL_MS,
+  CROWDED_SHARE,
   EVICTION_TARGET,
   MAX_ADMITTED_BYTES,
   MAX_ADMITTED_CALLS,
+  MAX_SETUP_SHARE,
+  MIN_TRAFFIC_SCALE,
   SMALL_RESPONSE_BYTES,
   STALL_MS,
   UNCONTENDED_STALL_MS,
   type MemoryLimits,
 } from "./limits.ts";
+import { RequestBudget } from "./request-budget.ts";
 
-type Limits = Pick<MemoryLimits, "responseBudgetBytes" | "maxClientBytes">;
-type EvictionReason = "the client does not read its responses" | "the client's host uses the most memory";
-type EvictionListener = (account: ConnectionAccount, reason: EvictionReason) => void;
+type Limits = Omit<MemoryLimits, "maxResponseBytes">;
+type EvictionReason =
+  | "the client does not read its responses"
+  | "the client's host uses the most memory"
+  | "the client has not finished connecting"
+  | "the connection is the newest"
+  | "too many requests are waiting for memory";
+
+/** The callbacks through which `ClientMemory` reports what it does to clients. */
+export interface MemoryEvents {
+  readonly onEviction?: (account: ConnectionAccount, reason: EvictionReason) => void;
+  readonly onRefusal?: (host: string) => void;
+}
+
+const UNLIMITED: Limits = {
+  responseBudgetBytes: Infinity,
+  requestBudgetBytes: Infinity,
+  maxTransitBytes: Infinity,
+  connectionBudgetBytes: Infinity,
+};
 
 /** A call that waits until the response budget has space for its response. */
 export interface WaitingCall extends Origin {
@@ -27,36 +49,45 @@ export interface WaitingCall extends Origin {
 }
 
 /**
- * Limits the memory that a member uses for its clients. It keeps two totals for each connection, for each client host
- * and for the member:
+ * Limits the memory that a member uses for its clients. It keeps a `Ledger` for each connection, for each client host
+ * and for the member. It applies back-pressure first, then refuses newcomers, and closes (evicts) connections last:
  *
- * - Response bytes are unsent responses, and memory reserved for responses that are being built. They count against the
- *   response budget, `responseBudgetBytes`.
- * - Charged bytes are everything that is already allocated, such as requests, watchers and unsent responses. They count
- *   against `maxClientBytes`.
+ * 1. While the budget for requests is full, a request waits before it is received (`RequestBudget`).
+ * 2. While the budget for responses is full, a response waits before it is built, unless its host or its connection is
+ *    within its share. The hosts that have responses get equal shares, and so do the connections of a host.
+ * 3. While the budget for responses is full, a connection is closed if it exceeds its share and its client reads nothing
+ *    for several seconds.
+ * 4. While the budget for connections is full, new connections are refused, unless stalled or greedy ones fill it.
+ * 5. When the bytes in transit exceed `maxTransitBytes`, waiting requests are refused. If that is not enough, the host
+ *    with the most of those bytes loses connections.
+ * 6. When connections outgrow their budget by a margin, greedy ones are closed, and otherwise the newest.
  *
- * The response budget is divided into equal shares among the hosts that have responses, and a host's share is divided
- * among its connections in the same way. Three rules apply:
+ * Connections and traffic count against separate limits. A crowd can therefore slow a busy client, but not displace it.
  *
- * 1. While the budget is full, a response waits before it is built, unless its host or its connection is within its
- *    share.
- * 2. While the budget is full, a connection is closed if it exceeds its share and its client reads nothing for several
- *    seconds.
- * 3. When the charged bytes exceed `maxClientBytes`, connections of the host that uses the most memory are closed
- *    immediately.
- *
- * The member closes (evicts) connections instead of canceling calls, because clients then see UNAVAILABLE and resume
- * their watches. Large reads also pass through `ResponseBudget`, whose comment explains why the two classes are
- * separate.
+ * The member closes connections instead of canceling calls, because clients then see UNAVAILABLE and resume their
+ * watches. Large reads also pass through `ResponseBudget`, whose comment explains why the two classes are separate.
  */
 export class ClientMemory {
   readonly limits: Limits;
   readonly ledger = new Ledger();
   readonly abandoned: AbandonedRequests;
   readonly waiting = new FairQueue<WaitingCall>();
-  readonly #hosts = new Map<string, { readonly ledger: Ledger; readonly accounts: Set<ConnectionAccount> }>();
+  readonly requests: RequestBudget;
+  /** The budget for what requests grow by when they are decompressed and decoded. */
+  readonly expansions: RequestBudget;
+  readonly #maxStandingBytes: number;
+  readonly #hosts = new Map<string, HostAccounts>();
+  /** All open accounts, oldest first. */
+  readonly #accounts = new Set<ConnectionAccount>();
+  /** The connections that are still being set up, oldest first, each with the poll at which it arrived. */
+  readonly #unfinished = new Map<ConnectionAccount, number>();
+  /** What fills the budget for connections. It is kept until the next poll, because refusals can be frequent. */
+  #greed: "none" | "host" | "connections" | undefined;
+  #isEnforcing = false;
+  /** The factor by which the budgets for traffic have shrunk (see `CROWDED_SHARE`). */
+  #trafficScale = 1;
   readonly #clock: Pick<Clock, "every" | "nextIteration">;
-  readonly #onEviction: EvictionListener | undefined;
+  readonly #events: MemoryEvents;
   /** The poll timer, which runs while there are connections. */
   #timer: Timer | undefined;
   #pollCount = 0;
@@ -64,11 +95,31 @@ export class ClientMemory {
   readonly #active = new Set<ConnectionAccount>();
   #isAdmitScheduled = false;
 
-  constructor(limits: Limits, clock: Pick<Clock, "every" | "nextIteration">, onEviction?: EvictionListener) {
-    this.limits = limits;
-    this.abandoned = new AbandonedRequests(limits.responseBudgetBytes);
+  /** A limit that is left out does not apply. */
+  constructor(limits: Partial<Limits>, clock: Pick<Clock, "every" | "nextIteration">, events: MemoryEvents = {}) {
+    this.limits = { ...UNLIMITED, ...limits };
+    this.abandoned = new AbandonedRequests(this.limits.responseBudgetBytes);
+    this.requests = new RequestBudget(this.limits.requestBudgetBytes, clock);
+    this.expansions = new RequestBudget(this.limits.requestBudgetBytes / 2, clock);
+    this.#maxStandingBytes = this.limits.connectionBudgetBytes / EVICTION_TARGET;
     this.#clock = clock;
-    this.#onEviction = onEviction;
+    this.#events = events;
+  }
+
+  /** Decides whether a host may have another connection. It makes room by closing those that have stalled in their setup. */
+  admitConnection(host: string): boolean {
+    for (const [account, poll] of this.#unfinished) {
+      if (!this.#isFullOfConnections || (this.#pollCount - poll) * CONNECTION_POLL_MS < STALL_MS) break;
+      this.evict(account, "the client has not finished connecting");
+    }
+    if (!this.#isFullOfConnections || this.#isKeptOutByGreed(host)) return true;
+    this.#events.onRefusal?.(host);
+    return false;
+  }
+
+  /** Marks the account of a connection's setup, which is closed when the setup ends. */
+  markUnfinished(account: ConnectionAccount): void {
+    if (!account.isClosed) this.#unfinished.set(account, this.#pollCount);
   }
 
   open(link: ClientLink): ConnectionAccount {
@@ -76,6 +127,7 @@ export class ClientMemory {
     this.#hosts.set(link.host, host);
     const account = new ConnectionAccount(link, host.ledger, this.#accountOwner);
     host.accounts.add(account);
+    this.#accounts.add(account);
     this.#timer ??= this.#clock.every(CONNECTION_POLL_MS, () => this.#poll());
     return account;
   }
@@ -85,10 +137,25 @@ export class ClientMemory {
     if (!host?.accounts.delete(account)) return;
     if (host.accounts.size === 0) this.#hosts.delete(account.link.host);
     account.close();
+    this.#accounts.delete(account);
+    this.#unfinished.delete(account);
     this.#active.delete(account);
     if (this.#hosts.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
+  }
+
+  /** Closes a connection, and releases its memory at once. */
+  evict(account: ConnectionAccount, reason: EvictionReason): void {
+    if (account.isClosed) return;
+    this.#events.onEviction?.(account, reason);
+    this.close(account);
+    account.link.close();
+  }
+
+  /** The current limit on the bytes in transit. */
+  get maxTransitBytes(): number {
+    return this.limits.maxTransitBytes * this.#trafficScale;
   }
 
   /**
@@ -124,27 +191,59 @@ export class ClientMemory {
     const accounts = [...this.#active];
     this.#active.clear();
     for (const account of accounts) account.poll();
+    this.#greed = undefined;
+    const spareBytes = this.maxTransitBytes / 2 - this.ledger.transitBytes;
+    this.requests.poll(spareBytes);
+    this.expansions.poll(spareBytes);
     if (!this.#isBudgetFull()) return;
     const maxPolls = (this.waiting.isEmpty ? UNCONTENDED_STALL_MS : STALL_MS) / CONNECTION_POLL_MS;
     const stalled = accounts.filter(
       (account) => account.stalledPolls >= maxPolls && !this.#isWithinShare(account, SMALL_RESPONSE_BYTES),
     );
-    for (const account of stalled) this.#evict(account, "the client does not read its responses");
+    for (const account of stalled) this.evict(account, "the client does not read its responses");
     // Slow readers can keep the budget full forever. One waiting call is therefore admitted per poll, so that a
     // response that is larger than its share does not starve.
     this.waiting.take(({ connection }) => connection.ledger.responseBytes === 0 && this.#isBelowTwiceBudget)?.admit();
   }
 
+  get #responseBudgetBytes(): number {
+    return this.limits.responseBudgetBytes * this.#trafficScale;
+  }
+
+  #updateTrafficScale(): void {
+    const share = this.ledger.standingBytes / this.limits.connectionBudgetBytes;
+    const crowding = Math.min(Math.max((share - CROWDED_SHARE) / (1 - CROWDED_SHARE), 0), 1);
+    this.#trafficScale = 1 - crowding * (1 - MIN_TRAFFIC_SCALE);
+    this.requests.scale = this.#trafficScale;
+    this.expansions.scale = this.#trafficScale;
+  }
+
+  get #isFullOfConnections(): boolean {
+    return this.ledger.standingBytes >= this.limits.connectionBudgetBytes;
+  }
+
+  /** Checks whether greedy connections would be closed before a new one of this host. */
+  #isKeptOutByGreed(host: string): boolean {
+    const { connectionBudgetBytes } = this.limits;
+    if (this.#greed === undefined) {
+      const { accounts, isWholeHost } = greedyConnections(this.#hosts.values(), connectionBudgetBytes);
+      this.#greed = accounts.length === 0 ? "none" : isWholeHost ? "host" : "connections";
+    }
+    if (this.#greed !== "host") return this.#greed === "connections";
+    const ledger = this.#hosts.get(host)?.ledger;
+    return !ledger || !isGreedyHost(ledger, connectionBudgetBytes);
+  }
+
   #isBudgetFull(): boolean {
-    return this.ledger.responseBytes >= this.limits.responseBudgetBytes;
+    return this.ledger.responseBytes >= this.#responseBudgetBytes;
   }
 
   get #isBelowTwiceBudget(): boolean {
-    return this.ledger.responseBytes < 2 * this.limits.responseBudgetBytes;
+    return this.ledger.responseBytes < 2 * this.#responseBudgetBytes;
   }
 
   #isWithinShare({ ledger, hostLedger }: ConnectionAccount, bytes: number): boolean {
-    const hostShare = hostLedger.shareOf(this.limits.responseBudgetBytes);
+    const hostShare = hostLedger.shareOf(this.#responseBudgetBytes);
     if (hostLedger.responseBytes + bytes <= hostShare) return true;
     const share = this.#isBelowTwiceBudget ? ledger.shareOf(hostShare) : 0;
     return ledger.responseBytes + bytes <= Math.max(share, SMALL_RESPONSE_BYTES);
@@ -153,8 +252,11 @@ export class ClientMemory {
   readonly #accountOwner: AccountOwner = {
     pollCount: () => this.#pollCount,
     requestPoll: (account) => void this.#active.add(account),
-    onChange: (chargedBytes, responseBytes) => {
-      if (chargedBytes > 0 && this.ledger.chargedBytes > this.limits.maxClientBytes) this.#evictFromLargestHosts();
+    onChange: (chargedBytes, responseBytes, standingChange) => {
+      if (standingChange !== 0) this.#updateTrafficScale();
+      const { transitBytes, standingBytes } = this.ledger;
+      if (chargedBytes > 0 && (transitBytes > this.maxTransitBytes || standingBytes > this.#maxStandingBytes))
+        this.#enforceLimits();
       if (responseBytes < 0 && !this.waiting.isEmpty) this.#scheduleAdmit();
     },
   };
@@ -178,23 +280,43 @@ export class ClientMemory {
     this.#scheduleAdmit();
   }
 
-  #evictFromLargestHosts(): void {
-    const hosts = [...this.#hosts.values()].map(({ ledger, accounts }) => ({
-      ledger,
-      accountsByScore: [...accounts].toSorted((a, b) => a.evictionScore - b.evictionScore),
-    }));
-    while (this.ledger.chargedBytes > this.limits.maxClientBytes * EVICTION_TARGET) {
-      const account = hosts
-        .reduce((a, b) => (b.ledger.chargedBytes > a.ledger.chargedBytes ? b : a))
-        .accountsByScore.pop();
-      if (!account) return;
-      this.#evict(account, "the client's host uses the most memory");
+  #enforceLimits(): void {
+    // Refusing a request writes to its connection, which changes an account again.
+    if (this.#isEnforcing) return;
+    this.#isEnforcing = true;
+    try {
+      if (this.ledger.transitBytes > this.maxTransitBytes) this.#reduceTransit();
+      if (this.ledger.standingBytes > this.#maxStandingBytes) this.#reduceStanding();
+    } finally {
+      this.#isEnforcing = false;
     }
   }
 
-  #evict(account: ConnectionAccount, reason: EvictionReason): void {
-    this.#onEviction?.(account, reason);
-    this.close(account);
-    account.link.close();
+  #reduceTransit(): void {
+    const { maxTransitBytes } = this;
+    const isReduced = (): boolean => this.ledger.transitBytes <= maxTransitBytes * EVICTION_TARGET;
+    const waiting = [...this.requests.waiting, ...this.expansions.waiting].toReversed();
+    for (const { request, state } of waiting.toSorted((a, b) => b.owner.chargedBytes - a.owner.chargedBytes)) {
+      if (isReduced()) return;
+      if (state === "waiting") request.refuse();
+    }
+    const setupBytes = [...this.#unfinished.keys()].reduce((sum, { ledger }) => sum + ledger.transitBytes, 0);
+    const groups = setupBytes > maxTransitBytes * MAX_SETUP_SHARE ? [this.#unfinished.keys()] : [];
+    for (const accounts of [...groups, this.#accounts]) {
+      for (const account of byTransitMemory(accounts)) {
+        if (isReduced()) return;
+        this.evict(account, "the client's host uses the most memory");
+      }
+    }
+  }
+
+  #reduceStanding(): void {
+    const evictUntilReduced = (accounts: readonly ConnectionAccount[], reason: EvictionReason): void => {
+      for (const account of accounts) if (this.#isFullOfConnections) this.evict(account, reason);
+    };
+    const greedy = greedyConnections(this.#hosts.values(), this.limits.connectionBudgetBytes);
+    evictUntilReduced(greedy.accounts, "the client's host uses the most memory");
+    evictUntilReduced([...this.#accounts, ...this.#unfinished.keys()].toReversed(), "the connection is the newest");
+    this.#greed = undefined;
   }
 }

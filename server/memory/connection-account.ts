@@ -20,7 +20,7 @@ export interface AccountOwner {
   /** Returns the number of polls so far, including those that skipped this account. */
   readonly pollCount: () => number;
   readonly requestPoll: (account: ConnectionAccount) => void;
-  readonly onChange: (chargedBytes: number, responseBytes: number) => void;
+  readonly onChange: (chargedBytes: number, responseBytes: number, standingBytes: number) => void;
 }
 
 /**
@@ -54,24 +54,25 @@ export class ConnectionAccount {
   }
 
   /**
-   * The connection's allocated bytes, weighted by how long the client has been idle. Among the connections of a host,
+   * The connection's bytes in transit, weighted by how long the client has been idle. Among the connections of a host,
    * the one with the highest score is evicted first.
    */
   get evictionScore(): number {
     const isSending = this.link.receivedBytes() - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
     const idlePolls = this.#owner.pollCount() - this.#lastProgressPoll;
-    return this.ledger.chargedBytes * (isSending ? 1 : Math.min(1 + idlePolls, MAX_IDLE_WEIGHT));
+    return this.ledger.transitBytes * (isSending ? 1 : Math.min(1 + idlePolls, MAX_IDLE_WEIGHT));
   }
 
   /**
    * Adjusts the connection's totals. `chargedBytes` is the change in allocated memory. `responseBytes` is the change in
-   * memory that is used or reserved for unsent responses.
+   * memory that is used or reserved for unsent responses. `standingBytes` is the part of `chargedBytes` that stays while
+   * the client is idle.
    */
-  add(chargedBytes: number, responseBytes: number): void {
+  add(chargedBytes: number, responseBytes: number, standingBytes = 0): void {
     if (this.isClosed || (chargedBytes === 0 && responseBytes === 0)) return;
-    this.ledger.add(chargedBytes, responseBytes);
+    this.ledger.add(chargedBytes, responseBytes, standingBytes);
     this.#requestPoll();
-    this.#owner.onChange(chargedBytes, responseBytes);
+    this.#owner.onChange(chargedBytes, responseBytes, standingBytes);
   }
 
   /** Sets the sizes of the transport's buffers: unsent responses, and input that does not belong to a call yet. */
@@ -103,7 +104,7 @@ export class ConnectionAccount {
 
   /** Releases all memory that is counted for the connection. A closed account ignores further changes. */
   close(): void {
-    this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes);
+    this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes, 0 - this.ledger.standingBytes);
     this.isClosed = true;
   }
 

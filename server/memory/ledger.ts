@@ -7,6 +7,10 @@ export class Ledger {
   chargedBytes = 0;
   /** The bytes of unsent responses, plus the bytes reserved for responses that are being built. */
   responseBytes = 0;
+  /** The part of the charged bytes that stays while a client is idle: its connections, streams and watchers. */
+  standingBytes = 0;
+  /** The bytes that are reserved for requests in progress. `RequestBudget` sets them for connections and hosts. */
+  requestBytes = 0;
   readonly #parent: Ledger | undefined;
   #childrenWithResponses = 0;
 
@@ -14,13 +18,19 @@ export class Ledger {
     this.#parent = parent;
   }
 
-  add(chargedBytes: number, responseBytes: number): void {
+  /** The rest of the charged bytes: requests, responses and handshakes. */
+  get transitBytes(): number {
+    return this.chargedBytes - this.standingBytes;
+  }
+
+  add(chargedBytes: number, responseBytes: number, standingBytes: number): void {
     const hadResponses = this.responseBytes > 0;
     this.chargedBytes += chargedBytes;
     this.responseBytes += responseBytes;
+    this.standingBytes += standingBytes;
     if (!this.#parent) return;
     if (hadResponses !== this.responseBytes > 0) this.#parent.#childrenWithResponses += hadResponses ? -1 : 1;
-    this.#parent.add(chargedBytes, responseBytes);
+    this.#parent.add(chargedBytes, responseBytes, standingBytes);
   }
 
   /**

@@ -11,18 +11,25 @@ export interface MemoryLimits {
   readonly responseBudgetBytes: number;
   /** The maximum memory for one response. A request whose response needs more is rejected. */
   readonly maxResponseBytes: number;
-  /** Connections are closed once responses, requests, calls and watchers together use more than this. */
-  readonly maxClientBytes: number;
+  /** The budget for requests that are arriving or running. Once they use this many bytes, further requests wait. */
+  readonly requestBudgetBytes: number;
+  /** Connections are closed once requests, responses and handshakes together use more than this. */
+  readonly maxTransitBytes: number;
+  /** The budget for connections, with their streams and watchers. Once they use this many bytes, new ones are refused. */
+  readonly connectionBudgetBytes: number;
 }
 
 /** Returns the limits for a member that may use `memoryBytes` in total. */
 export function memoryLimits(memoryBytes: number): MemoryLimits {
   const responseBudgetBytes = Math.min(256 * MIB, memoryBytes / 16);
+  // The second term is for large machines, which may serve millions of watchers.
+  const maxTransitBytes = Math.max(4 * responseBudgetBytes, memoryBytes / 16);
   return {
     responseBudgetBytes,
     maxResponseBytes: memoryBytes / 4,
-    // The second term is for large machines, which may serve millions of watchers.
-    maxClientBytes: Math.max(4 * responseBudgetBytes, memoryBytes / 16),
+    requestBudgetBytes: Math.floor(responseBudgetBytes / 2),
+    maxTransitBytes,
+    connectionBudgetBytes: 2 * maxTransitBytes,
   };
 }
 
@@ -121,14 +128,33 @@ export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
  */
 export const SMALL_RESPONSE_BYTES = 64 * KIB;
 
+/** A request up to this size reserves nothing in `RequestBudget`, and flow control never holds it back. */
+export const TINY_REQUEST_BYTES = 4 * KIB;
+/** A request up to this size does not wait behind larger ones. */
+export const SMALL_REQUEST_BYTES = 64 * KIB;
+/** How long a request that has arrived keeps its reservation while more than half of `maxTransitBytes` is in use. */
+export const MAX_RUNNING_REQUEST_MS = 30_000;
+/** HTTP input without a declared length reserves `UNDECLARED_REQUEST_BYTES` once this much of it is unanswered. */
+export const MAX_UNDECLARED_BYTES = 32 * KIB;
+/** The JSON for the largest request that etcd accepts by default. */
+export const UNDECLARED_REQUEST_BYTES = 2 * MIB;
+
 /** The estimated memory of an open call, in addition to its headers and messages. */
 export const UNARY_CALL_BYTES = 4 * KIB;
 export const STREAM_BYTES = 12 * KIB;
 /** The memory of an idle connection, and the additional memory for TLS. */
 export const SOCKET_BYTES = 8 * KIB;
-export const TLS_BYTES = 56 * KIB;
+export const TLS_BYTES = 64 * KIB;
+/**
+ * The objects of a connection, a stream or a watcher count this many times. V8 needs room for garbage in proportion to
+ * its live objects, and its heap may use only half of the memory. TLS state is outside that heap.
+ */
+export const HEAP_FACTOR = 2;
 
-/** How long a client may leave its responses unread while other responses wait for memory. */
+/**
+ * How long a client may leave its responses unread, or a request or a handshake unfinished, while others wait for that
+ * memory.
+ */
 export const STALL_MS = 5000;
 
 // Limits of `ResponseBudget`.
@@ -158,10 +184,26 @@ export const MIN_PROGRESS_BYTES = 4 * KIB;
  */
 export const MAX_IDLE_WEIGHT = 20;
 /**
- * Once `maxClientBytes` is exceeded, connections are closed until usage falls to this fraction of the limit. The margin
- * keeps the next allocation from closing another connection.
+ * Once a limit is exceeded, connections are closed until usage falls to this fraction of it. The margin keeps the next
+ * allocation from closing another connection. `connectionBudgetBytes` is this fraction of its limit.
  */
 export const EVICTION_TARGET = 7 / 8;
+/** A host that holds more than this fraction of the budget for connections cannot keep other hosts out. */
+export const GREEDY_HOST_SHARE = 1 / 3;
+/**
+ * A connection is large if it holds more than the first fraction of that budget. If the large ones together hold more
+ * than the second, they cannot keep any newcomer out, not even one of their own host.
+ */
+export const LARGE_CONNECTION_SHARE = 1 / 64;
+export const MAX_LARGE_CONNECTIONS_SHARE = 1 / 2;
+/**
+ * Once connections hold this fraction of their budget, the budgets for traffic shrink. They reach `MIN_TRAFFIC_SCALE` of
+ * their size when it is full, because a small member has no room for both.
+ */
+export const CROWDED_SHARE = 3 / 4;
+export const MIN_TRAFFIC_SCALE = 1 / 2;
+/** Unfinished connections are the first to be closed if they hold more than this fraction of `maxTransitBytes`. */
+export const MAX_SETUP_SHARE = 1 / 4;
 /**
  * The limits on the waiting calls that resume in one event-loop iteration: their number, and the bytes that they
  * reserve together. The call that crosses the byte limit still resumes.

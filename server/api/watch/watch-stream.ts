@@ -123,7 +123,7 @@ export class WatchStream {
     // Without a start revision, etcd's Go client resumes at the revision in the header of the next response.
     watcher.resumeRevision = Number(request.startRevision) || this.#node.machine.mvcc.currentRevision;
     this.#watchers.set(id, watcher);
-    this.#memory?.charge(watcher.bytes);
+    this.#memory?.chargeStanding(watcher.bytes);
     this.#unsynced.add(watcher);
     this.#queue.push({ watchId: id, created: true });
     const target = {
@@ -260,7 +260,7 @@ export class WatchStream {
   }
 
   #unregister(watcher: Watcher): void {
-    if (this.#watchers.delete(watcher.queueState.id)) this.#memory?.charge(-watcher.bytes);
+    if (this.#watchers.delete(watcher.queueState.id)) this.#memory?.chargeStanding(-watcher.bytes);
     this.#unsynced.delete(watcher);
     watcher.releaseLimits();
   }

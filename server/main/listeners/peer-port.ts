@@ -42,7 +42,7 @@ export class PeerPort {
   readonly #guard: ClientGuard;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #handshakeAccounts = new SocketAccounts(
-    new ClientMemory({ responseBudgetBytes: Infinity, maxClientBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
+    new ClientMemory({ maxTransitBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
   );
   readonly #listeners: SharedListener[] = [];
   readonly #server = createServer(PEER_SERVER_OPTIONS);

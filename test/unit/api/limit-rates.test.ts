@@ -24,7 +24,7 @@ const BUDGET_BYTES = 1024 * 1024;
 /** Wraps a Range method, and calls it as the transports do. */
 function setUp() {
   const clock = new ManualClock();
-  const memory = new ClientMemory({ responseBudgetBytes: BUDGET_BYTES, maxClientBytes: 4 * BUDGET_BYTES }, clock);
+  const memory = new ClientMemory({ responseBudgetBytes: BUDGET_BYTES, maxTransitBytes: 4 * BUDGET_BYTES }, clock);
   const connection = memory.open({ host: "h", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
   const accounts = new AccountTable(parsePolicy({ limits: [{ eachUnder: "/", requestsPerSecond: 1 }] }).limits);
   const machine = { mvcc: { index: { get: () => undefined } } };

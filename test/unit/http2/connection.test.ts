@@ -25,7 +25,7 @@ function establishedConnection(
   limits: ConstructorParameters<typeof ConnectionWithoutSocket>[0] = {},
 ): ConnectionWithoutSocket {
   const client = new ConnectionWithoutSocket(limits).receive(GREETING);
-  expect(client.sent()).toEqual(["SETTINGS 0", "WINDOW_UPDATE 0 4128769", "SETTINGS 0 ack"]);
+  expect(client.sent()).toEqual(["SETTINGS 0", "WINDOW_UPDATE 0 983041", "SETTINGS 0 ack"]);
   return client;
 }
 
@@ -289,6 +289,23 @@ test("extends a stream's window only by the consumed bytes, and resets a stream 
   expect(client.sent()).toEqual([]);
   expect(client.receive(chunk).sent()).toEqual(["RST_STREAM 1 FLOW_CONTROL_ERROR"]);
   expect(client.events.slice(-1)).toEqual(["reset 1"]);
+});
+
+test("after the window has shrunk, a stream gets back what was consumed, and data in transit is still accepted", () => {
+  const client = establishedConnection().receive(request(1), request(3));
+  const [first, second] = [1, 3].map((id) => frame(FRAME.data, 0, id, new Uint8Array(16_000))) as [
+    Uint8Array,
+    Uint8Array,
+  ];
+  const { streams } = client.receive(first, second).connection;
+  const consume = (bytes: number): string[] => {
+    for (const stream of client.streams.values()) if (stream.id === 1) streams.markConsumed(stream, bytes);
+    return client.sent();
+  };
+  expect(consume(10_000)).toEqual([]);
+  streams.announceWindow(4000);
+  expect(client.receive(second, second, second).sent()).toEqual(["SETTINGS 0", "WINDOW_UPDATE 1 10000"]);
+  expect([consume(1999), consume(1)]).toEqual([[], ["WINDOW_UPDATE 1 2000"]]);
 });
 
 test("resets the stream if the response ends before the request, and ignores later frames on it", () => {

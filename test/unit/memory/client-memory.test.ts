@@ -11,7 +11,7 @@ import { ManualClock } from "../../support/time/manual-clock.ts";
 const MB = 1_000_000;
 /**
  * Tracks the memory that the server holds for its clients. Unsent responses count against the response budget, which is
- * divided into shares for hosts and connections. Above `maxClientBytes`, connections are evicted.
+ * divided into shares for hosts and connections. Above `maxTransitBytes`, connections are evicted.
  */
 let memory: ClientMemory;
 let clock: ManualClock;
@@ -19,7 +19,7 @@ let clock: ManualClock;
 beforeEach(() => {
   clock = new ManualClock();
   clock.nowMs = 0;
-  memory = new ClientMemory({ responseBudgetBytes: 100 * MB, maxClientBytes: 400 * MB }, clock);
+  memory = new ClientMemory({ responseBudgetBytes: 100 * MB, maxTransitBytes: 400 * MB }, clock);
 });
 
 function connect(host: string, unsentBytes = 0, bytesPerSecond = 0) {

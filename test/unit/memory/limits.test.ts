@@ -8,12 +8,14 @@ test.each([
   [8192, 256, 2048, 1024],
   [65_536, 256, 16_384, 4096],
 ])(
-  "%i MiB of memory allow %i MiB for responses, %i for one response and %i for clients",
-  (memory, budget, maxResponse, clients) => {
+  "%i MiB of memory allow %i MiB for responses, %i for one response and %i in transit",
+  (memory, budget, maxResponse, transit) => {
     expect(memoryLimits(memory * MIB)).toEqual({
       responseBudgetBytes: budget * MIB,
       maxResponseBytes: maxResponse * MIB,
-      maxClientBytes: clients * MIB,
+      maxTransitBytes: transit * MIB,
+      requestBudgetBytes: (budget / 2) * MIB,
+      connectionBudgetBytes: 2 * transit * MIB,
     });
   },
 );

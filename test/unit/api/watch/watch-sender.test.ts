@@ -10,7 +10,7 @@ const responseOfSize = (bytes: number) =>
   create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });
 
 test("while the memory budget is full, waiting events count as client memory (shared events once), and their streams accept no more", async () => {
-  const memory = new ClientMemory({ responseBudgetBytes: 100_000, maxClientBytes: Infinity }, new ManualClock());
+  const memory = new ClientMemory({ responseBudgetBytes: 100_000 }, new ManualClock());
   const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
   account.setBuffered(100_000, 0);
   const shared = responseOfSize(1000);

@@ -16,7 +16,7 @@ import { ServerTls } from "../../../../server/host/tls/tls-files.ts";
 import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "../../../../server/main/io-threads/input-throttle.ts";
 import { IoThread, leastLoaded } from "../../../../server/main/io-threads/io-thread.ts";
 import { INPUT_WINDOW, MAX_PIECE_BYTES } from "../../../../server/main/io-threads/protocol.ts";
-import { SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/limits.ts";
+import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/limits.ts";
 import { isSecure, tlsPeerOf } from "../../../../server/rpc/tls-peer.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
@@ -214,7 +214,7 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
   test("a connection that starts its handshake late gets the files of that time, even if they begin with a BOM", async () => {
     const renewed = await ca.issue("late", ["127.0.0.1"], "third");
     const socket = dial();
-    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(SOCKET_BYTES);
+    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(HEAP_FACTOR * SOCKET_BYTES);
     for (const file of ["certFile", "keyFile"])
       writeFileSync(files[file], `\uFEFF${readFileSync(renewed[file], "utf8")}`);
     await sleep(count > 0 ? 1100 : 0);

@@ -1,0 +1,118 @@
+import { beforeEach, expect, test } from "vitest";
+import { ClientMemory } from "../../../server/memory/client-memory.ts";
+import type { ConnectionAccount } from "../../../server/memory/connection-account.ts";
+import { CONNECTION_POLL_MS, STALL_MS } from "../../../server/memory/limits.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+
+/** The budget has room for 672 ordinary connections, and connections are closed above 768. */
+const ORDINARY = 100;
+const BUDGET = 672 * ORDINARY;
+const MAX_TRANSIT = 40_000;
+let memory: ClientMemory;
+let clock: ManualClock;
+
+beforeEach(() => {
+  clock = new ManualClock();
+  memory = new ClientMemory({ connectionBudgetBytes: BUDGET, maxTransitBytes: MAX_TRANSIT }, clock);
+});
+
+function connect(host: string, bytes = ORDINARY): ConnectionAccount {
+  const account = memory.open({ host, receivedBytes: () => 0, sentBytes: () => 0, close: () => {} });
+  account.add(bytes, 0, bytes);
+  return account;
+}
+
+/** Without a host, each connection has its own. */
+function crowd(count: number, host?: string, bytes = ORDINARY): ConnectionAccount[] {
+  return Array.from({ length: count }, (_, index) => connect(host ?? `agent ${String(index)}`, bytes));
+}
+
+const closed = (accounts: readonly ConnectionAccount[]): number => accounts.filter(({ isClosed }) => isClosed).length;
+
+test.each([undefined, "controller"])("a full budget refuses newcomers and closes nothing (host: %s)", (host) => {
+  const accounts = [...crowd(20, "controller"), ...crowd(651, host)];
+  expect(memory.admitConnection(host ?? "new")).toBe(true);
+  accounts.push(connect(host ?? "new"));
+  expect([memory.admitConnection(host ?? "new"), closed(accounts)]).toEqual([false, 0]);
+});
+
+test.each([undefined, "controller"])(
+  "when connections outgrow the budget, the newest are closed (host: %s)",
+  (host) => {
+    const accounts = [...crowd(20, "controller"), ...crowd(652, host)];
+    accounts[0]?.add(96 * ORDINARY, 0, 96 * ORDINARY);
+    expect(closed(accounts)).toBe(0);
+    accounts[0]?.add(1, 0, 1);
+    expect([closed(accounts), closed(accounts.slice(-97))]).toEqual([97, 97]);
+  },
+);
+
+test.each([
+  [504, 1],
+  [588, 3 / 4],
+  [672, 1 / 2],
+  [768, 1 / 2],
+])("%i of 672 connections leave %f of the limit on traffic", (count, fraction) => {
+  const accounts = crowd(count);
+  accounts[0]?.add(MAX_TRANSIT * fraction, 0);
+  expect(closed(accounts)).toBe(0);
+  accounts[0]?.add(1, 0);
+  expect([closed(accounts), accounts[0]?.isClosed]).toEqual([1, true]);
+});
+
+test("traffic keeps no newcomer out", () => {
+  connect("greedy").add(MAX_TRANSIT, 0);
+  expect(memory.admitConnection("greedy")).toBe(true);
+});
+
+test.each([
+  [224, false],
+  [225, true],
+])("beside a host with %i of 672 connections, another host is admitted: %s", (count, isAdmitted) => {
+  crowd(count, "greedy");
+  crowd(672 - count);
+  expect([memory.admitConnection("new"), memory.admitConnection("greedy")]).toEqual([isAdmitted, false]);
+});
+
+test("a greedy host loses its newest connections to the hosts that come after it", () => {
+  const [greedy, others] = [crowd(672, "greedy"), crowd(97)];
+  expect([closed(greedy), closed(greedy.slice(-98)), closed(others)]).toEqual([98, 98, 0]);
+});
+
+test.each([
+  [1, BUDGET / 2, false],
+  [1, BUDGET / 2 + 1, true],
+  [40, BUDGET / 64, false],
+  [40, BUDGET / 64 + 1, true],
+])("beside %i connections of %i bytes, their own host is admitted: %s", (count, bytes, isAdmitted) => {
+  crowd(count, "proxy", bytes);
+  crowd(Math.ceil((BUDGET - count * bytes) / ORDINARY), "proxy");
+  expect(memory.admitConnection("proxy")).toBe(isAdmitted);
+});
+
+test("a greedy connection is closed before the newer ones of its host", () => {
+  const [greedy, others] = [connect("proxy", BUDGET), crowd(97, "proxy")];
+  expect([greedy.isClosed, closed(others)]).toEqual([true, 0]);
+});
+
+test("connections that have not finished their setup in 5 s make room for newcomers, oldest first", () => {
+  const accounts = crowd(672, "proxy");
+  for (const account of accounts.slice(100)) memory.markUnfinished(account);
+  clock.advance(STALL_MS - CONNECTION_POLL_MS);
+  expect(memory.admitConnection("proxy")).toBe(false);
+  clock.advance(CONNECTION_POLL_MS);
+  expect([memory.admitConnection("proxy"), closed(accounts), accounts[100]?.isClosed]).toEqual([true, 1, true]);
+});
+
+test.each([
+  [MAX_TRANSIT / 4, true],
+  [MAX_TRANSIT / 4 + 100, false],
+])("with handshakes of %i bytes at the limit, a busy client is closed: %s", (bytes, isClosed) => {
+  const controller = connect("controller");
+  for (const account of crowd(100)) {
+    memory.markUnfinished(account);
+    account.add(bytes / 100, 0);
+  }
+  controller.add(MAX_TRANSIT - bytes + 1, 0);
+  expect(controller.isClosed).toBe(isClosed);
+});
