@@ -51,7 +51,7 @@ export class GatewayCall implements CallContext, ResponseConsumer {
 
   constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, disconnect: () => void) {
     this.memory = memory;
-    memory.charge(STREAM_BYTES);
+    memory.chargeStanding(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
     this.remote = formatRemoteAddress(socket);

@@ -12,8 +12,9 @@ import { SocketAccounts } from "./socket-accounts.ts";
 const MAX_HEADER_LIST_BYTES = 1024 * 1024;
 /**
  * The flow-control window of a stream: the number of bytes that a client may send before the method has consumed them.
+ * As in grpc-go, a longer request gets a window for all of it once its length is known.
  */
-const STREAM_WINDOW_BYTES = 256 * 1024;
+const STREAM_WINDOW_BYTES = 64 * 1024;
 
 /** Serves gRPC methods over HTTP/2, on sockets that a listener provides. */
 export class GrpcServer {

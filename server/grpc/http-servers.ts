@@ -6,6 +6,7 @@ import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { Http1Connections } from "./http1-connections.ts";
 import { serializeRequests, type SerialRequestHandler } from "./serialize-requests.ts";
+import { paceUploads } from "./pace-uploads.ts";
 import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpResponder } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
@@ -64,6 +65,7 @@ export function httpServers(guard: ClientGuard, respond: HttpResponder, accounts
   // Without a `data` listener, Node's parser reads directly from the socket's handle, which would bypass `paceInput`.
   http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
   if (accounts) trackRequestMemory(http1, accounts);
+  if (accounts) paceUploads(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,
     accounts,

@@ -264,6 +264,7 @@ export class ClientPort {
     const protocols: Protocols = {
       guard: this.#guard,
       limiter: this.#connectionLimiter,
+      isEssential: http === "probes" || http === "health",
       accounts: this.accounts,
       http1: (socket) => {
         trackConnection(socket);
