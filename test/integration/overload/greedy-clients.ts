@@ -15,7 +15,7 @@ export const WATCH = rawCall(Watch.method.watch, {
 type Loads = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
 
 /**
- * Client loads whose responses would take a gigabyte or more of a member's memory. The member can defer these responses
+ * Client loads that would take a gigabyte or more of a member's memory. The member can defer their requests or responses
  * until memory is available.
  */
 export const DEFERRABLE_LOADS: Loads = {
@@ -50,6 +50,10 @@ export const DEFERRABLE_LOADS: Loads = {
       .toContain("mvcc_watcher_total 600");
     await client.call(Election.method.campaign, { name: KEY, lease, value: Buffer.alloc(1.4 * MEGABYTE) }, 60_000);
   },
+  "half-sent large requests"(host) {
+    const { path, body } = rawCall(KV.method.put, { key: KEY, value: Buffer.alloc(MEGABYTE) });
+    host.call(200, 100, { path, body: body.subarray(0, 60_000) });
+  },
   "WebSocket fragments of one byte"(host) {
     const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");
     host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.from("01810000000020", "hex"), fragments]));
@@ -76,9 +80,9 @@ export const NON_DEFERRABLE_LOADS: Loads = {
     const write = { request: { case: "requestPut", value: { key: Buffer.from("other") } } } as const;
     host.call(4, 100, rawCall(KV.method.txn, { success: [write, read, read, read, read, read] }));
   },
-  "half-sent requests"(host) {
-    const { path, body } = rawCall(KV.method.put, { key: KEY, value: Buffer.alloc(MEGABYTE) });
-    host.call(200, 64, { path, body: body.subarray(0, MEGABYTE / 4) });
+  "half-sent small requests"(host) {
+    const { path, body } = rawCall(KV.method.put, { key: KEY, value: Buffer.alloc(4000) });
+    host.call(200, 640, { path, body: body.subarray(0, 3000) });
   },
   "half-sent requests over HTTP"(host) {
     host.post(500, "/v3/kv/put", `{"value":"${"A".repeat(6 * MEGABYTE)}`, 7 * MEGABYTE);
