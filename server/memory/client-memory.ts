@@ -108,11 +108,14 @@ export class ClientMemory {
 
   /** Decides whether a host may have another connection. It makes room by closing those that have stalled in their setup. */
   admitConnection(host: string): boolean {
+    if (!this.#isFullOfConnections || this.#isKeptOutByGreed(host)) return true;
     for (const [account, poll] of this.#unfinished) {
       if (!this.#isFullOfConnections || (this.#pollCount - poll) * CONNECTION_POLL_MS < STALL_MS) break;
+      // A greedy host's retries must not close the slow handshakes of other hosts.
+      if (this.#greed === "host" && account.link.host !== host) continue;
       this.evict(account, "the client has not finished connecting");
     }
-    if (!this.#isFullOfConnections || this.#isKeptOutByGreed(host)) return true;
+    if (!this.#isFullOfConnections) return true;
     this.#events.onRefusal?.(host);
     return false;
   }

@@ -54,7 +54,7 @@ test("connections that go silent after their first bytes are limited to a share 
   const { member, tls } = await startSmallMember();
   const port = Number(new URL(member.clientUrl).port);
   const tlsOptions = { cert: readFileSync(tls.certFile), key: readFileSync(tls.keyFile), rejectUnauthorized: false };
-  for (let count = 0; count < 1100; count++) {
+  for (let count = 0; count < 1700; count++) {
     const idle = holdOpen(connectTls({ ...tlsOptions, socket: connect({ ...ADDRESS, port }) }));
     await Promise.race([once(idle, "secureConnect"), once(idle, "close")]).catch(() => undefined);
     idle.write("GET");

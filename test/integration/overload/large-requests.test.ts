@@ -15,6 +15,8 @@ import { GreedyHost, type RawCall, rawCall } from "../../support/network/greedy-
 import { KEY, MEGABYTE } from "./greedy-clients.ts";
 
 const MEMORY_LIMIT = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**29";
+/** The election timeout extends the timeout of a write, which a busy machine would otherwise reach. */
+const FLAGS = ["--max-txn-ops=2000", "--election-timeout=20000"];
 const TIMEOUT_MS = 200_000;
 const VALUE = Buffer.alloc(MEGABYTE, "x");
 const PUT = rawCall(KV.method.put, { key: KEY, value: VALUE });
@@ -24,7 +26,7 @@ async function startMember(): Promise<ClusterMember> {
   const cluster = await Cluster.create({
     binary: serverBinary("kvorum"),
     size: 1,
-    flags: ["--max-txn-ops=2000"],
+    flags: FLAGS,
     wrapper: () => ["env", MEMORY_LIMIT],
   });
   atEnd(() => cluster.destroy());
@@ -46,8 +48,10 @@ function openCall(session: ClientHttp2Session, path: string, headers: IncomingHt
 /** Makes a unary call, and fails unless its status is OK. */
 async function call(session: ClientHttp2Session, { path, body }: RawCall, headers?: IncomingHttpHeaders) {
   const stream = openCall(session, path, headers).resume().end(body);
-  const [trailers] = await Promise.race([once(stream, "trailers"), once(stream, "close")]);
-  expect(trailers).toMatchObject({ "grpc-status": "0" });
+  let received: IncomingHttpHeaders = {};
+  for (const event of ["response", "trailers"]) stream.on(event, (fields: IncomingHttpHeaders) => (received = fields));
+  await once(stream, "close");
+  expect(received["grpc-status"], String(received["grpc-message"])).toBe("0");
 }
 
 function times(count: number, run: () => Promise<unknown>): Promise<unknown[]> {

@@ -104,6 +104,18 @@ test("connections that have not finished their setup in 5 s make room for newcom
   expect([memory.admitConnection("proxy"), closed(accounts), accounts[100]?.isClosed]).toEqual([true, 1, true]);
 });
 
+test("beside a greedy host, no newcomer closes another host's slow handshake", () => {
+  crowd(672, "greedy");
+  const slow = connect("slow");
+  memory.markUnfinished(slow);
+  clock.advance(STALL_MS);
+  expect([memory.admitConnection("new"), memory.admitConnection("greedy"), slow.isClosed]).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});
+
 test.each([
   [MAX_TRANSIT / 4, true],
   [MAX_TRANSIT / 4 + 100, false],
