@@ -38,6 +38,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const state = { isSynced: true, syncChecks: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
   const memory = {
     charge: (addedBytes: number) => void (state.keptBytes += addedBytes),
+    chargeStanding: (addedBytes: number) => void (state.keptBytes += addedBytes),
     setBacklog: (totalBytes: number) => void (state.heldBytes = totalBytes),
     hasBudget: () => true,
     reserve: () => undefined,
