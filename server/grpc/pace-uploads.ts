@@ -17,6 +17,8 @@ export function paceUploads(server: HttpServer, accounts: SocketAccounts): void 
   server.on("request", (request, response) => {
     const length = Number(request.headers["content-length"]);
     if (length > TINY_REQUEST_BYTES) connections.get(request.socket)?.onLargeBody(length, request, response);
+    else if ("transfer-encoding" in request.headers)
+      response.once("close", () => connections.get(request.socket)?.endUndeclared());
   });
 }
 
@@ -50,20 +52,20 @@ class ConnectionUploads {
     });
   }
 
+  endUndeclared(): void {
+    this.#undeclared?.end();
+    this.#undeclared = undefined;
+    this.#unansweredBytes = 0;
+    this.#sentBytes = sentBytes(this.socket);
+  }
+
   #onInput(bytes: number): void {
     this.deliveredBytes += bytes;
     if (this.#declared.size > 0) return;
     this.#unansweredBytes += bytes;
     if (this.#unansweredBytes <= MAX_UNDECLARED_BYTES) return;
-    const sent = sentBytes(this.socket);
-    if (sent === this.#sentBytes) {
-      this.#undeclared ??= new Upload(this, UNDECLARED_REQUEST_BYTES);
-      return;
-    }
-    this.#undeclared?.end();
-    this.#undeclared = undefined;
-    this.#unansweredBytes = 0;
-    this.#sentBytes = sent;
+    if (sentBytes(this.socket) === this.#sentBytes) this.#undeclared ??= new Upload(this, UNDECLARED_REQUEST_BYTES);
+    else this.endUndeclared();
   }
 }
 

@@ -5,7 +5,9 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
+import { ClientMemory } from "../../../server/memory/client-memory.ts";
 import { strictGuard } from "../../support/harness/strict-guard.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const HEADER_BYTES = 100_000;
 
@@ -68,3 +70,32 @@ test("rejects a request with more than a few thousand headers", async () => {
   client.write(`GET / HTTP/1.0\r\n${"a:b\r\n".repeat(4200)}\r\n`);
   expect(String(await once(client, "data"))).toContain(" 431 ");
 });
+
+test.each([
+  ["Content-Length: 100000", "x".repeat(100_000)],
+  ["Transfer-Encoding: chunked", `186a0\r\n${"x".repeat(100_000)}\r\n0\r\n\r\n`],
+])(
+  "a body with %s is not read until the budget admits it, and its response ends the reservation",
+  async (header, body) => {
+    const accounts = new SocketAccounts(new ClientMemory({ requestBudgetBytes: 1000 }, new ManualClock()));
+    const pendingResponses: ServerResponse[] = [];
+    const { http1 } = httpServers(
+      strictGuard,
+      (request, response) => void request.resume().once("end", () => pendingResponses.push(response)),
+      accounts,
+    );
+    await once(http1.listen(0, "127.0.0.1"), "listening");
+    const clients = Array.from({ length: 3 }, () =>
+      connect((http1.address() as AddressInfo).port, "127.0.0.1").resume(),
+    );
+    onTestFinished(() => {
+      for (const client of clients) client.destroy();
+      http1.close();
+    });
+    for (const client of clients) client.write(`POST / HTTP/1.1\r\nHost: a\r\n${header}\r\n\r\n${body}`);
+    const counts = (): number[] => [pendingResponses.length, accounts.memory.requests.waiting.size];
+    await expect.poll(counts).toEqual([2, 1]);
+    pendingResponses[0]?.end();
+    await expect.poll(counts).toEqual([3, 0]);
+  },
+);
