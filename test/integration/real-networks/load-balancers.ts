@@ -28,7 +28,7 @@ export const HAPROXY: LoadBalancer = {
   name: "HAProxy",
   program: haproxyCommand,
   configure({ folder, grpcPort, jsonPort, memberPorts, tls }) {
-    const pem = write(folder, "client.pem", readFileSync(tls.certFile, "utf8") + readFileSync(tls.keyFile, "utf8"));
+    const pem = write(folder, "client.pem", [tls.certFile, tls.keyFile].map((file) => readFileSync(file)).join("\n"));
     const section = (mode: string, port: number, alpn: string): string => `
 listen ${mode}
   mode ${mode}
