@@ -34,6 +34,8 @@ async function run({ verdicts, folder, durationMs, plantOptions }: SoakContext):
     const pace = sleep(Math.min(ROUND_MS, durationMs / minRounds));
     await createAndDelete(simulated, round);
     await pace;
+    // The operator's pool has as many connections as its last burst of calls needed.
+    simulated.kube.closeIdleConnections();
     const sample = await sampleProcess(folder, operator.pid ?? 0);
     samples.push(sample);
     await shiftClock(operator);

@@ -114,6 +114,11 @@ export class FakeKube {
     await new Promise<void>((resolve) => (server ? server.close(() => resolve()) : resolve()));
   }
 
+  /** Closes the connections that carry no request, as the server does by itself after some seconds. */
+  closeIdleConnections(): void {
+    this.#server?.closeIdleConnections();
+  }
+
   /** Applies a fault rule to future requests, until it has injected a fault `times` times. */
   fail(rule: FaultRule, times = Infinity): void {
     this.#rules.push({ rule, times });
