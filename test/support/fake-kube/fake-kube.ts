@@ -96,7 +96,8 @@ export class FakeKube {
 
   /** Starts listening again, on the same port. */
   async up(): Promise<void> {
-    const server = createServer((request, response) => void this.#serve(request, response));
+    // A call that crossed the close of an idle connection would wait for its retry on a test's frozen clock.
+    const server = createServer({ keepAliveTimeout: 0 }, (request, response) => void this.#serve(request, response));
     server.on("connection", (socket) => {
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
@@ -114,7 +115,7 @@ export class FakeKube {
     await new Promise<void>((resolve) => (server ? server.close(() => resolve()) : resolve()));
   }
 
-  /** Closes the connections that carry no request, as the server does by itself after some seconds. */
+  /** Closes the connections that carry no request. */
   closeIdleConnections(): void {
     this.#server?.closeIdleConnections();
   }
