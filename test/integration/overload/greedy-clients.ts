@@ -54,6 +54,12 @@ export const DEFERRABLE_LOADS: Loads = {
     const { path, body } = rawCall(KV.method.put, { key: KEY, value: Buffer.alloc(MEGABYTE) });
     host.call(200, 100, { path, body: body.subarray(0, 60_000) });
   },
+  async "waiting requests with many fields"(host, client) {
+    await client.put("key", "x".repeat(60_000));
+    const { path, body } = rawCall(KV.method.range, { key: KEY });
+    const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
+    host.call(1, 900, { path, body: Buffer.concat([messagePrefix(message.length), message]) });
+  },
   "WebSocket fragments of one byte"(host) {
     const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");
     host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.from("01810000000020", "hex"), fragments]));
@@ -93,12 +99,6 @@ export const NON_DEFERRABLE_LOADS: Loads = {
   "half-sent WebSocket messages"(host) {
     const textOf7MiB = Buffer.from("81ff000000000070000000000000", "hex");
     host.send(500, Buffer.concat([WEBSOCKET_REQUEST, textOf7MiB, Buffer.alloc(6 * MEGABYTE)]));
-  },
-  async "waiting requests with many fields"(host, client) {
-    await client.put("key", "x".repeat(60_000));
-    const { path, body } = rawCall(KV.method.range, { key: KEY });
-    const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
-    host.call(1, 900, { path, body: Buffer.concat([messagePrefix(message.length), message]) });
   },
   async "idle streams that had one request with many fields"(host) {
     const message = Buffer.alloc(60_000, "7800", "hex");
