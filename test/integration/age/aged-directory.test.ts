@@ -13,12 +13,15 @@ import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { mebibytes, processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 import { ageStore } from "../../support/storage/aged-store.ts";
 
 const MIB = 1024 * 1024;
 const MANIFEST_BYTES = 300 * MIB;
 /** The sizing page's first row is 100,000 keys of 1 KiB with this limit. */
 const MEMORY_LIMIT_BYTES = 256 * MIB;
+/** A program that knows no limit collects its garbage late, and its peak then depends on the machine's load. */
+const LIMITED = reportedMemoryLimit(MEMORY_LIMIT_BYTES / MIB);
 const SAMPLE_MS = 10;
 
 let cluster: Cluster;
@@ -27,7 +30,7 @@ let state: StoredState;
 let [agedDir, storeFolder] = ["", ""];
 
 beforeAll(async () => {
-  cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
+  cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, wrapper: () => LIMITED });
   member = cluster.member(0);
   await cluster.start();
   await fillKeys(member.client, 100_000);
@@ -76,7 +79,8 @@ async function measureStart(label: string): Promise<number> {
 
 /** Runs a built program, and returns its peak memory. It rejects if the program fails. */
 function measure(program: string, ...args: readonly string[]): Promise<number> {
-  const running = promisify(execFile)(join(repositoryRoot, "dist/bin", program), args);
+  const [command, ...rest] = [...LIMITED, join(repositoryRoot, "dist/bin", program), ...args];
+  const running = promisify(execFile)(command, rest);
   return peakMemory(must(running.child.pid), running);
 }
 

@@ -4,15 +4,16 @@ import { bytes } from "../../support/clients/etcd-client.ts";
 import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { flipBit } from "../../support/storage/damaged-files.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
 /** With this memory limit, one response may have 64 MiB. */
-const MEMORY_LIMIT = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";
+const MEMORY_LIMIT = reportedMemoryLimit(256);
 
 test("a damaged sole member refuses a comparison that is too large to check, and keeps running", async () => {
   const cluster = await Cluster.create({
     binary: serverBinary("kvorum"),
     size: 1,
-    wrapper: () => ["env", MEMORY_LIMIT],
+    wrapper: () => MEMORY_LIMIT,
   });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

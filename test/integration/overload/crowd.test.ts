@@ -8,10 +8,10 @@ import { serverBinary } from "../../support/members/server-binary.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { Agent, clientContext, LEASE_ID } from "./agent.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
 /** Each I/O thread takes 25 MiB from the memory that the budgets divide. */
 const MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
-const MEMORY_LIMIT = `NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>${String(MEMORY_MIB)}*2**20`;
 const CONTROLLER_HOST = "127.0.0.2";
 const REFUSAL = "refusing new ones. To allow more, raise the memory limit";
 /** More would only make handshakes time out on a busy machine. */
@@ -32,7 +32,7 @@ async function startWithController() {
     size: 1,
     tls,
     flags: [`--listen-metrics-urls=${metricsUrl}`],
-    wrapper: () => ["env", MEMORY_LIMIT],
+    wrapper: () => reportedMemoryLimit(MEMORY_MIB),
   });
   atEnd(() => cluster.destroy());
   await cluster.start();

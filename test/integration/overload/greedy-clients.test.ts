@@ -34,7 +34,7 @@ async function startSmallMember(greedyAddress?: string) {
   const cluster = await Cluster.create({
     binary: serverBinary("kvorum"),
     size: 1,
-    wrapper: () => ["env", SMALL_MACHINE],
+    wrapper: () => SMALL_MACHINE,
   });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

@@ -5,6 +5,7 @@ import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import type { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "../../support/network/greedy-host.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
 export const MEGABYTE = 1_000_000;
 export const KEY = Buffer.from("key");
@@ -137,4 +138,4 @@ async function addLargeRole(client: EtcdClient): Promise<void> {
 }
 
 /** Makes the member detect a container limit of 256 MiB, so that it reaches its memory limits sooner. */
-export const SMALL_MACHINE = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";
+export const SMALL_MACHINE = reportedMemoryLimit(256);

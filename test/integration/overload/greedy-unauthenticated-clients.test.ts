@@ -24,7 +24,7 @@ async function startSmallMember() {
     binary: serverBinary("kvorum"),
     size: 1,
     tls,
-    wrapper: () => ["env", SMALL_MACHINE],
+    wrapper: () => SMALL_MACHINE,
   });
   onTestFinished(() => cluster.destroy());
   await cluster.start();

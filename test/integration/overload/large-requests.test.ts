@@ -13,8 +13,8 @@ import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { GreedyHost, type RawCall, rawCall } from "../../support/network/greedy-host.ts";
 import { KEY, MEGABYTE } from "./greedy-clients.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
-const MEMORY_LIMIT = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**29";
 /** The election timeout extends the timeout of a write, which a busy machine would otherwise reach. */
 const FLAGS = ["--max-txn-ops=2000", "--election-timeout=20000"];
 const TIMEOUT_MS = 200_000;
@@ -27,7 +27,7 @@ async function startMember(): Promise<ClusterMember> {
     binary: serverBinary("kvorum"),
     size: 1,
     flags: FLAGS,
-    wrapper: () => ["env", MEMORY_LIMIT],
+    wrapper: () => reportedMemoryLimit(512),
   });
   atEnd(() => cluster.destroy());
   await cluster.start();

@@ -15,7 +15,7 @@ function keyOf(index: number): Buffer {
 
 test("a member with 256 MiB lists the keys of 100 MB of data, serves a 50 MB range, and explains why it rejects a 100 MB range", async () => {
   const binary = serverBinary("source-3.7");
-  const cluster = await Cluster.create({ binary, size: 1, wrapper: () => ["env", SMALL_MACHINE] });
+  const cluster = await Cluster.create({ binary, size: 1, wrapper: () => SMALL_MACHINE });
   atEnd(() => cluster.destroy());
   await cluster.start();
   const member = cluster.member(0);

@@ -10,11 +10,11 @@ import { callFrames, GREETING, postRequest, rawCall, type RawCall } from "../../
 import { FRAME, frame } from "../../support/network/http2-frames.ts";
 import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
 import { KEY, MEGABYTE, putLarge } from "./greedy-clients.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
 const MIB = 1024 * 1024;
 /** The threads' own heaps and rings, their side of thousands of connections, and the noise of garbage collection. */
 const ALLOWANCE_MIB = 150;
-const MEMORY_LIMIT = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**29";
 
 /**
  * Opens connections, sends its input on each, and reads nothing. With loopback's segment size, the kernel would buffer
@@ -102,7 +102,7 @@ async function untilIdle(pid: number, periodMs: number): Promise<void> {
 
 /** Returns the peak of a member's anonymous memory under a load, in MiB. */
 async function peakMebibytes(threads: number, applyLoad: (member: ClusterMember) => Promise<void>): Promise<number> {
-  const wrapper = (): readonly string[] => ["env", MEMORY_LIMIT, `ETCD_IO_THREADS=${String(threads)}`];
+  const wrapper = (): readonly string[] => [...reportedMemoryLimit(512), `ETCD_IO_THREADS=${String(threads)}`];
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, wrapper });
   atEnd(() => cluster.destroy());
   await cluster.start();

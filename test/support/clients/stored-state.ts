@@ -14,9 +14,19 @@ export interface StoredState {
   readonly members: readonly string[];
 }
 
+/** A small member refuses to send all of its data in one response. */
+const PAGE_KEYS = 10_000n;
+
 /** Reads a member's state. The first read is linearizable, so that the member has applied its whole log. */
 export async function storedState(client: EtcdClient): Promise<StoredState> {
-  const { header, kvs } = await client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, 60_000);
+  const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), limit: PAGE_KEYS };
+  let page = await client.range(all, 60_000);
+  const { header, kvs } = page;
+  while (page.more) {
+    const key = Buffer.concat([kvs.at(-1)!.key, Uint8Array.of(0)]);
+    page = await client.range({ ...all, key, revision: header!.revision }, 60_000);
+    kvs.push(...page.kvs);
+  }
   const keys = kvs.map(({ key, value, createRevision, modRevision, version, lease }) =>
     [
       Buffer.from(key),
