@@ -1,17 +1,15 @@
 import { FairQueue, type Origin } from "../base/fair-queue.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { AbandonedRequests } from "./abandoned-requests.ts";
-import { ConnectionAccount, type AccountOwner, type ClientLink } from "./connection-account.ts";
-import { byTransitMemory, greedyConnections, type HostAccounts, isGreedyHost } from "./eviction-order.ts";
+import type { AccountOwner, ClientLink, ConnectionAccount } from "./connection-account.ts";
+import { ConnectionBudget } from "./connection-budget.ts";
+import type { EvictionReason } from "./eviction-order.ts";
 import { Ledger } from "./ledger.ts";
 import {
   CONNECTION_POLL_MS,
-  CROWDED_SHARE,
   EVICTION_TARGET,
   MAX_ADMITTED_BYTES,
   MAX_ADMITTED_CALLS,
-  MAX_SETUP_SHARE,
-  MIN_TRAFFIC_SCALE,
   SMALL_RESPONSE_BYTES,
   STALL_MS,
   UNCONTENDED_STALL_MS,
@@ -20,12 +18,6 @@ import {
 import { RequestBudget } from "./request-budget.ts";
 
 type Limits = Omit<MemoryLimits, "maxResponseBytes">;
-type EvictionReason =
-  | "the client does not read its responses"
-  | "the client's host uses the most memory"
-  | "the client has not finished connecting"
-  | "the connection is the newest"
-  | "too many requests are waiting for memory";
 
 /** The callbacks through which `ClientMemory` reports what it does to clients. */
 export interface MemoryEvents {
@@ -57,7 +49,8 @@ export interface WaitingCall extends Origin {
  *    within its share. The hosts that have responses get equal shares, and so do the connections of a host.
  * 3. While the budget for responses is full, a connection is closed if it exceeds its share and its client reads nothing
  *    for several seconds.
- * 4. While the budget for connections is full, new connections are refused, unless stalled or greedy ones fill it.
+ * 4. While the budget for connections is full, new connections are refused, unless stalled or greedy ones fill it
+ *    (`ConnectionBudget`).
  * 5. When the bytes in transit exceed `maxTransitBytes`, waiting requests are refused. If that is not enough, the host
  *    with the most of those bytes loses connections.
  * 6. When connections outgrow their budget by a margin, greedy ones are closed, and otherwise the newest.
@@ -75,14 +68,7 @@ export class ClientMemory {
   readonly requests: RequestBudget;
   /** The budget for what requests grow by when they are decompressed and decoded. */
   readonly expansions: RequestBudget;
-  readonly #maxStandingBytes: number;
-  readonly #hosts = new Map<string, HostAccounts>();
-  /** All open accounts, oldest first. */
-  readonly #accounts = new Set<ConnectionAccount>();
-  /** The connections that are still being set up, oldest first, each with the poll at which it arrived. */
-  readonly #unfinished = new Map<ConnectionAccount, number>();
-  /** What fills the budget for connections. It is kept until the next poll, because refusals can be frequent. */
-  #greed: "none" | "host" | "connections" | undefined;
+  readonly #connections: ConnectionBudget;
   #isEnforcing = false;
   /** The factor by which the budgets for traffic have shrunk (see `CROWDED_SHARE`). */
   #trafficScale = 1;
@@ -101,49 +87,38 @@ export class ClientMemory {
     this.abandoned = new AbandonedRequests(this.limits.responseBudgetBytes);
     this.requests = new RequestBudget(this.limits.requestBudgetBytes, clock);
     this.expansions = new RequestBudget(this.limits.requestBudgetBytes / 2, clock);
-    this.#maxStandingBytes = this.limits.connectionBudgetBytes / EVICTION_TARGET;
+    this.#connections = new ConnectionBudget(
+      this.limits.connectionBudgetBytes,
+      this.ledger,
+      this.#accountOwner,
+      (account, reason) => this.evict(account, reason),
+    );
     this.#clock = clock;
     this.#events = events;
   }
 
-  /** Decides whether a host may have another connection. It makes room by closing those that have stalled in their setup. */
+  /** Decides whether a host may have another connection. */
   admitConnection(host: string): boolean {
-    if (!this.#isFullOfConnections || this.#isKeptOutByGreed(host)) return true;
-    for (const [account, poll] of this.#unfinished) {
-      if (!this.#isFullOfConnections || (this.#pollCount - poll) * CONNECTION_POLL_MS < STALL_MS) break;
-      // A greedy host's retries must not close the slow handshakes of other hosts.
-      if (this.#greed === "host" && account.link.host !== host) continue;
-      this.evict(account, "the client has not finished connecting");
-    }
-    if (!this.#isFullOfConnections) return true;
+    if (this.#connections.admit(host)) return true;
     this.#events.onRefusal?.(host);
     return false;
   }
 
   /** Marks the account of a connection's setup, which is closed when the setup ends. */
   markUnfinished(account: ConnectionAccount): void {
-    if (!account.isClosed) this.#unfinished.set(account, this.#pollCount);
+    this.#connections.markUnfinished(account);
   }
 
   open(link: ClientLink): ConnectionAccount {
-    const host = this.#hosts.get(link.host) ?? { ledger: new Ledger(this.ledger), accounts: new Set() };
-    this.#hosts.set(link.host, host);
-    const account = new ConnectionAccount(link, host.ledger, this.#accountOwner);
-    host.accounts.add(account);
-    this.#accounts.add(account);
     this.#timer ??= this.#clock.every(CONNECTION_POLL_MS, () => this.#poll());
-    return account;
+    return this.#connections.add(link);
   }
 
   close(account: ConnectionAccount): void {
-    const host = this.#hosts.get(account.link.host);
-    if (!host?.accounts.delete(account)) return;
-    if (host.accounts.size === 0) this.#hosts.delete(account.link.host);
+    if (!this.#connections.delete(account)) return;
     account.close();
-    this.#accounts.delete(account);
-    this.#unfinished.delete(account);
     this.#active.delete(account);
-    if (this.#hosts.size > 0) return;
+    if (!this.#connections.isEmpty) return;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -194,7 +169,7 @@ export class ClientMemory {
     const accounts = [...this.#active];
     this.#active.clear();
     for (const account of accounts) account.poll();
-    this.#greed = undefined;
+    this.#connections.poll();
     const spareBytes = this.maxTransitBytes / 2 - this.ledger.transitBytes;
     this.requests.poll(spareBytes);
     this.expansions.poll(spareBytes);
@@ -214,27 +189,9 @@ export class ClientMemory {
   }
 
   #updateTrafficScale(): void {
-    const share = this.ledger.standingBytes / this.limits.connectionBudgetBytes;
-    const crowding = Math.min(Math.max((share - CROWDED_SHARE) / (1 - CROWDED_SHARE), 0), 1);
-    this.#trafficScale = 1 - crowding * (1 - MIN_TRAFFIC_SCALE);
+    this.#trafficScale = this.#connections.trafficScale;
     this.requests.scale = this.#trafficScale;
     this.expansions.scale = this.#trafficScale;
-  }
-
-  get #isFullOfConnections(): boolean {
-    return this.ledger.standingBytes >= this.limits.connectionBudgetBytes;
-  }
-
-  /** Checks whether greedy connections would be closed before a new one of this host. */
-  #isKeptOutByGreed(host: string): boolean {
-    const { connectionBudgetBytes } = this.limits;
-    if (this.#greed === undefined) {
-      const { accounts, isWholeHost } = greedyConnections(this.#hosts.values(), connectionBudgetBytes);
-      this.#greed = accounts.length === 0 ? "none" : isWholeHost ? "host" : "connections";
-    }
-    if (this.#greed !== "host") return this.#greed === "connections";
-    const ledger = this.#hosts.get(host)?.ledger;
-    return !ledger || !isGreedyHost(ledger, connectionBudgetBytes);
   }
 
   #isBudgetFull(): boolean {
@@ -257,8 +214,7 @@ export class ClientMemory {
     requestPoll: (account) => void this.#active.add(account),
     onChange: (chargedBytes, responseBytes, standingChange) => {
       if (standingChange !== 0) this.#updateTrafficScale();
-      const { transitBytes, standingBytes } = this.ledger;
-      if (chargedBytes > 0 && (transitBytes > this.maxTransitBytes || standingBytes > this.#maxStandingBytes))
+      if (chargedBytes > 0 && (this.ledger.transitBytes > this.maxTransitBytes || this.#connections.isOverrun))
         this.#enforceLimits();
       if (responseBytes < 0 && !this.waiting.isEmpty) this.#scheduleAdmit();
     },
@@ -289,7 +245,7 @@ export class ClientMemory {
     this.#isEnforcing = true;
     try {
       if (this.ledger.transitBytes > this.maxTransitBytes) this.#reduceTransit();
-      if (this.ledger.standingBytes > this.#maxStandingBytes) this.#reduceStanding();
+      if (this.#connections.isOverrun) this.#connections.reduce();
     } finally {
       this.#isEnforcing = false;
     }
@@ -303,23 +259,9 @@ export class ClientMemory {
       if (isReduced()) return;
       if (state === "waiting") request.refuse();
     }
-    const setupBytes = [...this.#unfinished.keys()].reduce((sum, { ledger }) => sum + ledger.transitBytes, 0);
-    const groups = setupBytes > maxTransitBytes * MAX_SETUP_SHARE ? [this.#unfinished.keys()] : [];
-    for (const accounts of [...groups, this.#accounts]) {
-      for (const account of byTransitMemory(accounts)) {
-        if (isReduced()) return;
-        this.evict(account, "the client's host uses the most memory");
-      }
+    for (const account of this.#connections.byTraffic(maxTransitBytes)) {
+      if (isReduced()) return;
+      this.evict(account, "the client's host uses the most memory");
     }
-  }
-
-  #reduceStanding(): void {
-    const evictUntilReduced = (accounts: readonly ConnectionAccount[], reason: EvictionReason): void => {
-      for (const account of accounts) if (this.#isFullOfConnections) this.evict(account, reason);
-    };
-    const greedy = greedyConnections(this.#hosts.values(), this.limits.connectionBudgetBytes);
-    evictUntilReduced(greedy.accounts, "the client's host uses the most memory");
-    evictUntilReduced([...this.#accounts, ...this.#unfinished.keys()].toReversed(), "the connection is the newest");
-    this.#greed = undefined;
   }
 }

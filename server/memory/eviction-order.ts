@@ -4,6 +4,14 @@ import type { ConnectionAccount } from "./connection-account.ts";
 import type { Ledger } from "./ledger.ts";
 import { GREEDY_HOST_SHARE, LARGE_CONNECTION_SHARE, MAX_LARGE_CONNECTIONS_SHARE } from "./limits.ts";
 
+/** The cause that the log gives for a closed connection. */
+export type EvictionReason =
+  | "the client does not read its responses"
+  | "the client's host uses the most memory"
+  | "the client has not finished connecting"
+  | "the connection is the newest"
+  | "too many requests are waiting for memory";
+
 /** The open connections of one client host, oldest first. */
 export interface HostAccounts {
   readonly ledger: Ledger;
