@@ -2,10 +2,13 @@ import { lookup } from "node:dns/promises";
 import { messageOf } from "../../base/message-of.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
+import { pause } from "../../ports/pause.ts";
 import type { Remote } from "./remote-picker.ts";
 
 /** The time between two lookups of a name. */
 export const RESOLVE_EVERY_MS = 5000;
+/** How long a new list waits for its names. A slow name joins later, and does not hold up the others. */
+export const LOOKUP_WAIT_MS = 1000;
 
 /** The dependencies of a resolver. */
 export interface RemoteResolverOptions {
@@ -38,13 +41,13 @@ export class RemoteResolver {
     this.#timer = options.clock.every(RESOLVE_EVERY_MS, () => void this.#resolveAll());
   }
 
-  /** Replaces the remotes, and resolves once their names have been looked up. */
+  /** Replaces the remotes, and resolves once their names have been looked up, or after `LOOKUP_WAIT_MS`. */
   async replace(remotes: readonly Remote[]): Promise<void> {
     this.#remotes = remotes;
     const nameOf = (host: string): Name =>
       this.#names.get(host) ?? { addresses: [], isResolving: false, outcome: host };
     this.#names = new Map(remotes.map(({ host }) => [host, nameOf(host)]));
-    await this.#resolveAll();
+    await Promise.race([this.#resolveAll(), pause(this.#options.clock, LOOKUP_WAIT_MS)]);
     this.#publish();
   }
 

@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { Remote } from "../../../../server/proxy/tcp/remote-picker.ts";
-import { RemoteResolver, RESOLVE_EVERY_MS } from "../../../../server/proxy/tcp/remote-resolver.ts";
+import { LOOKUP_WAIT_MS, RemoteResolver, RESOLVE_EVERY_MS } from "../../../../server/proxy/tcp/remote-resolver.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 /** A name's addresses, the code of its lookup's error, or a lookup that never ends. */
@@ -11,7 +11,12 @@ const remote = (host: string): Remote => ({ host, port: 2379, priority: 1, weigh
 
 async function resolving(records: Records) {
   const clock = new ManualClock();
-  const state = { resolved: [] as readonly Remote[], lookups: [] as string[], lines: [] as string[] };
+  const state = {
+    resolved: [] as readonly Remote[],
+    lookups: [] as string[],
+    lines: [] as string[],
+    isReplaced: false,
+  };
   const log = (message: string): void => void state.lines.push(message);
   const resolver = new RemoteResolver({
     clock,
@@ -25,7 +30,8 @@ async function resolving(records: Records) {
       return record.map((address) => ({ address }));
     },
   });
-  await resolver.replace(Object.keys(records).map(remote));
+  void resolver.replace(Object.keys(records).map(remote)).then(() => (state.isReplaced = true));
+  await nextIteration();
   const hostsAfter = async (delayMs: number): Promise<string[]> => {
     clock.advance(delayMs);
     await nextIteration();
@@ -37,6 +43,7 @@ async function resolving(records: Records) {
 test("each address of a name becomes a remote with the name's port, priority and weight", async () => {
   const { state } = await resolving({ a: ["10.0.0.2", "10.0.0.1"], b: "ENOTFOUND" });
   expect(state.resolved).toEqual([remote("10.0.0.1"), remote("10.0.0.2")]);
+  expect(state.isReplaced).toBe(true);
 });
 
 test("a new address is found by the next lookup", async () => {
@@ -63,4 +70,12 @@ test("a lookup that hangs is not repeated, and delays no other name", async () =
   records["b"] = ["10.0.0.3"];
   expect(await hostsAfter(RESOLVE_EVERY_MS)).toEqual(["10.0.0.1", "10.0.0.3"]);
   expect(state.lookups).toEqual(["a", "b", "a", "b", "b"]);
+});
+
+test("a new list does not wait long for a lookup that hangs", async () => {
+  const { state, hostsAfter } = await resolving({ a: "hangs", b: ["10.0.0.2"] });
+  await hostsAfter(LOOKUP_WAIT_MS - 1);
+  expect(state.isReplaced).toBe(false);
+  expect(await hostsAfter(1)).toEqual(["10.0.0.2"]);
+  expect(state.isReplaced).toBe(true);
 });
