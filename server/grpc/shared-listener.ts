@@ -5,11 +5,8 @@ import { setupShare } from "../scheduling/connection-schedulers.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { ConnectionSetup, type ListenerTls, type Protocol, type ProtocolHandlers } from "./connection-setup.ts";
 import { listenIpv6Companion } from "./ipv6-companion.ts";
-import { ALL_ADDRESSES, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
+import { ALL_ADDRESSES, BACKLOG, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
-
-/** The kernel lowers this to `net.core.somaxconn`, which is the backlog that etcd uses. */
-const BACKLOG = 65_535;
 
 /** The handlers of a listener's connections, and their limits. */
 export interface Protocols extends ProtocolHandlers {

@@ -11,7 +11,7 @@ export class Impairment {
   #sinceMs = 0;
   #movesStreams = false;
   #isStopAnnounced = false;
-  #isStopping = false;
+  #endsStreams = false;
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock;
@@ -39,8 +39,8 @@ export class Impairment {
   }
 
   /** Whether the stop has reached the point at which the streams end. */
-  get isStopping(): boolean {
-    return this.#isStopping;
+  get endsStreams(): boolean {
+    return this.#endsStreams;
   }
 
   /** Registers a listener for every change. Returns a function that unregisters it. */
@@ -68,7 +68,7 @@ export class Impairment {
   }
 
   endStreams(): void {
-    this.#isStopping = true;
+    this.#endsStreams = true;
     this.#notify();
   }
 

@@ -68,8 +68,8 @@ export class LeaseExpiry {
       else this.#promote();
     });
     options.impairment.onChange(() => {
-      const { cause, sinceMs, isStopping } = options.impairment;
-      if (cause === undefined && !isStopping) this.#postpone(sinceMs);
+      const { cause, sinceMs, endsStreams } = options.impairment;
+      if (cause === undefined && !endsStreams) this.#postpone(sinceMs);
     });
     this.#timer = options.clock.every(EXPIRY_TICK_MS, () => {
       this.#keepRenewalWindowOpen();

@@ -79,7 +79,7 @@ class MovableStream extends InterruptibleStream {
   }
 
   get #mustStop(): boolean {
-    return this.#redirector.node.impairment.isStopping && this.#rule.isFinite !== true;
+    return this.#redirector.node.impairment.endsStreams && this.#rule.isFinite !== true;
   }
 
   get #mustMove(): boolean {

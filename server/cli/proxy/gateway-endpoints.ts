@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { messageOf } from "../../base/message-of.ts";
-import { splitHostPort } from "../../config/values/server-url.ts";
+import { PORT_MAX, splitHostPort } from "../../config/values/server-url.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { addressOf, type Remote } from "../../proxy/tcp/remote-picker.ts";
@@ -8,7 +8,6 @@ import { ProxyStartupError } from "../proxy-main.ts";
 
 /** The file is polled, because the kubelet replaces a mounted one by swapping a symbolic link further up. */
 const READ_EVERY_MS = 1000;
-const MAX_PORT = 65_535;
 
 /** Parses endpoints into hosts and ports, ignoring any scheme. */
 export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
@@ -17,7 +16,7 @@ export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
     const address = splitHostPort(hostAndPort);
     if (!address) throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort)}`, "stdout");
     // As in etcd, a port that is out of range becomes 0, on which nothing listens.
-    return { host: address.host, port: address.port > MAX_PORT ? 0 : address.port, priority: 0, weight: 0 };
+    return { host: address.host, port: address.port > PORT_MAX ? 0 : address.port, priority: 0, weight: 0 };
   });
 }
 

@@ -24,7 +24,8 @@ export interface SocketUrl {
 
 const URL_PATTERN = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)/;
 const HOST_AND_PORT = /^(?:\[([^[\]]*)\]|([^:[\]]*)):(\d*)$/;
-const PORT_MAX = 65_535;
+/** The highest TCP port. */
+export const PORT_MAX = 65_535;
 
 /** Checks whether the URL's scheme uses TLS. */
 export function isTlsUrl(url: ServerUrl): boolean {

@@ -1,5 +1,6 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { messageOf } from "../../base/message-of.ts";
+import { BACKLOG } from "../../grpc/listen-target.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { guardSocket } from "../../ports/guard-socket.ts";
@@ -13,8 +14,6 @@ import { PROBE_INTERVAL_MS, SilenceMonitor, type Silence } from "./silence-monit
 
 /** The retry delay to use if the configured one is 0 (etcd's tcpproxy). */
 const DEFAULT_RETRY_DELAY_MS = 5 * 60 * 1000;
-/** The kernel lowers this to `net.core.somaxconn`, which is the backlog that etcd uses. */
-const BACKLOG = 65_535;
 
 /** The configuration and dependencies of a TCP gateway. */
 export interface TcpGatewayOptions {
