@@ -30,6 +30,8 @@ const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
 /** The stream window of a connection whose requests must wait for memory. Tiny requests still fit. */
 const THROTTLED_WINDOW_BYTES = PREFIX_BYTES + TINY_REQUEST_BYTES;
+/** The factor by which the windows of a connection with large requests grow, so that distance does not slow it. */
+const WIDE_WINDOW_FACTOR = 4;
 
 const delayedAcks: { endPingAckDelay(): void }[] = [];
 
@@ -60,7 +62,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
-  readonly #windowBytes: number;
+  #windowBytes: number;
   #isThrottled = false;
   #scheduledFlush: "ordinary" | "urgent" | undefined;
   #isPingAckScheduled = false;
@@ -182,7 +184,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     const isQueued = this.#isQueuedForInput;
     const hasPendingInput = isQueued || this.#processInput(nowMs);
     this.#updateAccount();
-    this.#updateThrottle();
+    this.#updateWindows();
     this.#hasPendingInput = hasPendingInput;
     this.#updatePause();
     if (this.#connection.hasDelayedPingAck) this.#schedulePingAck();
@@ -192,11 +194,16 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
   /**
    * Shrinks the stream window while the connection's requests wait for memory, because each new stream may send a whole
    * window unasked. Pausing the socket would also stop lease renewals, and the requests that have been admitted.
+   * Otherwise, widens the windows once the budget grants that.
    */
-  #updateThrottle(): void {
+  #updateWindows(): void {
+    if (this.#connection.isFinished) return;
     const { requests } = this.#memory;
     const isThrottled = this.#isThrottled ? requests.isBusy : requests.holdsBack(this.#account);
-    if (isThrottled === this.#isThrottled || this.#connection.isFinished) return;
+    if (!isThrottled && requests.grantWideWindows(this.#account)) {
+      this.#windowBytes *= WIDE_WINDOW_FACTOR;
+      this.#connection.widenWindow(WIDE_WINDOW_FACTOR);
+    } else if (isThrottled === this.#isThrottled) return;
     this.#isThrottled = isThrottled;
     this.streams.announceWindow(isThrottled ? THROTTLED_WINDOW_BYTES : this.#windowBytes);
   }

@@ -98,6 +98,7 @@ export class Connection<Owner> {
   #hasReceivedSettings = false;
   #handshakeTicks = 0;
   #headerBlock: HeaderBlock | undefined;
+  #fullReceiveWindow = CONNECTION_WINDOW_BYTES;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
   #remainingDrainTicks: number | undefined;
   #isRefusingNewStreams = false;
@@ -216,6 +217,12 @@ export class Connection<Owner> {
     this.#output.frame(FrameType.PING, 0, 0, DRAIN_PING_DATA);
   }
 
+  /** Multiplies the window of the whole connection. `Streams.announceWindow` changes those of its streams. */
+  widenWindow(factor: number): void {
+    this.#fullReceiveWindow *= factor;
+    this.#refillReceiveWindow();
+  }
+
   /** Advances the timeouts. Call this once a second. */
   tick(): void {
     if (this.isFinished) return;
@@ -324,9 +331,12 @@ export class Connection<Owner> {
     this.#receiveWindow -= bytes;
     if (this.#receiveWindow < 0)
       throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the connection's flow-control window");
-    if (this.#receiveWindow > CONNECTION_WINDOW_BYTES / 2) return;
-    this.#output.uint32Frame(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - this.#receiveWindow);
-    this.#receiveWindow = CONNECTION_WINDOW_BYTES;
+    if (this.#receiveWindow <= this.#fullReceiveWindow / 2) this.#refillReceiveWindow();
+  }
+
+  #refillReceiveWindow(): void {
+    this.#output.uint32Frame(FrameType.WINDOW_UPDATE, 0, this.#fullReceiveWindow - this.#receiveWindow);
+    this.#receiveWindow = this.#fullReceiveWindow;
   }
 
   #refuseData(streamId: number, stream: Stream<Owner> | undefined): false {

@@ -29,8 +29,8 @@ export class Streams<Owner> {
    * The receive window of a stream: the number of bytes that a client may send before the request's handler has
    * consumed them.
    */
-  readonly #windowBytes: number;
-  /** The window that the client was last told. Only the full window is enforced, because data may be in transit. */
+  #windowBytes: number;
+  /** The window that the client was last told. Only the largest one is enforced, because data may be in transit. */
   #announcedWindowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #requestCount = 0;
@@ -116,13 +116,18 @@ export class Streams<Owner> {
   }
 
   /**
-   * Changes the window of all streams, up to the full one (RFC 9113, section 6.9.2). A smaller window limits what new
-   * requests send before they are admitted. A stream whose data is consumed continues.
+   * Changes the window of all streams (RFC 9113, section 6.9.2). A smaller window limits what new requests send before
+   * they are admitted. A stream whose data is consumed continues.
    */
   announceWindow(bytes: number): void {
+    const growth = Math.max(0, bytes - this.#windowBytes);
+    this.#windowBytes += growth;
     this.#announcedWindowBytes = bytes;
     this.#output.frame(FrameType.SETTINGS, 0, 0, settingsPayload([[Setting.INITIAL_WINDOW_SIZE, bytes]]));
-    for (const stream of this.#open.values()) this.markConsumed(stream, 0);
+    for (const stream of this.#open.values()) {
+      stream.receiveWindow += growth;
+      this.markConsumed(stream, 0);
+    }
   }
 
   /** Resets a stream without notifying its handler. */

@@ -118,6 +118,7 @@ export class ClientMemory {
     if (!this.#connections.delete(account)) return;
     account.close();
     this.#active.delete(account);
+    this.requests.forget(account);
     if (!this.#connections.isEmpty) return;
     this.#timer?.cancel();
     this.#timer = undefined;

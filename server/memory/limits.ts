@@ -132,6 +132,11 @@ export const SMALL_RESPONSE_BYTES = 64 * KIB;
 export const TINY_REQUEST_BYTES = 4 * KIB;
 /** A request up to this size does not wait behind larger ones. */
 export const SMALL_REQUEST_BYTES = 64 * KIB;
+/**
+ * One connection may have wide flow-control windows for each such part of the budget for requests. Together, those windows
+ * are half of `maxTransitBytes`.
+ */
+export const BUDGET_PER_WIDE_CONNECTION_BYTES = MIB;
 /** How long a request that has arrived keeps its reservation while more than half of `maxTransitBytes` is in use. */
 export const MAX_RUNNING_REQUEST_MS = 30_000;
 /** HTTP input without a declared length reserves `UNDECLARED_REQUEST_BYTES` once this much of it is unanswered. */

@@ -3,6 +3,7 @@ import { FairQueue, type Origin } from "../base/fair-queue.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import {
+  BUDGET_PER_WIDE_CONNECTION_BYTES,
   CONNECTION_POLL_MS,
   MAX_ADMITTED_CALLS,
   MIN_PROGRESS_BYTES,
@@ -69,6 +70,7 @@ export class RequestBudget {
   readonly #queue = new FairQueue<RequestReservation>();
   /** The same reservations as in `#queue`, in order of arrival. */
   readonly #waiting = new Set<RequestReservation>();
+  readonly #wideConnections = new Set<ConnectionAccount>();
   #heldBytes = 0;
   #isAdmitScheduled = false;
 
@@ -90,6 +92,23 @@ export class RequestBudget {
   holdsBack(connection: ConnectionAccount): boolean {
     if (this.#heldBytes < this.#budgetBytes) return false;
     return connection.ledger.requestBytes > 0 || this.#queue.firstOf(connection.link.host, connection) !== undefined;
+  }
+
+  /**
+   * Returns true once for a connection that sends large requests. Only some connections may have wide windows, because
+   * each can then send more before it is told to wait.
+   */
+  grantWideWindows(connection: ConnectionAccount): boolean {
+    if (connection.ledger.requestBytes <= SMALL_REQUEST_BYTES || this.#wideConnections.has(connection)) return false;
+    if (connection.isClosed) return false;
+    if (this.#wideConnections.size * BUDGET_PER_WIDE_CONNECTION_BYTES >= this.#budgetBytes) return false;
+    this.#wideConnections.add(connection);
+    return true;
+  }
+
+  /** Frees the wide windows of a closed connection for another. */
+  forget(connection: ConnectionAccount): void {
+    this.#wideConnections.delete(connection);
   }
 
   /** Admits a new reservation, or queues it. It overtakes its connection's queue only if it is small and that is not. */

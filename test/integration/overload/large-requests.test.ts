@@ -149,6 +149,16 @@ test("200 puts of 1 MB on one connection succeed, while its lease renewals and i
   expect((await Promise.all([puts, others()]))[1]).toBeLessThan(200);
 });
 
+test("a connection that has sent a large request may send more without waiting for a round trip", async () => {
+  const session = openSession((await startMember()).clientUrl);
+  await call(session, rawCall(KV.method.put, { key: KEY }));
+  expect(session.remoteSettings.initialWindowSize).toBe(64 * 1024);
+  await call(session, PUT);
+  expect(session.remoteSettings.initialWindowSize).toBe(256 * 1024);
+  expect(session.state.remoteWindowSize).toBeGreaterThan(2 * MEGABYTE);
+  await times(20, () => call(session, PUT));
+});
+
 test.each(Object.entries(LOADS))("%s all succeed with 512 MiB", async (_, applyLoad) => {
   const member = await startMember();
   await applyLoad(member.clientUrl);

@@ -32,7 +32,10 @@ function newSession() {
   const socket = Object.assign(new PassThrough(), { write: ({ length }: Uint8Array) => writes.push(length) > 0 });
   const events = new ConnectionWithoutSocket();
   const accounts = {
-    memory: { maxBytesCountedPerResponse: Infinity, requests: { holdsBack: () => false } },
+    memory: {
+      maxBytesCountedPerResponse: Infinity,
+      requests: { holdsBack: () => false, grantWideWindows: () => false },
+    },
     forSocket: () => ({ unsentBytes: 0, setBuffered: () => {} }),
   };
   const guarded = vi.fn<(task: () => void) => void>((task) => task());

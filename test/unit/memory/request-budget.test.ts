@@ -172,3 +172,18 @@ test("at the limit, the waiting requests that hold the most are refused, and no 
   const refused = requests.flatMap(({ state }, index) => (state === "refused" ? [index] : []));
   expect([refused, client.isEvicted]).toEqual([[55, 56, 57, 58, 59, 60, 61, 62, 63], false]);
 });
+
+test("as many connections with large requests get wide windows as the budget has MiB, each once", () => {
+  const grant = (client: ReturnType<typeof connect>, bytes = SMALL_REQUEST_BYTES + 1): boolean => {
+    const { call } = client.request(bytes);
+    const isGranted = memory.requests.grantWideWindows(client.account);
+    call.close();
+    return isGranted;
+  };
+  const [first, last] = [connect("a"), connect("b")];
+  expect([grant(first, SMALL_REQUEST_BYTES), grant(first), grant(first)]).toEqual([false, true, false]);
+  expect(Array.from({ length: 10 }, () => grant(connect("c"))).filter(Boolean)).toHaveLength(7);
+  expect(grant(last)).toBe(false);
+  memory.close(first.account);
+  expect([grant(first), grant(last)]).toEqual([false, true]);
+});
