@@ -2565,7 +2565,7 @@ spec:
                     revision:
                       type: integer
                       format: int64
-                      description: The highest revision that the standby had seen. Absent after a failover through a store.
+                      description: The last revision that the promoted member had. Absent after a failover through a store.
                 takeOver:
                   type: object
                   description: The state of the takeover. Absent until its checks have passed.

@@ -224,8 +224,12 @@ function isSiteReport(value: unknown): value is SiteReport {
 }
 
 function isPromotionReport(value: unknown): value is PromotionReport {
-  const { state, error = "", revision = 0 } = (value ?? {}) as Partial<PromotionReport>;
-  return isOneOf(PROMOTION_STATES, state) && typeof error === "string" && Number.isSafeInteger(revision);
+  const { state, error = "", revision = 0, lackedRevisions = 0 } = (value ?? {}) as Partial<PromotionReport>;
+  return (
+    isOneOf(PROMOTION_STATES, state) &&
+    typeof error === "string" &&
+    [revision, lackedRevisions].every(Number.isSafeInteger)
+  );
 }
 
 function isPeerCheck(value: unknown): value is PeerCheck {

@@ -226,6 +226,8 @@ export interface GrantSeed {
   readonly mode: "New" | "Restore";
   /** The revision at which a promoted member starts. It is recorded with the seed. */
   readonly revision?: number;
+  /** How many of the revisions that the operator had seen that member lacks. */
+  readonly lackedRevisions?: number;
 }
 
 /** Remove `status.seed`, whose pod is gone and has left no cluster on its volume. */

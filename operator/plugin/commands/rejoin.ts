@@ -83,7 +83,7 @@ function describeLoss({ metadata: { name }, status }: EtcdCluster, primary: Etcd
   if (revision === undefined || formerClusterID !== status?.clusterID) return "All other writes are lost.";
   const later = (status?.highestRevision ?? 0) - revision;
   const count = later > 0 ? `at least ${String(later)}` : "none observed";
-  return `The standby had seen revision ${String(revision)} at its failover. The later writes of ${name} are lost (${count}).`;
+  return `The failover has kept the writes up to revision ${String(revision)}. The later writes of ${name} are lost (${count}).`;
 }
 
 /** The primary's CA may have been replaced while the site was away. */

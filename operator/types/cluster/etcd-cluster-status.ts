@@ -209,7 +209,7 @@ export const ETCD_CLUSTER_STATUS = {
       required: ["formerClusterID"],
       properties: {
         formerClusterID: text("The ID of the cluster whose standby this site was, in hex."),
-        revision: int64("The highest revision that the standby had seen. Absent after a failover through a store."),
+        revision: int64("The last revision that the promoted member had. Absent after a failover through a store."),
       },
     },
     takeOver: TAKE_OVER_STATUS,

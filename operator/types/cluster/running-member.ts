@@ -107,6 +107,8 @@ export interface PromotionReport {
   readonly error?: string;
   /** The revision at which the new cluster starts. */
   readonly revision?: number;
+  /** How many of the revisions that the operator had seen the member lacks. */
+  readonly lackedRevisions?: number;
 }
 
 /** The state of a member's policy file. It has no fields if the member runs without one. */

@@ -43,23 +43,31 @@ export interface PromotionSource {
   readonly onStep: (step: PromotionStep) => void;
 }
 
+/** The first revision of the new cluster, and how far the member was behind `seenRevision`. */
+export interface PromotedData {
+  readonly revision: Revision;
+  readonly lackedRevisions: number;
+}
+
 /**
  * Creates a new cluster's data directory from a stopped member of any kind, with its whole log. The data equals that of
- * a restore without its alarms, but no record is rewritten. Returns the new revision, which is `target.bumpRevision` above both the
+ * a restore without its alarms, but no record is rewritten. The new revision is `target.bumpRevision` above both the
  * member's and `seenRevision`. A failure leaves everything as it was.
  */
-export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<Revision> {
+export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<PromotedData> {
   const { disk } = target;
   const from = await findStore(source, target);
   const hasValueFiles = (await disk.list(from)).some((name) => name.endsWith(VALUE_FILE_SUFFIX));
   let revision = 0;
+  let lackedRevisions = 0;
   await createDataDirectory(hasValueFiles ? { ...target, valueFiles: "on" } : target, async (_, path, identity) => {
     const store = await source.cloneStore(from, path);
     try {
       source.onStep("store-cloned");
       const machine = await applyWholeLog(source, target, store);
       source.onStep("log-applied");
-      revision = Math.max(machine.mvcc.currentRevision, source.seenRevision) + target.bumpRevision;
+      lackedRevisions = Math.max(0, source.seenRevision - machine.mvcc.currentRevision);
+      revision = machine.mvcc.currentRevision + lackedRevisions + target.bumpRevision;
       const indexHeader = await saveIndex(store, machine, revision);
       await store.write([...(await clusterChanges(store, identity)), ...bumpRows(revision), indexHeader], {
         sync: true,
@@ -70,7 +78,7 @@ export async function promoteMember(source: PromotionSource, target: RestoreTarg
       await store.close();
     }
   });
-  return revision;
+  return { revision, lackedRevisions };
 }
 
 async function findStore({ folder, member }: PromotionSource, { disk }: RestoreTarget): Promise<string> {

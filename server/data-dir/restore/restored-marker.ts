@@ -7,6 +7,8 @@ export interface RestoredMarker {
   readonly backup: string;
   /** The first revision of the new cluster, if a promotion has made the data from the volume's own member. */
   readonly promotedRevision?: number;
+  /** How many of the revisions that the operator had seen the promoted member lacked, if any. */
+  readonly lackedRevisions?: number;
 }
 
 /**
@@ -14,11 +16,12 @@ export interface RestoredMarker {
  */
 export function parseRestoredMarker(text: string): RestoredMarker {
   const value: unknown = JSON.parse(text);
-  const { clusterUid, backup, promotedRevision } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { clusterUid, backup, promotedRevision, lackedRevisions } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof clusterUid !== "string" || clusterUid === "") throw new SyntaxError("clusterUid is missing or invalid");
   return {
     clusterUid,
     backup: typeof backup === "string" ? backup : "an unnamed backup",
     ...(typeof promotedRevision === "number" && { promotedRevision }),
+    ...(typeof lackedRevisions === "number" && { lackedRevisions }),
   };
 }

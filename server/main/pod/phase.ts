@@ -41,7 +41,7 @@ export type Phase =
 /** The state of a promotion. `revision` is the first revision of the new cluster. */
 export type PromotionReport =
   | { readonly state: "Running" }
-  | { readonly state: "Prepared"; readonly revision: number }
+  | { readonly state: "Prepared"; readonly revision: number; readonly lackedRevisions?: number }
   | { readonly state: "Failed"; readonly error: string };
 
 /** The response of GET /kvorum/v1/identity. IDs are in lowercase hexadecimal. */

@@ -62,8 +62,9 @@ export class Promotion {
   report(phase: Phase, contents: VolumeContents): PromotionReport | undefined {
     if (phase.kind !== "waiting") return undefined;
     const isUnused = phase.volume === "Empty" || phase.volume === "Granted";
-    const revision = isUnused ? this.#marker(contents)?.promotedRevision : undefined;
-    return revision === undefined ? this.#attempt : { state: "Prepared", revision };
+    const { promotedRevision: revision, lackedRevisions } = (isUnused ? this.#marker(contents) : undefined) ?? {};
+    if (revision === undefined) return this.#attempt;
+    return { state: "Prepared", revision, ...(lackedRevisions !== undefined && { lackedRevisions }) };
   }
 
   /** Begins the promotion, unless it is running or prepared. Returns the reason if the request is rejected. */
@@ -129,7 +130,7 @@ export class Promotion {
   async #build({ member, bumpRevision, seenRevision }: PromotionRequest): Promise<RestoredMarker> {
     const { recipient, config, onStep } = this.#options;
     const { clusterUid, podName, peerUrl } = recipient;
-    const promotedRevision = await promoteMember(
+    const { revision: promotedRevision, lackedRevisions } = await promoteMember(
       { folder: this.#folder, member, seenRevision, onStep, cloneStore: (from, to) => this.#cloneIntact(from, to) },
       {
         disk: nodeDisk,
@@ -142,7 +143,12 @@ export class Promotion {
         random: cryptoRandom,
       },
     );
-    return { clusterUid, backup: `the promoted member ${hexId(member.selfId)}`, promotedRevision };
+    return {
+      clusterUid,
+      backup: `the promoted member ${hexId(member.selfId)}`,
+      promotedRevision,
+      ...(lackedRevisions > 0 && { lackedRevisions }),
+    };
   }
 
   /** A promotion may read few records, so it also checks those that the member has found damaged. */

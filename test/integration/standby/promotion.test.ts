@@ -121,7 +121,8 @@ test("a promotion keeps an entry beyond the commit index and the number of switc
   voter.server.start("--election-timeout=50000");
   await voter.reaches("Running");
   const alarm = { memberID: 5n, alarm: AlarmType.NOSPACE };
-  await client.put("deleted", "value");
+  // The deletion below is the next revision.
+  const keptRevision = Number((await client.put("deleted", "value")).header!.revision) + 1;
   await client.call(Maintenance.method.alarm, { action: AlarmRequest_AlarmAction.ACTIVATE, ...alarm });
   const [port] = await freePorts(1);
   // The second voter never starts, so the leader learns of no further commit.
@@ -131,7 +132,11 @@ test("a promotion keeps an entry beyond the commit index and the number of switc
 
   const site = new Site("west-2");
   const pod = await site.takeVolume(voter).start();
-  expect(await site.promote(pod, 500)).toEqual({ state: "Prepared", revision: 500 + BUMP });
+  expect(await site.promote(pod, 500)).toEqual({
+    state: "Prepared",
+    revision: 500 + BUMP,
+    lackedRevisions: 500 - keptRevision,
+  });
   await site.permitRestore(pod);
   expect(await localKeys(pod)).toEqual([]);
   expect((await pod.identity()).site).toMatchObject({ switchovers: 4, removed: [] });

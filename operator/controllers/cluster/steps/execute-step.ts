@@ -123,9 +123,9 @@ async function bootstrapCluster(
 ): Promise<StepOutcome> {
   const seed = { podUid: step.podUid, grantedAt: timestamp(dependencies.clock.unixMs()), started: false };
   // The member may serve clients and lose its disk before the operator observes its revision.
-  const { revision: highestRevision } = step;
+  const { revision: highestRevision, lackedRevisions = 0 } = step;
   const { kind, formerClusterId: formerClusterID } = observation.inPlaceRestore?.inProgress ?? {};
-  const revision = highestRevision !== undefined && { revision: highestRevision - REVISION_BUMP };
+  const revision = highestRevision !== undefined && { revision: highestRevision - REVISION_BUMP - lackedRevisions };
   const recorded = await recordStatus(dependencies, cluster, {
     seed,
     ...(highestRevision !== undefined && { highestRevision }),

@@ -106,12 +106,19 @@ function grantPermit(observation: Observation, pod: Pod): Decision {
   const { recorded, cluster } = observation;
   const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;
   const mode = cluster.restore ? "Restore" : "New";
-  const { revision } = (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
+  const { revision, lackedRevisions } = (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
   const message = isRetry
     ? `permitting ${pod.name} to bootstrap the cluster: the previous pod disappeared before it was seen running`
     : `permitting ${pod.name} to bootstrap the cluster`;
   return act(
-    { kind: "GrantSeed", pod: pod.name, podUid: pod.uid, mode, ...(revision !== undefined && { revision }) },
+    {
+      kind: "GrantSeed",
+      pod: pod.name,
+      podUid: pod.uid,
+      mode,
+      ...(revision !== undefined && { revision }),
+      ...(lackedRevisions !== undefined && { lackedRevisions }),
+    },
     isRetry ? "BootstrapInterrupted" : "Bootstrapping",
     message,
     bootstrapOperation(observation),

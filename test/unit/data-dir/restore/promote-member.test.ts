@@ -79,7 +79,7 @@ test("a promotion applies the whole log, and drops the alarms of the former clus
     raise(OTHER_MEMBER, AlarmType.CORRUPT),
     raise(0n, AlarmType.CORRUPT),
   );
-  expect(await promotion).toBe(2 + BUMP);
+  expect(await promotion).toEqual({ revision: 2 + BUMP, lackedRevisions: 0 });
   expect(await loadAlarms(folder)).toEqual([]);
 });
 

@@ -129,10 +129,7 @@ test("a site that was in a switchover rejoins without --discard-writes, and hear
   east.report({ partner: { role: "Switching" } });
   west.report({ lastFailover: { formerClusterID: "c1", revision: 35 } });
   const { code, stderr } = await run(`${REJOIN} --yes --no-wait`);
-  expect([code, stderr]).toEqual([
-    0,
-    expect.stringMatching(/last seen revision 50[^]*had seen revision 35.*at least 15/),
-  ]);
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/last seen revision 50[^]*up to revision 35.*at least 15/)]);
 });
 
 test("rejoin changes nothing while the site has no host for a member that a kept copy has moved", async () => {
