@@ -17,15 +17,17 @@ interface StreamRule {
   readonly hasHistory?: boolean;
   /** Whether the stream finishes by itself. It is moved only before its first response, and a stop lets it finish. */
   readonly isFinite?: boolean;
+  /** Whether a learner refuses the stream. */
+  readonly needsVoter?: boolean;
 }
 
 const SILENCES: readonly ImpairmentCause[] = ["no-leader", "no-quorum"];
 const STALLS: readonly ImpairmentCause[] = ["wal-stalled", "store-stalled"];
 
 const RULES: Readonly<Record<string, StreamRule>> = {
-  "/etcdserverpb.Watch/Watch": { causes: [...SILENCES, ...STALLS], hasHistory: true },
+  "/etcdserverpb.Watch/Watch": { causes: [...SILENCES, ...STALLS], hasHistory: true, needsVoter: true },
   // A renewal needs the leader, but no disk.
-  "/etcdserverpb.Lease/LeaseKeepAlive": { causes: SILENCES },
+  "/etcdserverpb.Lease/LeaseKeepAlive": { causes: SILENCES, needsVoter: true },
   // A snapshot begins with a flush, but needs no leader.
   "/etcdserverpb.Maintenance/Snapshot": { causes: STALLS, isFinite: true },
   "/v3electionpb.Election/Observe": { causes: [] },
@@ -56,6 +58,7 @@ class MovableStream extends InterruptibleStream {
   override async run(handle: StreamHandler<unknown, unknown>): Promise<void> {
     const { node, electionTimeoutMs, holdMs } = this.#redirector;
     if (this.#mustStop) throw new DomainError("stopped");
+    if (node.isLearner && this.#rule.needsVoter && followsRedirects(this)) this.#redirector.leaveLearner(this);
     const stopListening = node.impairment.onChange(this.#check);
     // A stream that opens during an impairment is served briefly. If the quorum is lost, its client has no better member.
     const graceMs = this.#rule.hasHistory ? electionTimeoutMs / 4 : holdMs;

@@ -26,11 +26,10 @@ export function redirectUnary(redirector: Redirector, method: UnaryMethod): Unar
   const { node, holdMs } = redirector;
   const { handle } = method;
   const rule = consistencyLevels[method.path as keyof typeof consistencyLevels] as LevelRule;
-  const mustRefuse = (request: unknown, call: CallContext): boolean => {
-    if (node.impairment.cause === undefined) return false;
-    const level = typeof rule === "function" ? rule(request, node.machine.compatibility) : rule;
-    return level !== "own-state" || redirector.awaitsLogin(call);
-  };
+  const needsPeers = (request: unknown): boolean =>
+    (typeof rule === "function" ? rule(request, node.machine.compatibility) : rule) !== "own-state";
+  const mustRefuse = (request: unknown, call: CallContext): boolean =>
+    node.impairment.cause !== undefined && (needsPeers(request) || redirector.awaitsLogin(call));
   const handleAfterHold = async (request: unknown, call: RedirectableCall): Promise<unknown> => {
     await pause(node.clock, holdMs);
     if (mustRefuse(request, call)) throw call.refuse();
@@ -40,6 +39,7 @@ export function redirectUnary(redirector: Redirector, method: UnaryMethod): Unar
     ...method,
     handle: (request, context) => {
       if (!followsRedirects(context)) return handle(request, context);
+      if (node.isLearner && needsPeers(request)) redirector.leaveLearner(context);
       const call = new RedirectableCall(context, redirector, isRepeatedRead);
       return mustRefuse(request, call) ? handleAfterHold(request, call) : handle(request, call);
     },

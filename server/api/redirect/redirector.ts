@@ -15,9 +15,11 @@ const MAX_DRAIN_DELAY_ELECTION_TIMEOUTS = 30;
 const LINGER_MS = 3000;
 /** A sole member only has to finish the writes that are under way, and its cluster is down until it has restarted. */
 const SOLE_MEMBER_LINGER_MS = 250;
+/** The least time between two connections that a learner drains. A client that lists it connects again at once. */
+const LEARNER_DRAIN_INTERVAL_MS = 50;
 
 /** The parts of a node that are needed to send its clients away. */
-export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine" | "logins">;
+export type RedirectSource = Pick<Node, "impairment" | "clock" | "config" | "machine" | "logins" | "isLearner">;
 
 /** Refuses the calls of an impaired member, and moves their connections. */
 export class Redirector {
@@ -27,6 +29,7 @@ export class Redirector {
   readonly holdMs: number;
   /** The time after which each refused connection is drained. */
   readonly #drainTimes = new WeakMap<CallOrigin, number>();
+  #nextLearnerDrainMs = -Infinity;
 
   constructor(node: RedirectSource) {
     this.node = node;
@@ -50,6 +53,17 @@ export class Redirector {
     const cause = must(this.node.impairment.cause, "only an impaired member sends clients away");
     if (origin) this.#drainIfDue(origin);
     return new DomainError(fault, fault === "impaired" ? { detail: IMPAIRMENT_CAUSES[cause] } : {});
+  }
+
+  /**
+   * Moves the connection of a call that this learner will refuse. Behind a gateway or a load balancer, the client would
+   * otherwise send all its calls here until the promotion.
+   */
+  leaveLearner({ origin }: CallContext): void {
+    const nowMs = this.node.clock.monotonicMs();
+    if (nowMs < this.#nextLearnerDrainMs) return;
+    this.#nextLearnerDrainMs = nowMs + LEARNER_DRAIN_INTERVAL_MS;
+    origin?.drain?.();
   }
 
   /**

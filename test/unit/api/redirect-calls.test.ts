@@ -62,7 +62,7 @@ function setUp(members = 3) {
     clock.advance(ms);
     await new Promise(setImmediate);
   };
-  return { clock, impairment, leadership, start, advance };
+  return { node, clock, impairment, leadership, start, advance };
 }
 
 describe("an impaired member", () => {
@@ -211,4 +211,29 @@ test("during an election, only a stream that may have been sent here and its log
   refused.push(stream, start(WATCH, "bidi_streaming", { ...GO, hasleader }));
   await advance(0);
   expect(new Set(refused.map(({ outcome }) => outcome))).toEqual(new Set(["etcdserver: no leader"]));
+});
+
+describe("a learner", () => {
+  test.each([
+    ["etcdserverpb.KV/Put", "unary", GO, {}, true],
+    ["etcdserverpb.KV/Put", "unary", {}, {}, false],
+    ["etcdserverpb.KV/Range", "unary", GO, { serializable: true }, false],
+    [WATCH, "bidi", GO, {}, true],
+    ["etcdserverpb.Maintenance/Snapshot", "server", GO, {}, false],
+  ])("that gets %s (%s, %j, %j) drains its connection: %s", (name, kind, metadata, request, isDrained) => {
+    const { node, start } = setUp();
+    node.isLearner = true;
+    expect(start(name, kind, metadata, request).origin.isDrained).toBe(isDrained);
+  });
+
+  test("drains at most one connection in 50 ms", () => {
+    const { node, clock, start } = setUp();
+    node.isLearner = true;
+    const request = {};
+    const drainsAfter = (ms: number): boolean => {
+      clock.advance(ms);
+      return start("etcdserverpb.KV/Put", "unary", GO, request).origin.isDrained;
+    };
+    expect([0, 49, 1].map(drainsAfter)).toEqual([true, false, true]);
+  });
 });
