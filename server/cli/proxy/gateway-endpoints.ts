@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { isIP } from "node:net";
 import { messageOf } from "../../base/message-of.ts";
 import { PORT_MAX, splitHostPort } from "../../config/values/server-url.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -8,6 +9,7 @@ import { ProxyStartupError } from "../proxy-main.ts";
 
 /** The file is polled, because the kubelet replaces a mounted one by swapping a symbolic link further up. */
 const READ_EVERY_MS = 1000;
+const HOST_NAME = /^[\w.-]+$/;
 
 /** Parses endpoints into hosts and ports, ignoring any scheme. */
 export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
@@ -20,12 +22,19 @@ export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
   });
 }
 
-/** Reads the endpoints of --endpoints-file, which commas or white space separate. Rejects if it lists none. */
+/**
+ * Reads the endpoints of --endpoints-file, which commas or white space separate. `#` begins a comment. Rejects if the file
+ * lists none, or one that nothing can have.
+ */
 export async function readEndpointsFile(path: string): Promise<readonly Remote[]> {
   const text = await readFile(path, "utf8").catch((error: unknown) => {
     throw new ProxyStartupError(`cannot read --endpoints-file: ${messageOf(error)}`);
   });
-  const remotes = parseRemotes(text.match(/[^\s,]+/g) ?? []);
+  const endpoints = text.replaceAll(/#.*/g, "").match(/[^\s,]+/g) ?? [];
+  const remotes = parseRemotes(endpoints);
+  const invalid = endpoints[remotes.findIndex(({ host, port }) => port === 0 || !(HOST_NAME.test(host) || isIP(host)))];
+  if (invalid !== undefined)
+    throw new ProxyStartupError(`${JSON.stringify(invalid)} in ${path} is not a valid host and port`);
   if (remotes.length === 0) throw new ProxyStartupError(`no endpoints found in ${path}`);
   return remotes;
 }

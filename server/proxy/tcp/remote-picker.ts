@@ -44,7 +44,7 @@ export class RemotePicker {
 
   /** The deactivated remotes, which are never picked. */
   get inactive(): readonly Remote[] {
-    return this.#remotes.filter((remote) => !this.#isActive(remote));
+    return this.#remotes.filter((remote) => !this.isActive(remote));
   }
 
   /** Replaces the remotes. An inactive one that remains stays inactive, and a new one is active. */
@@ -56,7 +56,7 @@ export class RemotePicker {
   /** Returns whether the remote could be picked until now. */
   deactivate(remote: Remote): boolean {
     const address = addressOf(remote);
-    const wasActive = this.#isActive(remote) && this.#remotes.some((each) => addressOf(each) === address);
+    const wasActive = this.isActive(remote) && this.#remotes.some((each) => addressOf(each) === address);
     if (wasActive) this.#inactiveAddresses.add(address);
     return wasActive;
   }
@@ -68,7 +68,7 @@ export class RemotePicker {
 
   /** Returns the next remote, or undefined if none is active. */
   pick(): Remote | undefined {
-    const active = this.#remotes.filter((remote) => this.#isActive(remote));
+    const active = this.#remotes.filter((remote) => this.isActive(remote));
     const lowestPriority = Math.min(...active.map(({ priority }) => priority));
     const candidates = active.filter(({ priority }) => priority === lowestPriority);
     const weighted = candidates.filter(({ weight }) => weight > 0);
@@ -78,7 +78,8 @@ export class RemotePicker {
     return this.#pickByWeight(weighted);
   }
 
-  #isActive(remote: Remote): boolean {
+  /** Checks that the remote has not been deactivated. */
+  isActive(remote: Remote): boolean {
     return !this.#inactiveAddresses.has(addressOf(remote));
   }
 

@@ -16,6 +16,8 @@ export interface RemoteResolverOptions {
   readonly logger: Logger;
   /** Receives one remote for each address of each name. */
   readonly onChange: (resolved: readonly Remote[]) => void;
+  /** Checks whether a resolved remote accepts connections. */
+  readonly isServing: (remote: Remote) => boolean;
   readonly lookUp?: (host: string) => Promise<readonly { readonly address: string }[]>;
 }
 
@@ -68,8 +70,10 @@ export class RemoteResolver {
       name.addresses = (await lookUp(host)).map(({ address }) => address).toSorted();
     } catch (error) {
       problem = messageOf(error);
-      // The address of a deleted pod may go to another one. If the name server has only failed, the addresses stay.
-      if ((error as NodeJS.ErrnoException).code === "ENOTFOUND") name.addresses = [];
+      // The address of a deleted pod may go to another one. But glibc also reports a missing name if only some queries for
+      // its search domains time out, so an address stays while it serves.
+      if ((error as NodeJS.ErrnoException).code === "ENOTFOUND")
+        name.addresses = name.addresses.filter((address) => this.#isServing(host, address));
     }
     name.isResolving = false;
     const outcome = problem ?? name.addresses.join();
@@ -79,6 +83,12 @@ export class RemoteResolver {
     }
     name.outcome = outcome;
     this.#publish();
+  }
+
+  #isServing(host: string, address: string): boolean {
+    return this.#remotes.some(
+      (remote) => remote.host === host && this.#options.isServing({ ...remote, host: address }),
+    );
   }
 
   #publish(): void {

@@ -134,7 +134,12 @@ export class TcpGateway {
 
   async #startProbing(timeoutMs: number): Promise<void> {
     const { clock, logger, remotes } = this.#options;
-    this.#resolver = new RemoteResolver({ clock, logger, onChange: (resolved) => this.#picker.replace(resolved) });
+    this.#resolver = new RemoteResolver({
+      clock,
+      logger,
+      onChange: (resolved) => this.#picker.replace(resolved),
+      isServing: (remote) => this.#picker.isActive(remote),
+    });
     await this.#resolver.replace(remotes);
     this.#monitor = new SilenceMonitor({
       timeoutMs,

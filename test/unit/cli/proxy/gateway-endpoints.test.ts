@@ -15,9 +15,13 @@ function fileWith(text: string): string {
 test.each([
   ["https://a:1,http://b:2", ["a:1", "b:2"]],
   [" a:1\r\n[::1]:2,\n", ["a:1", "[::1]:2"]],
-  ["a:65535 a:65536", ["a:65535", "a:0"]],
+  ["# members\r\na:65535 # b:1\r\n#c:1", ["a:65535"]],
 ])("the file %j lists %j", async (text, addresses) => {
   expect((await readEndpointsFile(fileWith(text))).map(addressOf)).toEqual(addresses);
+});
+
+test.each(["a:65536", "a:", "ENDPOINTS=a:1", "'a:1"])("a file with %j is refused", async (text) => {
+  await expect(readEndpointsFile(fileWith(`b:1,${text}`))).rejects.toThrow(`"${text}" in `);
 });
 
 test("each change of the file is applied once, and each problem is logged once and changes nothing", async () => {

@@ -9,7 +9,7 @@ type Records = Record<string, readonly string[] | "ENOTFOUND" | "EAI_AGAIN" | "h
 
 const remote = (host: string): Remote => ({ host, port: 2379, priority: 1, weight: 2 });
 
-async function resolving(records: Records) {
+async function resolving(records: Records, serving = new Set<string>()) {
   const clock = new ManualClock();
   const state = {
     resolved: [] as readonly Remote[],
@@ -22,6 +22,7 @@ async function resolving(records: Records) {
     clock,
     logger: { debug: log, info: log, warn: log, error: log },
     onChange: (resolved) => (state.resolved = resolved),
+    isServing: ({ host }) => serving.has(host),
     lookUp: async (host) => {
       state.lookups.push(host);
       const record = records[host]!;
@@ -60,6 +61,15 @@ test("a name loses its addresses if it is gone, but not if the name server fails
   Object.assign(records, { a: "ENOTFOUND", b: "EAI_AGAIN" });
   for (let count = 0; count < 3; count++) expect(await hostsAfter(RESOLVE_EVERY_MS)).toEqual(["10.0.0.2"]);
   expect(state.lines.slice(2)).toEqual(["failed to resolve endpoint host", "failed to resolve endpoint host"]);
+});
+
+test("a name that seems gone keeps an address for as long as that serves", async () => {
+  const [records, serving]: [Records, Set<string>] = [{ a: ["10.0.0.1", "10.0.0.2"] }, new Set(["10.0.0.2"])];
+  const { hostsAfter } = await resolving(records, serving);
+  records["a"] = "ENOTFOUND";
+  expect(await hostsAfter(RESOLVE_EVERY_MS)).toEqual(["10.0.0.2"]);
+  serving.clear();
+  expect(await hostsAfter(RESOLVE_EVERY_MS)).toEqual([]);
 });
 
 test("a lookup that hangs is not repeated, and delays no other name", async () => {
