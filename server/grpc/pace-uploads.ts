@@ -2,7 +2,7 @@ import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node
 import type { Socket } from "node:net";
 import type { CallAccount } from "../memory/call-account.ts";
 import { MAX_UNDECLARED_BYTES, TINY_REQUEST_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/limits.ts";
-import type { IncomingRequest } from "../memory/request-budget.ts";
+import type { IncomingRequest } from "../memory/request-reservation.ts";
 import { holdInput } from "./paced-input.ts";
 import { sentBytes } from "./sent-bytes.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";

@@ -6,7 +6,7 @@ import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
-import type { IncomingRequest } from "../memory/request-budget.ts";
+import type { IncomingRequest } from "../memory/request-reservation.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** The unsent response bytes at which backpressure is applied to the writer. */

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../http2/error-code.ts";
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import type { IncomingRequest } from "../memory/request-budget.ts";
+import type { IncomingRequest } from "../memory/request-reservation.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { CallRecord } from "../rpc/call-record.ts";
 import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";

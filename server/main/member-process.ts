@@ -50,7 +50,8 @@ export async function openMemberProcess(
   const clientPort = new ClientPort(config, logger, guard);
   const { clientServer, peer } = await setUpTls(config, logger);
   const peerTls = { ...peer, ...(peerSecurity && { security: peerSecurity }) };
-  const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
+  const onOperatorHost = (host: string): void => clientPort.accounts.memory.keepRoomFor(host);
+  const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal, onOperatorHost });
   const auth = await createServiceAuth(config, logger);
   const tracer = await createTracer(config, logger);
   const policy = await MemberPolicy.load(config, logger);

@@ -4,7 +4,7 @@ import type { CallMemory } from "./call-memory.ts";
 import type { ClientMemory, WaitingCall } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import { HEAP_FACTOR, SMALL_RESPONSE_BYTES, TINY_REQUEST_BYTES } from "./limits.ts";
-import { type IncomingRequest, RequestReservation } from "./request-budget.ts";
+import { type IncomingRequest, RequestReservation } from "./request-reservation.ts";
 
 /** An RPC method. All calls of a method pass the same object. */
 interface Method {
@@ -103,9 +103,11 @@ export class CallAccount implements CallMemory {
 
   /**
    * Like `reserveRequest`, for the bytes by which a complete request is about to grow. They have their own budget,
-   * because requests that held one part of a budget and waited for another could deadlock.
+   * because requests that held one part of a budget and waited for another could deadlock. A request that could not wait
+   * for its own budget waits here, so that hundreds do not run at once and time out.
    */
-  reserveExpansion(bytes: number, request: IncomingRequest): boolean {
+  reserveExpansion(growthBytes: number, request: IncomingRequest): boolean {
+    const bytes = growthBytes + (this.#request?.isUnblocked === true && !this.#expansion ? this.#request.bytes : 0);
     if (bytes <= TINY_REQUEST_BYTES || this.#isClosed) return true;
     const { expansions } = this.#clientMemory;
     const earlier = this.#expansion;

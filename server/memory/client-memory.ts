@@ -104,6 +104,11 @@ export class ClientMemory {
     return false;
   }
 
+  /** Lets the operator's host have a few connections even if the budget for connections is full. */
+  keepRoomFor(host: string): void {
+    this.#connections.keepRoomFor(host);
+  }
+
   /** Marks the account of a connection's setup, which is closed when the setup ends. */
   markUnfinished(account: ConnectionAccount): void {
     this.#connections.markUnfinished(account);
@@ -171,9 +176,8 @@ export class ClientMemory {
     this.#active.clear();
     for (const account of accounts) account.poll();
     this.#connections.poll();
-    const spareBytes = this.maxTransitBytes / 2 - this.ledger.transitBytes;
-    this.requests.poll(spareBytes);
-    this.expansions.poll(spareBytes);
+    this.requests.poll(this.ledger.transitBytes, this.maxTransitBytes);
+    this.expansions.poll(this.ledger.transitBytes, this.maxTransitBytes);
     if (!this.#isBudgetFull()) return;
     const maxPolls = (this.waiting.isEmpty ? UNCONTENDED_STALL_MS : STALL_MS) / CONNECTION_POLL_MS;
     const stalled = accounts.filter(

@@ -8,15 +8,19 @@ import {
 } from "./eviction-order.ts";
 import { Ledger } from "./ledger.ts";
 import {
+  ADMIN_HOST_BYTES,
   CONNECTION_POLL_MS,
   CROWDED_SHARE,
   EVICTION_TARGET,
+  MAX_ADMIN_HOSTS,
   MAX_SETUP_SHARE,
   MIN_TRAFFIC_SCALE,
   STALL_MS,
 } from "./limits.ts";
 
 type Evict = (account: ConnectionAccount, reason: EvictionReason) => void;
+
+const LOCAL_HOSTS: ReadonlySet<string> = new Set(["127.0.0.1", "::1", "::ffff:127.0.0.1"]);
 
 /** Holds the open connections, and limits the memory that they take apart from their traffic. */
 export class ConnectionBudget {
@@ -29,6 +33,8 @@ export class ConnectionBudget {
   readonly #accounts = new Set<ConnectionAccount>();
   /** The connections that are still being set up, oldest first, each with the poll at which it arrived. */
   readonly #unfinished = new Map<ConnectionAccount, number>();
+  /** The addresses that the operator has last used, oldest first. */
+  readonly #adminHosts = new Set<string>();
   /** What fills the budget. It is kept until the next poll, because refusals can be frequent. */
   #greed: "none" | "host" | "connections" | undefined;
 
@@ -57,7 +63,7 @@ export class ConnectionBudget {
 
   /** Decides whether a host may have another connection. It makes room by closing those that have stalled in their setup. */
   admit(host: string): boolean {
-    if (!this.#isFull || this.#isKeptOutByGreed(host)) return true;
+    if (!this.#isFull || this.#hasAdminRoom(host) || this.#isKeptOutByGreed(host)) return true;
     for (const [account, poll] of this.#unfinished) {
       if (!this.#isFull || (this.#owner.pollCount() - poll) * CONNECTION_POLL_MS < STALL_MS) break;
       // A greedy host's retries must not close the slow handshakes of other hosts.
@@ -65,6 +71,13 @@ export class ConnectionBudget {
       this.#evict(account, "the client has not finished connecting");
     }
     return !this.#isFull;
+  }
+
+  /** Lets a host have a few connections even if the budget is full, so that it can raise the member's memory. */
+  keepRoomFor(host: string): void {
+    this.#adminHosts.delete(host);
+    const [oldest = ""] = this.#adminHosts.add(host);
+    if (this.#adminHosts.size > MAX_ADMIN_HOSTS) this.#adminHosts.delete(oldest);
   }
 
   add(link: ClientLink): ConnectionAccount {
@@ -113,6 +126,11 @@ export class ConnectionBudget {
 
   get #isFull(): boolean {
     return this.#ledger.standingBytes >= this.#budgetBytes;
+  }
+
+  #hasAdminRoom(host: string): boolean {
+    if (!LOCAL_HOSTS.has(host) && !this.#adminHosts.has(host)) return false;
+    return (this.#hosts.get(host)?.ledger.standingBytes ?? 0) < ADMIN_HOST_BYTES;
   }
 
   /** Checks whether greedy connections would be closed before a new one of this host. */

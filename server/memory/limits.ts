@@ -139,6 +139,14 @@ export const SMALL_REQUEST_BYTES = 64 * KIB;
 export const BUDGET_PER_WIDE_CONNECTION_BYTES = MIB;
 /** How long a request that has arrived keeps its reservation while more than half of `maxTransitBytes` is in use. */
 export const MAX_RUNNING_REQUEST_MS = 30_000;
+/** How long an admitted request may take to reach its speed before it can count as slow. */
+export const SLOW_GRACE_MS = 1000;
+/**
+ * Once a connection's admitted requests have received nothing for the first of these times, its other requests are
+ * admitted if they fit. After the second, they are refused otherwise. Together, the times leave a lease of 5 s alive.
+ */
+export const BLOCKED_ADMIT_MS = 500;
+export const BLOCKED_REFUSE_MS = 1500;
 /** HTTP input without a declared length reserves `UNDECLARED_REQUEST_BYTES` once this much of it is unanswered. */
 export const MAX_UNDECLARED_BYTES = 32 * KIB;
 /** The JSON for the largest request that etcd accepts by default. */
@@ -193,6 +201,9 @@ export const MAX_IDLE_WEIGHT = 20;
  * allocation from closing another connection. `connectionBudgetBytes` is this fraction of its limit.
  */
 export const EVICTION_TARGET = 7 / 8;
+/** The member's own machine, and this many addresses of the operator, may each hold so much beyond that budget. */
+export const MAX_ADMIN_HOSTS = 4;
+export const ADMIN_HOST_BYTES = 512 * KIB;
 /** A host that holds more than this fraction of the budget for connections cannot keep other hosts out. */
 export const GREEDY_HOST_SHARE = 1 / 3;
 /**

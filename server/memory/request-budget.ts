@@ -1,55 +1,17 @@
 import { ChurnMap } from "../base/churn-map.ts";
-import { FairQueue, type Origin } from "../base/fair-queue.ts";
+import { FairQueue } from "../base/fair-queue.ts";
 import type { Clock } from "../ports/clock.ts";
+import { BlockedConnections } from "./blocked-connections.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import {
   BUDGET_PER_WIDE_CONNECTION_BYTES,
-  CONNECTION_POLL_MS,
+  EVICTION_TARGET,
   MAX_ADMITTED_CALLS,
-  MIN_PROGRESS_BYTES,
+  MAX_RUNNING_REQUEST_MS,
   SMALL_REQUEST_BYTES,
   STALL_MS,
-  MAX_RUNNING_REQUEST_MS,
 } from "./limits.ts";
-
-/** The transport's side of a request that needs memory. */
-export interface IncomingRequest {
-  /** Whether the client is known to owe more of the request. */
-  readonly isIncomplete: boolean;
-  /** Returns a count that grows as the request arrives. */
-  receivedBytes(): number;
-  /** Called when a request that had to wait may continue. */
-  onAdmitted(): void;
-  /** Drops a waiting request, and releases the memory that it holds. Its handler has not started. */
-  refuse(): void;
-}
-
-/** The call that a request belongs to. */
-interface RequestOwner {
-  readonly chargedBytes: number;
-}
-
-/** One request's claim on a `RequestBudget`. Only the budget changes it. */
-export class RequestReservation implements Origin {
-  state: "waiting" | "held" | "released" = "waiting";
-  countedBytes = 0;
-  /** The polls since the request last made progress. */
-  stalledPolls = 0;
-  receivedBytesAtLastProgress = 0;
-  readonly host: string;
-  readonly connection: ConnectionAccount;
-  readonly owner: RequestOwner;
-  readonly request: IncomingRequest;
-  readonly bytes: number;
-
-  constructor(connection: ConnectionAccount, owner: RequestOwner, request: IncomingRequest, bytes: number) {
-    this.host = connection.link.host;
-    this.connection = connection;
-    this.owner = owner;
-    this.request = request;
-    this.bytes = bytes;
-  }
-}
+import type { RequestReservation } from "./request-reservation.ts";
 
 /**
  * Limits the memory of the requests in progress, by making further ones wait. The transport slows the sender of a
@@ -71,7 +33,12 @@ export class RequestBudget {
   /** The same reservations as in `#queue`, in order of arrival. */
   readonly #waiting = new Set<RequestReservation>();
   readonly #wideConnections = new Set<ConnectionAccount>();
+  /** The bytes of each connection's slow requests, as of the last poll. */
+  readonly #slowBytes = new Map<ConnectionAccount, number>();
+  readonly #blocked = new BlockedConnections();
   #heldBytes = 0;
+  /** The part of the held bytes that small requests have. */
+  #smallBytes = 0;
   #isAdmitScheduled = false;
 
   constructor(budgetBytes: number, clock: Pick<Clock, "nextIteration">) {
@@ -88,9 +55,9 @@ export class RequestBudget {
     return this.#heldBytes >= this.#budgetBytes / 2 || !this.#queue.isEmpty;
   }
 
-  /** Checks whether the budget is full, and the connection has a request in progress or waiting. */
+  /** Checks whether the budget is full for a connection that has a request in progress or waiting. */
   holdsBack(connection: ConnectionAccount): boolean {
-    if (this.#heldBytes < this.#budgetBytes) return false;
+    if (this.#heldBytes < this.#budgetBytes && !this.#isAtOwnLimit(connection)) return false;
     return connection.ledger.requestBytes > 0 || this.#queue.firstOf(connection.link.host, connection) !== undefined;
   }
 
@@ -114,40 +81,68 @@ export class RequestBudget {
   /** Admits a new reservation, or queues it. It overtakes its connection's queue only if it is small and that is not. */
   add(reservation: RequestReservation): void {
     const first = this.#queue.firstOf(reservation.host, reservation.connection);
-    const isNext = !first || (isSmall(reservation) && !isSmall(first));
+    const isNext = !first || (reservation.isSmall && !first.isSmall);
     if (isNext && this.#fits(reservation)) return this.hold(reservation);
     this.#queue.add(reservation);
     this.#waiting.add(reservation);
+    if (!this.#blocked.isEmpty) this.#scheduleAdmit();
   }
 
   /** Counts a new or waiting reservation regardless of the budget, because its request has already arrived. */
   hold(reservation: RequestReservation): void {
     if (reservation.state !== "waiting") return;
     this.#dequeue(reservation);
-    reservation.state = "held";
     this.#held.set(reservation, reservation);
     // A declared length must not be able to block the requests that may exceed the budget.
-    reservation.countedBytes = Math.ceil(Math.min(reservation.bytes, this.#budgetBytes));
-    this.#count(reservation, reservation.countedBytes);
+    reservation.hold(Math.ceil(Math.min(reservation.bytes, this.#budgetBytes)));
+    reservation.connection.ledger.requestBytes += reservation.countedBytes;
+    this.#share(reservation, reservation.countedBytes);
   }
 
   release(reservation: RequestReservation): void {
     if (reservation.state === "waiting") this.#dequeue(reservation);
-    else if (this.#held.delete(reservation)) this.#count(reservation, -reservation.countedBytes);
+    else if (this.#held.delete(reservation)) {
+      reservation.connection.ledger.requestBytes -= reservation.countedBytes;
+      this.#share(reservation, 0);
+    }
     reservation.state = "released";
     if (!this.#queue.isEmpty) this.#scheduleAdmit();
   }
 
   /**
-   * Keeps stalled and slow requests from blocking the waiting ones. A reservation lapses if its request makes no
-   * progress, as when its sender has stopped or its call waits for a lock. What it has received stays charged.
+   * Keeps stalled and slow requests from blocking the waiting ones. While memory is spare, a slow request counts only for
+   * its own connection. A reservation lapses if its request makes no progress, as when its sender has stopped or its call
+   * waits for a lock. What it has received stays charged.
    */
-  poll(spareBytes: number): void {
-    for (const reservation of this.#held.values())
-      if (countPollAndCheckStall(reservation, spareBytes > 0)) this.release(reservation);
+  poll(transitBytes: number, maxTransitBytes: number): void {
+    const spareBytes = maxTransitBytes / 2 - transitBytes;
+    this.#slowBytes.clear();
+    for (const reservation of this.#held.values()) this.#pollHeld(reservation, spareBytes > 0);
+    this.#blocked.poll(this.#held.values(), this.#waiting, maxTransitBytes * EVICTION_TARGET - transitBytes);
+    if (this.#queue.isEmpty) return;
     // The newest goes first, because the queue of its host may consist of a greedy neighbor's connections.
     const newest = this.#heldBytes < spareBytes ? [...this.#waiting].findLast(isFirstOfConnection) : undefined;
     if (newest) this.#admit(newest);
+    this.#scheduleAdmit();
+  }
+
+  #pollHeld(reservation: RequestReservation, hasSpareMemory: boolean): void {
+    reservation.poll();
+    const { connection, request, countedBytes, stalledMs, isSlow } = reservation;
+    // A complete request may just be waiting for a slow member, which must not admit more while memory is short.
+    if (stalledMs >= (hasSpareMemory || request.isIncomplete ? STALL_MS : MAX_RUNNING_REQUEST_MS))
+      return this.release(reservation);
+    if (isSlow) this.#slowBytes.set(connection, (this.#slowBytes.get(connection) ?? 0) + countedBytes);
+    this.#share(reservation, isSlow && hasSpareMemory ? 0 : countedBytes);
+  }
+
+  #unblock(): void {
+    for (const reservation of this.#waiting) {
+      const decision = this.#blocked.decide(reservation);
+      reservation.isUnblocked = decision === "admit";
+      if (decision === "admit") this.#admit(reservation);
+      else if (decision === "refuse") reservation.request.refuse();
+    }
   }
 
   get #budgetBytes(): number {
@@ -155,20 +150,29 @@ export class RequestBudget {
   }
 
   #fits(reservation: RequestReservation): boolean {
+    if (reservation.isSmall && this.#smallBytes < this.#budgetBytes) return true;
+    if (this.#isAtOwnLimit(reservation.connection)) return false;
     return this.#heldBytes < this.#maxBudgets(reservation) * this.#budgetBytes;
+  }
+
+  /** A connection's slow requests share its link, so admitting ever more of them would finish none. */
+  #isAtOwnLimit(connection: ConnectionAccount): boolean {
+    return (this.#slowBytes.get(connection) ?? 0) >= this.#budgetBytes;
   }
 
   /** Returns the multiple of the budget below which a request is admitted. */
   #maxBudgets(reservation: RequestReservation): number {
     if (reservation.connection.hostLedger.requestBytes < this.#budgetBytes / 4) return 4;
-    if (isSmall(reservation)) return 3;
     return isFirstOfConnection(reservation) ? 2 : 1;
   }
 
-  #count({ connection }: RequestReservation, bytes: number): void {
-    this.#heldBytes += bytes;
-    connection.ledger.requestBytes += bytes;
-    connection.hostLedger.requestBytes += bytes;
+  /** Sets the bytes with which a reservation counts for its host and for the member. */
+  #share(reservation: RequestReservation, bytes: number): void {
+    const change = bytes - reservation.sharedBytes;
+    reservation.sharedBytes = bytes;
+    reservation.connection.hostLedger.requestBytes += change;
+    this.#heldBytes += change;
+    if (reservation.isSmall) this.#smallBytes += change;
   }
 
   #dequeue(reservation: RequestReservation): void {
@@ -188,6 +192,7 @@ export class RequestBudget {
 
   #admitWaiting(): void {
     this.#isAdmitScheduled = false;
+    if (!this.#blocked.isEmpty) this.#unblock();
     for (let count = 0; count < MAX_ADMITTED_CALLS; count++) {
       const next = this.#queue.take((reservation) => this.#fits(reservation));
       if (!next) return;
@@ -197,23 +202,6 @@ export class RequestBudget {
   }
 }
 
-function isSmall({ bytes }: RequestReservation): boolean {
-  return bytes <= SMALL_REQUEST_BYTES;
-}
-
 function isFirstOfConnection({ connection }: RequestReservation): boolean {
   return connection.ledger.requestBytes === 0;
-}
-
-/**
- * Stalls are measured in polls, so that a pause of this process does not count against a client. A complete request may
- * just be waiting for a slow member, which must not admit more while memory is short.
- */
-function countPollAndCheckStall(reservation: RequestReservation, hasSpareMemory: boolean): boolean {
-  const receivedBytes = reservation.request.receivedBytes();
-  const isArriving = receivedBytes - reservation.receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
-  if (isArriving) reservation.receivedBytesAtLastProgress = receivedBytes;
-  reservation.stalledPolls = isArriving ? 0 : reservation.stalledPolls + 1;
-  const maxMs = hasSpareMemory || reservation.request.isIncomplete ? STALL_MS : MAX_RUNNING_REQUEST_MS;
-  return reservation.stalledPolls * CONNECTION_POLL_MS >= maxMs;
 }

@@ -4,6 +4,7 @@ import { Verdicts } from "../support/harness/verdicts.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { checkDockerStop } from "./real-networks/docker-stop.ts";
 import { checkFirewall } from "./real-networks/firewall.ts";
+import { checkHaproxyUploads } from "./real-networks/haproxy-uploads.ts";
 import { ENVOY, HAPROXY, NGINX } from "./real-networks/load-balancers.ts";
 import { checkRollingRestart } from "./real-networks/rolling-restart.ts";
 
@@ -11,6 +12,7 @@ const PARTS = {
   firewall: checkFirewall,
   "docker-stop": checkDockerStop,
   haproxy: (verdicts, kvorum) => checkRollingRestart(verdicts, kvorum, HAPROXY),
+  "haproxy-uploads": checkHaproxyUploads,
   nginx: (verdicts, kvorum) => checkRollingRestart(verdicts, kvorum, NGINX),
   envoy: (verdicts, kvorum) => checkRollingRestart(verdicts, kvorum, ENVOY),
 };
@@ -18,7 +20,8 @@ const PARTS = {
 const { only, server } = suiteCommand(
   "real-networks",
   `Runs Go and JSON clients through a firewall that forgets quiet flows, and through HAProxy, nginx and Envoy during a rolling
-restart, beside etcd 3.7. It also kills a stopping member after 10 s, as Docker does. The firewall needs root and iptables.`,
+restart, beside etcd 3.7. It also sends large puts through HAProxy, and kills a stopping member after 10 s, as Docker does.
+The firewall needs root and iptables.`,
 )
   .addOption(new Option("--only <part...>", "only these parts").choices(Object.keys(PARTS)))
   .addOption(serverOption())

@@ -27,6 +27,8 @@ export interface PeerServerOptions {
   readonly guard: ClientGuard;
   readonly metrics: Metrics;
   readonly onFatal: (error: unknown) => void;
+  /** Receives the address from which each of the operator's requests comes. */
+  readonly onOperatorHost?: (host: string) => void;
 }
 
 /** The settings for connections between a member and its peers. */
@@ -70,9 +72,9 @@ export class PeerServer {
    * is not running. If this method is not called, requests wait until consensus starts.
    */
   serve(handler: SimpleHandler): void {
-    this.#start(
-      memberPeerHandler(handler, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),
-    );
+    const getRaftHandler = (): PeerHandler | undefined =>
+      this.#serving?.network.isClosed === false ? this.#serving.raft : undefined;
+    this.#start(memberPeerHandler(handler, getRaftHandler, this.#options.onOperatorHost));
   }
 
   /**

@@ -41,10 +41,15 @@ export interface MemberEndpoints {
  * Creates the handler for the peer port. It always serves the operator's endpoints, and serves etcd's peer protocol
  * while a member is running.
  */
-export function memberPeerHandler(handler: SimpleHandler, getRaftHandler: () => PeerHandler | undefined): PeerHandler {
+export function memberPeerHandler(
+  handler: SimpleHandler,
+  getRaftHandler: () => PeerHandler | undefined,
+  onOperatorHost?: (host: string) => void,
+): PeerHandler {
   const fallback = httpHandler(handler, (path) => path !== IDENTITY_PATH && OPERATOR_PATHS.has(path));
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
+    if (OPERATOR_PATHS.has(path)) onOperatorHost?.(request.socket.remoteAddress ?? "");
     return ((!OPERATOR_PATHS.has(path) && getRaftHandler()) || fallback)(request, response);
   };
 }

@@ -69,6 +69,8 @@ test.each([
   await sleep(5000);
   expect([cuts(controller), cuts(agents)]).toEqual([0, 0]);
   expect((await fetch(`${metricsUrl}/livez`)).status).toBe(200);
+  const administrator = await arrive(2, () => "127.0.0.1");
+  expect(served(administrator)).toBe(2);
 
   const [admitted, refused] = [agents.filter(({ isServed }) => isServed), agents.filter(({ isServed }) => !isServed)];
   for (const agent of admitted.slice(0, 300)) agent.stop();

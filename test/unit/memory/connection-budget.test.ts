@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
 import type { ConnectionAccount } from "../../../server/memory/connection-account.ts";
-import { CONNECTION_POLL_MS, STALL_MS } from "../../../server/memory/limits.ts";
+import { ADMIN_HOST_BYTES, CONNECTION_POLL_MS, MAX_ADMIN_HOSTS, STALL_MS } from "../../../server/memory/limits.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** The budget has room for 672 ordinary connections, and connections are closed above 768. */
@@ -127,4 +127,19 @@ test.each([
   }
   controller.add(MAX_TRANSIT - bytes + 1, 0);
   expect(controller.isClosed).toBe(isClosed);
+});
+
+test("a full budget has some room for the member's own machine and the operator's latest addresses", () => {
+  memory = new ClientMemory({ connectionBudgetBytes: 100 * ADMIN_HOST_BYTES }, clock);
+  crowd(100, undefined, ADMIN_HOST_BYTES);
+  const operators = Array.from({ length: MAX_ADMIN_HOSTS + 1 }, (_, index) => `operator ${String(index)}`);
+  for (const host of operators) memory.keepRoomFor(host);
+  expect(["127.0.0.1", "new", ...operators].filter((host) => !memory.admitConnection(host))).toEqual([
+    "new",
+    "operator 0",
+  ]);
+  const account = connect("operator 1", ADMIN_HOST_BYTES - 1);
+  expect(memory.admitConnection("operator 1")).toBe(true);
+  account.add(1, 0, 1);
+  expect(memory.admitConnection("operator 1")).toBe(false);
 });

@@ -3,14 +3,17 @@ import { beforeEach, expect, test } from "vitest";
 import { CallAccount } from "../../../server/memory/call-account.ts";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
 import {
+  BLOCKED_ADMIT_MS,
+  BLOCKED_REFUSE_MS,
   CONNECTION_POLL_MS,
   MAX_RUNNING_REQUEST_MS,
   MIN_PROGRESS_BYTES,
+  SLOW_GRACE_MS,
   SMALL_REQUEST_BYTES,
   STALL_MS,
   TINY_REQUEST_BYTES,
 } from "../../../server/memory/limits.ts";
-import type { IncomingRequest } from "../../../server/memory/request-budget.ts";
+import type { IncomingRequest } from "../../../server/memory/request-reservation.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const MB = 1_000_000;
@@ -110,18 +113,86 @@ test("only connections that use a full budget are held back, until it is half em
   expect(memory.requests.isBusy).toBe(false);
 });
 
+/** Lets time pass, while each admitted request receives these bytes per poll. */
+async function receive(requests: readonly Request[], bytes: number, ms: number): Promise<void> {
+  for (let passedMs = 0; passedMs < ms; passedMs += CONNECTION_POLL_MS) {
+    for (const request of requests) if (request.state === "admitted") request.received += bytes;
+    clock.advance(CONNECTION_POLL_MS);
+    await nextIteration();
+  }
+}
+
 test.each([
-  [MIN_PROGRESS_BYTES - 1, 16],
-  [MIN_PROGRESS_BYTES, 8],
-])("after 5 s in which requests receive %i bytes, %i are admitted", async (bytes, count) => {
-  const requests = connect("a").flood(30);
+  [MIN_PROGRESS_BYTES - 1, 0],
+  [MIN_PROGRESS_BYTES, MB],
+])("after 5 s in which a request receives %i bytes, it has reserved %i", (bytes, reserved) => {
+  const { account, request } = connect("a");
+  const slow = request();
   clock.advance(STALL_MS - CONNECTION_POLL_MS);
-  await nextIteration();
-  expect(admitted(requests)).toBe(8);
-  for (const request of requests) request.received += bytes;
+  slow.received += bytes;
   clock.advance(CONNECTION_POLL_MS);
+  expect(account.ledger.requestBytes).toBe(reserved);
+});
+
+test.each([
+  [49_999, 0, "admitted"],
+  [50_000, 0, "waiting"],
+  [49_999, 32 * MB, "waiting"],
+])("beside requests that receive %i bytes per poll and hold %i, another one is %s", async (bytes, heldBytes, state) => {
+  const slow = Array.from({ length: 32 }, (_, host) => connect(String(host)).request());
+  const { account, request } = connect("a");
+  account.add(heldBytes, 0);
+  const other = request(100_000);
+  await receive(slow, bytes, SLOW_GRACE_MS - CONNECTION_POLL_MS);
+  expect(other.state).toBe("waiting");
+  await receive(slow, bytes, CONNECTION_POLL_MS);
+  expect([other.state, request(SMALL_REQUEST_BYTES).state]).toEqual([state, "admitted"]);
+});
+
+test("a slow connection gets no more than one budget, and does not delay its neighbor", async () => {
+  const slow = connect("a");
+  const requests = slow.flood(30);
+  await receive(requests, MIN_PROGRESS_BYTES, 4 * STALL_MS);
+  expect([admitted(requests), memory.requests.holdsBack(slow.account)]).toEqual([8, true]);
+  expect(admitted(connect("a").flood(8))).toBe(8);
+});
+
+test("if a connection's admitted requests receive nothing, its waiting ones are admitted or refused", async () => {
+  const { flood } = connect("a");
+  const requests = flood(70);
+  const counts = (): number[] => [admitted(requests), requests.filter(({ state }) => state === "refused").length];
+  await receive(requests, 0, BLOCKED_ADMIT_MS - CONNECTION_POLL_MS);
+  expect(counts()).toEqual([8, 0]);
+  await receive(requests, 0, BLOCKED_REFUSE_MS);
+  expect(counts()).toEqual([56, 0]);
+  await receive(requests, 0, CONNECTION_POLL_MS);
+  expect(counts()).toEqual([56, 14]);
+
+  for (const { call } of requests.splice(0, 10)) call.close();
+  await receive(requests, MIN_PROGRESS_BYTES, CONNECTION_POLL_MS);
+  requests.push(...flood(12));
   await nextIteration();
-  expect(admitted(requests)).toBe(count);
+  expect(counts()).toEqual([56, 16]);
+
+  for (const { call } of requests.splice(0)) call.close();
+  await receive(requests, 0, CONNECTION_POLL_MS);
+  requests.push(...flood(70));
+  await nextIteration();
+  expect(counts()).toEqual([8, 0]);
+});
+
+test("requests that were admitted to unblock their connection run a few at a time", async () => {
+  const requests = connect("a").flood(20);
+  await receive(requests, 0, BLOCKED_ADMIT_MS);
+  const running = requests.filter((request) => request.call.reserveExpansion(0, request));
+  expect([admitted(requests), running.length]).toEqual([20, 8 + 4]);
+});
+
+test("requests that wait behind complete ones keep waiting", async () => {
+  const requests = connect("a").flood(70);
+  for (const request of requests.slice(0, 8)) request.isIncomplete = false;
+  await receive(requests, 0, STALL_MS - CONNECTION_POLL_MS);
+  expect(requests.filter(({ state }) => state === "waiting")).toHaveLength(62);
 });
 
 test.each([

@@ -16,7 +16,11 @@ const { podName, podUid, clusterUid } = TARGET_POD;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;
 
 /** Serves the endpoints on a free port, and returns its URL. */
-async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandler): Promise<string> {
+async function serve(
+  endpoints: Partial<MemberEndpoints> = {},
+  raft?: PeerHandler,
+  onOperatorHost?: (host: string) => void,
+): Promise<string> {
   const endpointHandler = memberEndpointHandler({
     etcdVersion: "3.6.16",
     identity: () => IDENTITY,
@@ -26,7 +30,7 @@ async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandle
     promote: () => undefined,
     ...endpoints,
   });
-  const handler = memberPeerHandler(endpointHandler, () => raft);
+  const handler = memberPeerHandler(endpointHandler, () => raft, onOperatorHost);
   const server = createServer(guardRequests(strictGuard, handler));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => {
@@ -53,6 +57,13 @@ describe("the peer port of a supervised member", () => {
   test("reports the pod's identity", async () => {
     const { status, text } = await send(`${await serve()}/kvorum/v1/identity`);
     expect([status, JSON.parse(text)]).toEqual([200, IDENTITY]);
+  });
+
+  test("reports the address of the operator, but not that of a peer", async () => {
+    const hosts: string[] = [];
+    const url = await serve({}, undefined, (host) => hosts.push(host));
+    for (const path of ["/version", "/kvorum/v1/identity"]) await send(url + path);
+    expect(hosts).toEqual(["127.0.0.1"]);
   });
 
   test("passes a signed permit to the member unchanged", async () => {
