@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { readChartExample } from "../../../tools/demo/manifests.ts";
 import { etcdctlBinary, NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { goBinary } from "../../../tools/programs/go-binaries.ts";
@@ -36,6 +36,7 @@ export const scenario: Scenario = {
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
     await cluster.waitUntilSettled(3);
     await checkWithSecret("x-connection");
+    await checkGatewaySidecar(test, etcdctlImage);
 
     cluster.observer.useTls(await test.certificate("x-kvorum-operator", "x-client"));
     const permissions = [{ access: "ReadWrite", prefix: "shop/" }];
@@ -46,6 +47,39 @@ export const scenario: Scenario = {
     await checkWithSecret("shop");
   },
 };
+
+/** Runs the pod from `client-kube-apiserver.yaml`, with etcdctl and the API server's etcd flags beside the gateway. */
+async function checkGatewaySidecar(test: TestCase, etcdctlImage: string): Promise<void> {
+  const pod = parse(readChartExample("client-kube-apiserver.yaml").replaceAll("secure-connection", "x-connection"));
+  const {
+    initContainers: [gateway],
+    containers: [server],
+    volumes,
+  } = pod.spec;
+  const flags = { servers: "endpoints", cafile: "cacert", certfile: "cert", keyfile: "key" };
+  const args = server.command.flatMap((arg: string) => {
+    const [, name, value] = /^--etcd-(\w+)=(.*)/.exec(arg) ?? [];
+    return name ? [`--${flags[name]}=${value}`] : [];
+  });
+  const isUsed = ({ name }: { readonly name: string }): boolean => name !== "keys";
+  const etcdctl = {
+    name: "etcdctl",
+    image: etcdctlImage,
+    imagePullPolicy: "Never",
+    args: [...args, "--dial-timeout=30s", "--command-timeout=30s", "put", "through", "the gateway"],
+    securityContext: RESTRICTED_SECURITY_CONTEXT,
+    volumeMounts: server.volumeMounts.filter(isUsed),
+  };
+  const initContainers = [{ ...gateway, image: test.image, imagePullPolicy: "Never" }];
+  await test.apply({
+    ...pod,
+    spec: { restartPolicy: "Never", initContainers, containers: [etcdctl], volumes: volumes.filter(isUsed) },
+  });
+  await test.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/control-plane", "--timeout=90s");
+  const log = await test.kubectl("logs", "control-plane", "--container=gateway");
+  const names = log.split("\n").filter((line) => line.includes("resolved endpoint host")).length;
+  test.check(names === 3, `etcdctl writes through the example's gateway, which has resolved ${names} members`);
+}
 
 function buildGoExample(): void {
   const sources = [join(repositoryRoot, "charts/kvorum/examples/client.go")];
