@@ -48,6 +48,9 @@ export const scenario: Scenario = {
   },
 };
 
+/** Only the API server needs the service account key. */
+const isUsed = ({ name }: { readonly name: string }): boolean => name !== "keys";
+
 /** Runs the pod from `client-kube-apiserver.yaml`, with etcdctl and the API server's etcd flags beside the gateway. */
 async function checkGatewaySidecar(test: TestCase, etcdctlImage: string): Promise<void> {
   const pod = parse(readChartExample("client-kube-apiserver.yaml").replaceAll("secure-connection", "x-connection"));
@@ -61,7 +64,6 @@ async function checkGatewaySidecar(test: TestCase, etcdctlImage: string): Promis
     const [, name, value] = /^--etcd-(\w+)=(.*)/.exec(arg) ?? [];
     return name ? [`--${flags[name]}=${value}`] : [];
   });
-  const isUsed = ({ name }: { readonly name: string }): boolean => name !== "keys";
   const etcdctl = {
     name: "etcdctl",
     image: etcdctlImage,
