@@ -27,6 +27,11 @@ export const Signal = {
 
 /** An I/O thread stops reading a socket while the main thread has not processed input of this cost. */
 export const INPUT_WINDOW = 256 * 1024;
+/**
+ * The main thread returns credit in steps of this size. A new connection has only one step until it gets its first, so
+ * that hundreds of uploads that must wait take little memory.
+ */
+export const INPUT_CREDIT_STEP = INPUT_WINDOW / 4;
 /** A write completes once no more than this many bytes remain in the I/O thread. It equals a socket's own buffer. */
 export const OUTPUT_WINDOW_BYTES = 64 * 1024;
 

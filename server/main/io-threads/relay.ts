@@ -8,7 +8,7 @@ import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
 import { after, every, type RunningTimer } from "../../timers/after.ts";
 import type { Channel } from "./channel.ts";
 import { InputThrottle } from "./input-throttle.ts";
-import { INPUT_WINDOW, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
+import { INPUT_CREDIT_STEP, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";
 import { separateLargeWrites } from "./separate-writes.ts";
 
 /** How long a socket that the main thread has closed may still pass its last writes to the kernel. */
@@ -25,7 +25,7 @@ export class Relay {
   readonly #id: number;
   readonly #socket: Socket;
   readonly #channel: Channel<ToMain, ToThread>;
-  #inputCredit = INPUT_WINDOW;
+  #inputCredit = INPUT_CREDIT_STEP;
   /** The chunks that wait for space in the ring. */
   #waitingChunks = 0;
   /** The output that has been written, and that the main thread has no credit for yet. */

@@ -5,6 +5,7 @@ import type { ConnectionAccount } from "../../memory/connection-account.ts";
 import type { RelayedSocket, TlsPeer } from "../../rpc/relayed-socket.ts";
 import type { Channel } from "./channel.ts";
 import {
+  INPUT_CREDIT_STEP,
   INPUT_WINDOW,
   inputCost,
   MAX_PIECE_BYTES,
@@ -41,6 +42,8 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   readonly #owner: SocketOwner;
   /** The cost of the input for which the I/O thread has no credit back yet. */
   #inputCost = 0;
+  /** The part of the input window that the I/O thread gets with its first credit. */
+  #withheldCredit = INPUT_WINDOW - INPUT_CREDIT_STEP;
   /** The input that arrived while the reader wanted none. It counts toward the client's memory. */
   #held: { readonly account: ConnectionAccount; bytes: number } | undefined;
   /** The output that the I/O thread has not reported as written. */
@@ -97,8 +100,9 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   override _read(): void {
     this.#held?.account.add(-this.#held.bytes, 0);
     this.#held = undefined;
-    if (this.#inputCost < INPUT_WINDOW / 4) return;
-    this.#owner.channel.sendSignal(this.#id, Signal.CREDIT, this.#inputCost);
+    if (this.#inputCost < INPUT_CREDIT_STEP) return;
+    this.#owner.channel.sendSignal(this.#id, Signal.CREDIT, this.#inputCost + this.#withheldCredit);
+    this.#withheldCredit = 0;
     this.#inputCost = 0;
   }
 
