@@ -24,7 +24,7 @@ export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
 
 /**
  * Reads the endpoints of --endpoints-file, which commas or white space separate. `#` begins a comment. Rejects if the file
- * lists none, or one that nothing can have.
+ * lists none, or an invalid one.
  */
 export async function readEndpointsFile(path: string): Promise<readonly Remote[]> {
   const text = await readFile(path, "utf8").catch((error: unknown) => {
