@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { RESOLVE_EVERY_MS } from "../../../server/proxy/tcp/remote-resolver.ts";
 import { CLIENTS, type RoutedNetwork } from "../../support/faults/routed-network.ts";
 import { checkFigure } from "../../support/harness/check-figure.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
@@ -146,9 +147,11 @@ test("a member may lack its name at the start, lose it before it vanishes, and r
   let client = new EchoClient(gateway.port);
   if ((await client.ask()) !== "a") client = new EchoClient(gateway.port);
   delete addresses["moving.test"];
-  await usesSoon(gateway, "b");
-  expect(await client.ask()).toBe("a");
+  // A failing name server can give the same answer, so the address stays while it serves.
+  await sleep(RESOLVE_EVERY_MS + 1000);
+  expect([await client.ask(), await reachedHosts(gateway.port)]).toEqual(["a", "a,b"]);
   await vanishes(network, client);
+  await usesSoon(gateway, "b");
   addresses["moving.test"] = network.address("c");
   await usesSoon(gateway, "b,c");
 });
