@@ -33,6 +33,3 @@ export function bindIfIpv4(target: ListenTarget): ListenTarget | BoundSocket {
     return target;
   }
 }
-
-/** The kernel lowers this to `net.core.somaxconn`, which is the backlog that etcd uses. */
-export const BACKLOG = 65_535;

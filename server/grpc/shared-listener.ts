@@ -1,11 +1,12 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { guardSocket } from "../ports/guard-socket.ts";
+import { BACKLOG } from "../ports/listen-backlog.ts";
 import { enableTcpKeepalive } from "../ports/tcp-keepalive.ts";
 import { setupShare } from "../scheduling/connection-schedulers.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { ConnectionSetup, type ListenerTls, type Protocol, type ProtocolHandlers } from "./connection-setup.ts";
 import { listenIpv6Companion } from "./ipv6-companion.ts";
-import { ALL_ADDRESSES, BACKLOG, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
+import { ALL_ADDRESSES, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** The handlers of a listener's connections, and their limits. */

@@ -1,9 +1,9 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { messageOf } from "../../base/message-of.ts";
-import { BACKLOG } from "../../grpc/listen-target.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { guardSocket } from "../../ports/guard-socket.ts";
+import { BACKLOG } from "../../ports/listen-backlog.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Random } from "../../base/prng.ts";
 import { Link } from "./link.ts";
