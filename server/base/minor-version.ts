@@ -18,6 +18,11 @@ export function isOlderVersion(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
+/** Checks whether a server of this release starts on the data: that of its own release, or of the one before. */
+export function opensDataOf(release: MinorVersion, data: MinorVersion): boolean {
+  return release.major === data.major && (release.minor === data.minor || release.minor === data.minor + 1);
+}
+
 /** Formats a version as "3.6". */
 export function formatMinorVersion({ major, minor }: MinorVersion): string {
   return `${String(major)}.${String(minor)}`;

@@ -1,5 +1,6 @@
 import type { ClusterId, Index, NodeId, Term } from "../base/ids.ts";
 import type { Disk } from "../ports/disk.ts";
+import { EntryType, type Entry } from "../proto/raft-message.ts";
 import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { WalSnapshot } from "../wal/record.ts";
 import { existingSegments, readWal } from "../wal/wal-contents.ts";
@@ -42,6 +43,8 @@ export type WalMarker = WalSnapshot;
 export interface WalSurvey extends WalIdentity {
   /** The snapshot markers whose index is committed, oldest first. */
   readonly markers: readonly WalMarker[];
+  /** The membership changes in etcd's form, without those that a later leader has replaced. */
+  readonly confChanges: readonly Entry[];
   /**
    * Whether the WAL holds a nonzero Raft term, which means that the member may have voted or acknowledged entries. If
    * it does not, the member's first start was interrupted before the first entries were written.
@@ -58,14 +61,20 @@ export interface WalSurvey extends WalIdentity {
 export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> {
   const [firstSegment] = await existingSegments(disk, folder);
   const markers: WalSnapshot[] = [];
+  const confChanges: Entry[] = [];
   const terms = new TermRuns();
   let metadata: Uint8Array | undefined;
   let commit = 0;
   let term = 0;
   await readWal(disk, folder, (item) => {
     if (item.kind === "metadata") metadata ??= item.metadata;
-    else if (item.kind === "entry") terms.add(item.entry);
-    else if (item.kind === "hard-state") ({ commit, term } = item.hardState);
+    else if (item.kind === "entry") {
+      const { entry } = item;
+      terms.add(entry);
+      while ((confChanges.at(-1)?.index ?? 0) >= entry.index) confChanges.pop();
+      // A copy, because the data is a view of a whole block of the file.
+      if (entry.type === EntryType.ConfChange) confChanges.push({ ...entry, data: Uint8Array.from(entry.data ?? []) });
+    } else if (item.kind === "hard-state") ({ commit, term } = item.hardState);
     else {
       markers.push(item.snapshot);
       if (item.snapshot.index > terms.lastIndex) terms.add(item.snapshot);
@@ -75,6 +84,7 @@ export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> 
   return {
     ...decodeWalMetadata(metadata),
     markers: markers.filter((marker) => marker.index <= commit),
+    confChanges,
     hasTerm: term > 0,
     firstIndex: firstSegment?.firstIndex ?? 0,
     lastIndex: terms.lastIndex,

@@ -97,17 +97,14 @@ async function stage(
   const store = await openInFormat(options, found.store.folder);
   try {
     const log = await loadForEtcd(options, found, store, machine);
-    return await stageEtcdDatabase(options, store, log, async (maxBytes) => {
-      const needs = etcdNeeds(
-        dataRelease(machine, log.entries),
-        { bytes: maxBytes, records: machine.mvcc.records },
-        log,
-      );
-      const unmet = findUnmetNeed(needs, options.target ?? {});
+    const needsOf = (bytes: number): EtcdNeeds =>
+      etcdNeeds(dataRelease(machine, log.entries), { bytes, records: machine.mvcc.records }, log);
+    const bytes = await stageEtcdDatabase(options, store, log, async (maxBytes) => {
+      const unmet = findUnmetNeed(needsOf(maxBytes), options.target ?? {});
       if (unmet !== undefined) throw cannotReturn(options.folder, unmet);
       await checkSpace(options, log, { maxBytes, preallocatedWalBytes: PREALLOCATED_SEGMENTS * SEGMENT_BYTES });
-      return { log, needs };
     });
+    return { log, needs: needsOf(bytes) };
   } finally {
     await store.close();
   }

@@ -2,8 +2,7 @@ import { hexId, type Index, type NodeId } from "../../base/ids.ts";
 import { parseMemberContext } from "../../cluster/member-json.ts";
 import type { Member } from "../../cluster/member.ts";
 import { decodeConfChange } from "../../proto/raft-codec-confchange.ts";
-import { ConfChangeType, EntryType, type ConfState, type Entry } from "../../proto/raft-message.ts";
-import { readWal } from "../../wal/wal-contents.ts";
+import { ConfChangeType, type ConfState, type Entry } from "../../proto/raft-message.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
 import type { WalSurvey } from "../wal-survey.ts";
 import { cannotConvert } from "./etcd-data-error.ts";
@@ -44,7 +43,7 @@ export async function etcdMembers(
   const { applied, machine } = database;
   // Before the first entry, etcd may already have stored the members that the log is about to add.
   if (applied.index === 0) return [];
-  const changes = await readConfChanges(files, applied.index);
+  const changes = survey.confChanges.filter(({ index }) => index <= applied.index);
   if (isJustRestored(survey, database) && changes.length === applied.index) return changes.map(addedMember);
   const stored = machine.membership.members;
   const start = await lastConfiguration(files, survey);
@@ -58,18 +57,6 @@ export async function etcdMembers(
   const missing = [...raft.keys()].filter((id) => wasAdded(id) && !machine.membership.member(id));
   if (missing.length > 0) throw cannotConvert(files.folder, missingMembersReason(missing));
   return stored.map((member) => ({ ...member, isLearner: raft.get(member.id)?.isLearner === true }));
-}
-
-/** Returns the membership changes up to an index, without those that a later leader has replaced. */
-async function readConfChanges({ disk, folder }: EtcdFiles, lastIndex: Index): Promise<readonly Entry[]> {
-  const changes: Entry[] = [];
-  await readWal(disk, folder.wal, (item) => {
-    if (item.kind !== "entry") return;
-    const { entry } = item;
-    while ((changes.at(-1)?.index ?? 0) >= entry.index) changes.pop();
-    if (entry.type === EntryType.ConfChange && entry.index <= lastIndex) changes.push(entry);
-  });
-  return changes;
 }
 
 /** Returns the configuration of the last snapshot that has one. etcd 3.4 writes it only to the `.snap` file. */

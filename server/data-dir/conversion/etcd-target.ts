@@ -1,12 +1,12 @@
 import { COMPATIBILITIES } from "../../base/compatibility.ts";
-import { formatMinorVersion, isOlderVersion, type MinorVersion } from "../../base/minor-version.ts";
+import { formatMinorVersion, isOlderVersion, opensDataOf, type MinorVersion } from "../../base/minor-version.ts";
 import type { ShortLog } from "../../wal/log-tail.ts";
 import { logBytes } from "./continued-log.ts";
 
 /** What etcd's start and its first writes add to the database. */
 const FIRST_WRITES_BYTES = 1024 * 1024;
 
-/** A compaction rewrites this many rows at a time, and bbolt reuses their old pages only a batch later. */
+/** Two batches of a compaction, because bbolt reuses the old pages of a batch only after the next one. */
 const COMPACTION_ROWS = 2 * 1000;
 
 /** What the administrator has said about the etcd that will start on the directory. */
@@ -42,7 +42,7 @@ export function etcdNeeds(
 
 /** Returns why the target would not start or accept writes, with the remedy. Undefined if it would. */
 export function findUnmetNeed(needs: EtcdNeeds, { release, quotaBytes = Infinity }: EtcdTarget): string | undefined {
-  if (release && release.minor !== needs.release.minor && release.minor !== needs.release.minor + 1) {
+  if (release && !opensDataOf(release, needs.release)) {
     const [own, other] = [formatMinorVersion(needs.release), formatMinorVersion(release)];
     const remedy = isOlderVersion(release, needs.release) ? downgradeAdvice(needs.release) : `go back to etcd ${own}`;
     return `it belongs to etcd ${own}, so etcd ${other} would not start: ${remedy}`;

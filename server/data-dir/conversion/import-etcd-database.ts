@@ -6,6 +6,7 @@ import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { runToCompletion } from "../../base/slices.ts";
+import { isStaleRemoval } from "../../cluster/is-stale-removal.ts";
 import { memberJson } from "../../cluster/member-json.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { RowBatches } from "../../snapshot/database-stream.ts";
@@ -64,9 +65,7 @@ function newLoader({ dataMemoryBytes }: EtcdImport): ImportLoader {
 
 async function* loadedRows({ disk, data, onRows }: EtcdImport, loader: ImportLoader): RowBatches {
   const memberKeys = new Set(data.members.map(({ id }) => hexId(id)));
-  // A restore by etcdctl 3.4 keeps the old cluster's removed IDs, and may give one of them to a new member.
-  const isCopied = ({ bucket, key }: SnapshotRow): boolean =>
-    bucket === "members_removed" ? !memberKeys.has(Buffer.from(key).toString()) : COPIED_BUCKETS.has(bucket);
+  const isCopied = (row: SnapshotRow): boolean => COPIED_BUCKETS.has(row.bucket) && !isStaleRemoval(row, memberKeys);
   const file = await disk.open(data.database.path, "read");
   try {
     for await (const batch of readDatabase(file)) {

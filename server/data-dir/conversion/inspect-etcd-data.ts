@@ -6,6 +6,7 @@ import {
   formatMinorVersion,
   IMPLICIT_STORAGE_VERSION,
   isOlderVersion,
+  opensDataOf,
   type MinorVersion,
 } from "../../base/minor-version.ts";
 import type { Member } from "../../cluster/member.ts";
@@ -77,9 +78,9 @@ export async function readKeptMode(source: EtcdSource): Promise<string | undefin
   return isCompatibilityName(name) ? name : undefined;
 }
 
-/** Throws unless a member in this mode may take over the data. Like etcd, it accepts its own release and the one before. */
+/** Throws unless a member in this mode may take over the data. */
 export function checkMode(folder: DataFolder, { release }: EtcdData, { release: mode }: Compatibility): void {
-  if (mode.minor === release.minor || mode.minor === release.minor + 1) return;
+  if (opensDataOf(mode, release)) return;
   const remedy = isOlderVersion(mode, release)
     ? `start without --compatibility, or first downgrade the cluster ("etcdctl downgrade")`
     : `taking it over is an upgrade, so start with --compatibility=${compatibilityFor(release)}`;

@@ -26,14 +26,14 @@ export interface StageOptions {
 
 /**
  * Writes the store as a bbolt database, and the `.snap` file from which etcd 3.6 takes the members. `check` gets the
- * database's size before anything is written. Returns its result.
+ * database's size before anything is written. Returns that size.
  */
-export async function stageEtcdDatabase<T>(
+export async function stageEtcdDatabase(
   { disk, folder, logger, onProgress }: StageOptions,
   store: Store,
   { snapshot }: ShortLog,
-  check: (totalBytes: number) => Promise<T>,
-): Promise<T> {
+  check: (totalBytes: number) => Promise<void>,
+): Promise<number> {
   const path = stagedPaths(folder).database;
   await disk.remove(path);
   const v2Store = new V2Store();
@@ -41,7 +41,7 @@ export async function stageEtcdDatabase<T>(
   try {
     const layout = await layOutDatabase(BUCKETS, loadInto(v2Store, scanRows(scan)));
     const totalBytes = databaseBytes(layout);
-    const result = await check(totalBytes);
+    await check(totalBytes);
     const { index, term, confState } = snapshot;
     logger.info("writing etcd's database", { "database-size-bytes": totalBytes, "applied-index": index });
     await writeChunks(disk, path, databaseChunks(layout, BUCKETS, scanRows(scan)), (bytes) =>
@@ -52,7 +52,7 @@ export async function stageEtcdDatabase<T>(
       await writeDurableFile(disk, join(folder.snapshots, snapFileName(snapshot)), snapFile);
     }
     await disk.syncFolder(folder.snapshots);
-    return result;
+    return totalBytes;
   } finally {
     await scan.close();
   }

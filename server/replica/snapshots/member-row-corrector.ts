@@ -1,3 +1,4 @@
+import { isStaleRemoval } from "../../cluster/is-stale-removal.ts";
 import { memberJson, parseMemberContext } from "../../cluster/member-json.ts";
 import type { ConfState } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
@@ -24,7 +25,7 @@ export class MemberRowCorrector {
   }
 
   /** Checks whether a row lists a current member as removed. */
-  isStale({ bucket, key }: SnapshotRow): boolean {
-    return bucket === "members_removed" && this.#memberKeys.has(Buffer.from(key).toString());
+  isStale(row: SnapshotRow): boolean {
+    return isStaleRemoval(row, this.#memberKeys);
   }
 }

@@ -13,6 +13,7 @@ const contents: FoundLog["contents"] = {
   selfId: 1n,
   clusterId: 2n,
   markers: [{ index: 0, term: 0, confState: undefined }],
+  confChanges: [],
   hasTerm: true,
   firstIndex: 0,
   lastIndex: 20,
