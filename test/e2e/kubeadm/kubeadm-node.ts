@@ -21,6 +21,9 @@ const COMPONENTS = ["kube-apiserver", "kube-controller-manager", "kube-scheduler
 const PKI = "/etc/kubernetes/pki/etcd";
 const run = promisify(execFile);
 
+export const MANIFEST = "/etc/kubernetes/manifests/etcd.yaml";
+/** A kubelet restarts etcd only after its calls to the node's API server have timed out. */
+export const RESTART = { timeoutMs: 300_000, everyMs: 1000 };
 export const API_VERSION = "kubeadm.k8s.io/v1beta4";
 /** The hosts lack kernel modules and tools that a control plane does not need. */
 export const PREFLIGHT =
@@ -185,7 +188,7 @@ export class KubeadmNode {
   }
 
   manifest(): Promise<string> {
-    return this.run("cat /etc/kubernetes/manifests/etcd.yaml");
+    return this.run(`cat ${MANIFEST}`);
   }
 
   /** Returns "Kvorum" or "etcd", and the cluster's minor version. */

@@ -1,8 +1,11 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
 import { WORKERS } from "../../../tools/kubernetes/cluster.ts";
 import { earlyEtcd35 } from "../../../tools/programs/etcd-binaries.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { KubeadmNode } from "./kubeadm-node.ts";
+import { KubeadmNode, MANIFEST, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages } from "./kubeadm-trial.ts";
 
 const ADDRESS = "fd00:250::2";
@@ -31,6 +34,7 @@ export async function checkSoleNode(verdicts: Verdicts, booted: KubeadmNode[]): 
       `${step}: ${running} runs, and has ${found} of ${steps} objects`,
     );
   };
+  await customizeManifest(node);
   await verify("at first", "etcd 3.5");
 
   const report = await node.run(COMMANDS.PREPARE, variables);
@@ -40,6 +44,7 @@ export async function checkSoleNode(verdicts: Verdicts, booted: KubeadmNode[]): 
   );
   await node.run(COMMANDS.TO_KVORUM, variables);
   await verify("after the move", "Kvorum 3.6");
+  verdicts.check((await node.manifest()).includes("name: sidecar"), "the move keeps the owner's sidecar");
   await node.waitForControllers();
   await node.run(`kubeadm upgrade apply --yes ${images.version}`);
   await verify("after kubeadm upgrade", "Kvorum 3.6");
@@ -58,11 +63,28 @@ export async function checkSoleNode(verdicts: Verdicts, booted: KubeadmNode[]): 
   const unpulled = await node.refused(COMMANDS.TO_ETCD, absent);
   verdicts.check(unpulled.includes(`runs ${variables.IMAGE} again`), "Kvorum returns if etcd's image cannot be pulled");
   await verify("after that failure", "Kvorum 3.5");
+  await node.run(
+    `setsid ${COMMANDS.TO_ETCD.trim()} & until grep -q "name: convert" ${MANIFEST}; do sleep 0.1; done; kill -9 -$!`,
+    variables,
+  );
   await node.run(COMMANDS.TO_ETCD, variables);
+  verdicts.check(!(await node.manifest()).includes(variables.IMAGE), "a second run finishes an interrupted one");
   await verify("after the way back", "etcd 3.5");
   await node.run(COMMANDS.FINISH);
   verdicts.check(
     (await node.run(COMMANDS.TO_ETCD, variables)).includes("Nothing is left to do"),
     "a repetition changes nothing",
   );
+}
+
+/** Puts a sidecar before etcd's container, and moves etcd's flags to `args`. */
+async function customizeManifest(node: KubeadmNode): Promise<void> {
+  const pod = parse(await node.manifest());
+  const [etcd] = pod.spec.containers;
+  etcd.args = etcd.command.splice(1);
+  pod.spec.containers.unshift({ name: "sidecar", image: etcd.image, command: ["etcd", "gateway", "start"] });
+  writeFileSync(join(node.worker.folder, "edited.yaml"), stringify(pod));
+  await node.run(`cp edited.yaml /etc/kubernetes && mv /etc/kubernetes/edited.yaml ${MANIFEST}`);
+  const mirrorPod = `get pod etcd-${node.worker.name} --output yaml | grep "name: sidecar"`;
+  await waitUntil("the API server shows the sidecar", () => node.kubectl(mirrorPod), RESTART);
 }

@@ -3,12 +3,9 @@ import { ETCD, releasedEtcdBinaries } from "../../../tools/programs/etcd-binarie
 import { SteadyWriter } from "../../support/clients/steady-writer.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { API_VERSION, KubeadmNode } from "./kubeadm-node.ts";
+import { API_VERSION, KubeadmNode, MANIFEST, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages, type TrialImages } from "./kubeadm-trial.ts";
 
-const MANIFEST = "/etc/kubernetes/manifests/etcd.yaml";
-/** A kubelet restarts etcd only after its calls to the node's API server have timed out. */
-const RESTART = { timeoutMs: 300_000, everyMs: 1000 };
 const OWN_FLAG = "--max-txn-ops=256";
 
 /** Moves three nodes of etcd 3.6 to Kvorum, runs kubeadm's plain commands, and goes back, all under writes. */
