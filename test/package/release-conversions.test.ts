@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../server/base/assert.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { convertBack, memberSites, startAt, withFault } from "../integration/conversion/member-site.ts";
+import { convertBack, memberSites, startAt, withFault } from "../suites/conversion/member-site.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
 import { killAtEnd } from "../integration/promises/members.ts";
 import { RELEASES } from "../integration/promises/releases.ts";

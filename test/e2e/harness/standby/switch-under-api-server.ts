@@ -1,11 +1,11 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../../server/base/prng.ts";
-import { ControlPlaneProgram } from "../../../integration/control-plane/control-plane-program.ts";
-import { ElectedController } from "../../../integration/control-plane/elected-controller.ts";
-import { logCounts } from "../../../integration/control-plane/log-counts.ts";
-import { ResourceWatcher } from "../../../integration/control-plane/resource-watcher.ts";
-import { startApiServer } from "../../../integration/control-plane/start-control-plane.ts";
+import { ControlPlaneProgram } from "../../../suites/control-plane/control-plane-program.ts";
+import { ElectedController } from "../../../suites/control-plane/elected-controller.ts";
+import { logCounts } from "../../../suites/control-plane/log-counts.ts";
+import { ResourceWatcher } from "../../../suites/control-plane/resource-watcher.ts";
+import { startApiServer } from "../../../suites/control-plane/start-control-plane.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 import { ONE_WAY_MS, serviceAddress, startRelay } from "./site-link.ts";
 import { writeDuring } from "./write-during.ts";

@@ -1,0 +1,264 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import { KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { BareApiServer, type KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
+import { Verdicts } from "../../support/harness/verdicts.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
+import { withFirstValues, withVersion } from "./changed-charts.ts";
+import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./helm.ts";
+
+/**
+ * `npm run suite -- chart` tests the Helm chart:
+ *
+ * - `helm lint` reports nothing.
+ * - A real API server accepts the output of `helm template` in a server-side dry run, for the default values and for
+ *   each value that changes the output.
+ * - Invalid values are rejected with an error that names them.
+ * - The API server accepts every example.
+ * - The admission policies return the expected messages.
+ *
+ * KVORUM_KUBERNETES selects the version of the API server.
+ */
+const EXAMPLES = join(CHART, "examples");
+const WATCHED_NAMESPACES = ["team-a", "team-b"];
+const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
+const ALL_NAMESPACES =
+  /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-)/;
+
+/** Valid values, each with a pattern that the rendered manifests must match. */
+const VALID_VALUES: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
+  [
+    "the default values",
+    [],
+    /^(?![^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-))[^]*--watch-namespaces=default\n/,
+  ],
+  ["all namespaces", ["watchAllNamespaces=true"], ALL_NAMESPACES],
+  ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
+  ["no admission policies", ["guardNamespaces=false"], /^(?![^]*Admission)/],
+  [
+    "the values of an older chart",
+    ["guardNamespaces=null"],
+    HAS_POLICIES ? /kind: ValidatingAdmissionPolicy\n/ : /^(?![^]*Admission)/,
+  ],
+  [
+    "namespaces to watch",
+    [`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`],
+    /namespace: "team-b"[^]*--watch-namespaces=team-a,team-b/,
+  ],
+  ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
+  ["another cluster domain", ["clusterDomain=corp.example"], /- --cluster-domain=corp.example\n/],
+  ["another user", ["podSecurityContext.runAsUser=1000660000"], /runAsGroup: 1000660000\n\s+runAsUser: 1000660000\n/],
+  [
+    "only an fsGroup on OpenShift",
+    ["openShift=true,podSecurityContext.fsGroup=7"],
+    /^(?![^]*runAsUser: )[^]*fsGroup: 7\n/,
+  ],
+  ["two operators", ["replicas=2"], /replicas: 2\n/],
+  ["no leader election", ["leaderElection=false"], /type: Recreate\n/],
+  ["an image by digest", [`image.digest=sha256:${"0".repeat(64)}`], /kvorum@sha256:0{64}/],
+  ["no CRDs", ["crds.install=false"], /^(?![^]*CustomResourceDefinition)/],
+  [
+    "a user-provided ServiceAccount",
+    ["serviceAccount.create=false,serviceAccount.name=mine"],
+    /serviceAccountName: mine\n/,
+  ],
+  [
+    "an aggregated role that lets editors write EtcdUsers",
+    ["rbac.aggregate=true"],
+    /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/,
+  ],
+  ["access to nodes, also with the values of an older chart", ["rbac.readNodes=null"], /resources: \[nodes\]/],
+  ["no access to nodes", ["rbac.readNodes=false"], /^(?![^]*resources: \[nodes\])/],
+  ["no ClusterRole for a user who may create none", ["rbac.aggregate=false"], /^(?![^]*kind: ClusterRole)/],
+  ["access to nodes as the only ClusterRole", ["rbac.aggregate=false,rbac.readNodes=true"], /resources: \[nodes\]/],
+  ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
+  ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
+  ["alerts", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],
+  [
+    "alerts with a label and runbook links, and one alert disabled",
+    [
+      "prometheusRule.enabled=true,prometheusRule.disabled={KvorumSlowSyncs},prometheusRule.alertLabels.team=storage",
+      "prometheusRule.docsUrl=https://example.com/manual/",
+    ],
+    /^(?![^]*KvorumSlowSyncs)[^]*runbook_url: https:..example.com.manual.runbooks.no-leader.md\n[^]*team: storage\n/,
+  ],
+  ["a dashboard", ["grafanaDashboard.enabled=true"], /grafana_dashboard: "1"\n[^]*"uid": "kvorum"/],
+  ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],
+  ["the operator's own namespace label", ["podMonitor.enabled=true"], /honorLabels: true\n---/],
+  [
+    "a job for each cluster, as etcd's mixin selects it",
+    ["podMonitor.enabled=true"],
+    /_namespace, __meta_kubernetes_pod_label_kvorum_io_cluster\]\s+separator: \/\s+targetLabel: job\s+replacement: etcd\/\$1/,
+  ],
+  [
+    "arguments and environment",
+    ["extraArgs={--resync-period=5m},extraEnv[0].name=TZ,extraEnv[0].value=UTC"],
+    /- --resync-period=5m\n/,
+  ],
+  [
+    "placement",
+    ["nodeSelector.disk=ssd,priorityClassName=system-cluster-critical,tolerations[0].operator=Exists"],
+    /disk: ssd\n/,
+  ],
+  ["a pod that leaves a dead node", ["replicas=1"], /unreachable\s+operator: Exists\s+tolerationSeconds: 15\n/],
+  ["a pod that stays without leader election", ["leaderElection=false"], /^(?![^]*tolerationSeconds: 15)/],
+  ["a user's toleration of all taints", ["tolerations[0].operator=Exists"], /^(?![^]*tolerationSeconds: 15)/],
+  ["two replicas on separate nodes", ["replicas=2"], /topologyKey: kubernetes.io.hostname\s+weight: 100\n/],
+  ["a pod that does not pin its node", ["podAnnotations.team=a"], /safe-to-evict-local-volumes: tmp\n\s+team: a\n/],
+];
+
+/** Invalid values, each with the name that the error must mention. */
+const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])[] = [
+  ["replica=3", "replica"],
+  ["replicas=-1", "replicas"],
+  ["watchNamespaces=team-a", "watchNamespaces"],
+  ["watchNamespaces=null", "watchNamespaces"],
+  ["image.pullPolicy=Sometimes", "pullPolicy"],
+  ["clusterDomain=http://corp", "clusterDomain"],
+  ["logLevel=loud", "logLevel"],
+  ["podMonitor.enable=true", "enable"],
+  ["prometheusRule.enabled=true,prometheusRule.disabled={KvorumNoLeder}", "KvorumNoLeder"],
+  ["image.digest=latest", "digest"],
+  ["podSecurityContext.runAsUser=0", "runAsUser"],
+  ["commonLabels.app\\.kubernetes\\.io/name=other", "app.kubernetes.io/name"],
+];
+
+/** Returns a minimal CRD for one of the Prometheus operator's kinds that the chart uses. */
+const monitoringCrd = (kind: string, singular = kind.toLowerCase()): object => ({
+  apiVersion: "apiextensions.k8s.io/v1",
+  kind: "CustomResourceDefinition",
+  metadata: { name: `${singular}s.monitoring.coreos.com` },
+  spec: {
+    group: "monitoring.coreos.com",
+    scope: "Namespaced",
+    names: { kind, plural: `${singular}s`, singular },
+    versions: [
+      {
+        name: "v1",
+        served: true,
+        storage: true,
+        schema: {
+          openAPIV3Schema: {
+            type: "object",
+            properties: { spec: { type: "object", "x-kubernetes-preserve-unknown-fields": true } },
+          },
+        },
+      },
+    ],
+  },
+});
+
+const verdicts = new Verdicts();
+await verdicts.conclude(async () => {
+  const lint = helm("lint", CHART, "--strict", KUBE_VERSION);
+  verdicts.check(lint.isDone && !/\[(WARNING|ERROR)\]/.test(lint.text), `helm lint reports nothing: ${lint.text}`);
+  for (const [values, expectedName] of INVALID_VALUES) {
+    const { isDone, text } = template([values]);
+    verdicts.check(
+      !isDone && text.includes(expectedName),
+      `${values} is refused by name${isDone ? ": it is not" : ""}`,
+    );
+  }
+  const server = await BareApiServer.start();
+  try {
+    await prepare(server);
+    checkAccepted(server, "the CRDs", template([]), /kind: CustomResourceDefinition\n/);
+    // The CRDs are the same for all values and are most of the API server's work, so these runs omit them.
+    for (const [title, values, expected] of VALID_VALUES)
+      checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
+    checkCommonMetadata(server);
+    checkChangedCharts(server);
+    for (const name of readdirSync(EXAMPLES).filter((file) => file.endsWith(".yaml"))) {
+      const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
+      verdicts.check(isDone, `the example ${name} is accepted${isDone ? "" : `: ${text}`}`);
+    }
+    if (HAS_POLICIES) await checkPolicies(server);
+  } finally {
+    await server.stop();
+  }
+});
+
+/** Creates the namespaces, the chart's CRDs, and two CRDs of the Prometheus operator, which some clusters have. */
+async function prepare(server: BareApiServer): Promise<void> {
+  for (const namespace of [NAMESPACE, ...WATCHED_NAMESPACES]) server.kubectl(["create", "namespace", namespace]);
+  for (const kind of ["PodMonitor", "PrometheusRule"])
+    server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringCrd(kind)));
+  const { isDone, text } = server.kubectl(["apply", "-f", join(repositoryRoot, "crds")]);
+  verdicts.check(isDone, `the CRDs are installed${isDone ? "" : `: ${text}`}`);
+  const wait = ["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"];
+  await waitUntil("the kinds are served", () => server.kubectl(wait).isDone || undefined);
+  await waitUntil(
+    "kubectl can list the kinds",
+    () => server.kubectl(["get", "etcd,podmonitors.monitoring.coreos.com"]).isDone || undefined,
+  );
+}
+
+function checkAccepted(server: BareApiServer, title: string, rendered: KubectlResult, expected: RegExp): void {
+  if (!rendered.isDone) return void verdicts.check(false, `${title}: ${rendered.text}`);
+  const { isDone, text } = dryRun(server, ["-f", "-"], rendered.text);
+  verdicts.check(isDone, `${title}: the API server accepts it${isDone ? "" : `: ${text}`}`);
+  verdicts.check(expected.test(rendered.text), `${title}: the output contains the expected text`);
+}
+
+/** Checks that every object of the chart, and the operator's pod, has the common labels and annotations. */
+function checkCommonMetadata(server: BareApiServer): void {
+  const rendered = template([
+    "commonLabels.team=a,commonAnnotations.owner=$(b),podLabels.team=a,serviceAccount.annotations.role=c",
+    "podMonitor.enabled=true,prometheusRule.enabled=true,grafanaDashboard.enabled=true",
+  ]);
+  checkAccepted(server, "common metadata", rendered, /--own-labels=.*team.*\n.*--own-annotations=.*\$\$\(b\)/);
+  const objects = parseAllDocuments(rendered.text).flatMap((document) => document.toJS() ?? []);
+  const lacking = objects
+    .flatMap(({ metadata, spec }) => [metadata, ...(spec?.template ? [spec.template.metadata] : [])])
+    .filter(({ labels, annotations }) => labels?.team !== "a" || annotations?.owner !== "$(b)");
+  verdicts.check(
+    objects.length > 10 && lacking.length === 0,
+    `every object has the common metadata: ${JSON.stringify(lacking)}`,
+  );
+}
+
+function checkChangedCharts(server: BareApiServer): void {
+  checkAccepted(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: kvorum-0.1.0_abc123\n/);
+  checkAccepted(
+    server,
+    "a long version",
+    withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`),
+    /chart: \S*_a{49}\n/,
+  );
+  checkAccepted(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
+  const listed = withFirstValues([`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`, "podMonitor.enabled=true"]);
+  checkAccepted(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
+  const { isDone, text } = withFirstValues(["watchNamespaces=null"]);
+  verdicts.check(
+    !isDone && text.includes("watchNamespaces"),
+    "the first release's values without the list are refused",
+  );
+}
+
+/** Checks the messages that the admission policies return for watched and unwatched namespaces. */
+async function checkPolicies(server: BareApiServer): Promise<void> {
+  const [watched = "", other = ""] = WATCHED_NAMESPACES;
+  server.kubectl(
+    ["apply", "--server-side", "--force-conflicts", "-f", "-"],
+    template([`watchNamespaces={${watched}}`]).text,
+  );
+  const create = (namespace: string) =>
+    dryRun(server, [`--namespace=${namespace}`, "-f", join(EXAMPLES, "cluster.yaml")]);
+  const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
+  await waitUntil("the policies are enforced", () => !remove(watched).isDone || undefined);
+  const warning = `does not watch namespace ${other}: add it to watchNamespaces of Helm release kvorum`;
+  const { isDone, text } = create(other);
+  verdicts.check(isDone && text.includes(warning), "a cluster in another namespace is accepted with a warning");
+  verdicts.check(!create(watched).text.includes("Warning"), "a cluster in a watched namespace gets no warning");
+  verdicts.check(
+    remove(watched).text.includes("remove it from watchNamespaces"),
+    "a watched namespace cannot be deleted",
+  );
+  verdicts.check(remove(other).isDone, "an unwatched namespace can be deleted");
+}
+
+function dryRun(server: BareApiServer, args: readonly string[], input?: string): KubectlResult {
+  return server.kubectl(["apply", "--server-side", "--dry-run=server", "--validate=strict", ...args], input);
+}
