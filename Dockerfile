@@ -7,7 +7,7 @@ ARG RUNTIME_BASE=
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
 
 # The default base image stands in FROM lines, because Dependabot does not read ARG lines.
-# A tagged release requires its digest. `npm run suite -- pin-base` adds it.
+# A tagged release requires its digest. `npm run verify -- pin-base` adds it.
 FROM --platform=${BUILDPLATFORM} docker.io/library/node:26.15.1-bookworm-slim AS build-node
 FROM --platform=${TARGETPLATFORM} docker.io/library/node:26.15.1-bookworm-slim AS target-node
 

@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { LONG_SIMULATIONS } from "./tools/verify/suites.ts";
+import { LONG_SIMULATIONS, LONGER_FILES, LONGER_PROJECT, UNIT_FILES } from "./tools/verify/test-files.ts";
 
 /**
  * Tests of the modules that get their clock, disk and network as arguments. They leave no global state behind, so they
@@ -21,8 +21,8 @@ const common = {
 };
 
 /**
- * The configuration of `npm test`. These tests need only Node, and make no assertions about wall-clock time. test/tidy
- * enforces this.
+ * A plain `npm test` runs the first two projects. Their tests need only Node, and make no assertions about wall-clock
+ * time. test/tidy enforces this.
  */
 export default defineConfig({
   test: {
@@ -41,8 +41,18 @@ export default defineConfig({
         test: {
           ...common,
           name: "isolated",
-          include: ["test/{unit,simulation}/**/*.test.ts"],
+          include: [UNIT_FILES],
           exclude: [...LONG_SIMULATIONS, ...SHARED_PROCESS_TESTS],
+        },
+      },
+      {
+        test: {
+          ...common,
+          name: LONGER_PROJECT,
+          include: [...LONGER_FILES],
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
+          expect: { poll: { timeout: 60_000, interval: 50 } },
         },
       },
     ],

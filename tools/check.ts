@@ -17,7 +17,7 @@ const STEPS: readonly (readonly [name: string, command: string, args: readonly s
   ],
   ["format", bin("prettier"), ["--check", "--log-level", "warn", "."]],
   ["layers", bin("depcruise"), ["--config", ".dependency-cruiser.cjs", "--output-type", "err", "server", "operator"]],
-  ["tidy", bin("vitest"), ["run", "--config", "vitest.tiers.config.ts", "--reporter=dot", "test/tidy/"]],
+  ["tidy", bin("vitest"), ["run", "--reporter=dot", "test/tidy/"]],
 ];
 
 let failed = 0;

@@ -48,7 +48,7 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
   const isTagged = request.tag !== undefined;
   if (isTagged && base !== LOCAL_BASE && !isPinned(base))
     throw new Error(
-      `a tagged release needs its base by digest, not ${base}: run "npm run suite -- pin-base", and commit`,
+      `a tagged release needs its base by digest, not ${base}: run "npm run verify -- pin-base", and commit`,
     );
   const notes = releaseNotes(release, read("CHANGELOG.md"), { isTagged });
   if (isTagged) requireAllCommitted();

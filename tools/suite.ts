@@ -1,15 +1,16 @@
-import { SUITES, suite, testFiles } from "./verify/suites.ts";
+import { join } from "node:path";
+import { runDirectly } from "./verify/run-directly.ts";
+import { findStep } from "./verify/tiers.ts";
 
 /**
- * `npm run suite -- NAME [ARGS]`: runs one suite with the given arguments. The special name `files` runs the given test
- * files with vitest.tiers.config.ts, which covers the tests that `npm test` omits.
+ * `npm run suite -- NAME [ARGS]`: runs a step's program with exactly these arguments, and without a build. The name
+ * `files` stands for `npm test`.
  */
 const [name = "", ...args] = process.argv.slice(2);
-if (name !== "files" && !Object.hasOwn(SUITES, name)) {
-  console.error(
-    `Usage: npm run suite -- NAME [ARGS]\n       npm run suite -- files PATH…\n\nSuites: ${Object.keys(SUITES).join(", ")}`,
-  );
-  process.exit(name === "" || name === "--help" ? 0 : 1);
+const step = findStep(name);
+if (name === "files") runDirectly(["node", join(import.meta.dirname, "test.ts"), ...args], []);
+else if (step) runDirectly([...step.program, ...args], [step], { builds: false });
+else {
+  console.error('Usage: npm run suite -- NAME [ARGS]\n\n"npm run verify -- --list" lists the names.');
+  process.exitCode = name === "" || name === "--help" ? 0 : 1;
 }
-const command = name === "files" ? testFiles(...args) : suite(name as keyof typeof SUITES, ...args);
-process.execve?.("/usr/bin/env", ["env", ...command], process.env);

@@ -3,8 +3,13 @@ import { join } from "node:path";
 import { Argument, Command } from "commander";
 import { cacheFolder } from "./cache-folder.ts";
 import { repositoryRoot } from "./repository-root.ts";
-import { runSteps, type Step } from "./verify/steps.ts";
-import { TIERS } from "./verify/tiers.ts";
+import { readMeasuredSeconds } from "./verify/measured-seconds.ts";
+import { runDirectly } from "./verify/run-directly.ts";
+import { runSteps } from "./verify/run-steps.ts";
+import { commandOf, type Step } from "./verify/step.ts";
+import { stepsTable } from "./verify/steps-table.ts";
+import { ON_DEMAND_STEPS } from "./verify/steps/on-demand.ts";
+import { findStep, STEPS, TIERS } from "./verify/tiers.ts";
 import { resultsTable } from "./verify/results-table.ts";
 import { isNamedBy, selectSteps, type NamedStep } from "./verify/select-steps.ts";
 import { appendResult, commitsSince, countingResults, currentConditions, readResults } from "./verify/step-results.ts";
@@ -23,24 +28,38 @@ const program = new Command("node tools/tier.ts")
   .description(`Runs a tier, which is a list of test steps, and records each result in ${RESULTS_FILE}.`)
   .addArgument(new Argument("<tier>").choices(Object.keys(TIERS)))
   .argument("[steps...]", "run only these steps and the build; scenarios/NAME is one scenario")
-  .option("--list", "list the steps and their commands")
+  .option("--list", "list each step's purpose, needs and duration")
   .option("--status", "print the latest result of each step, and run nothing")
   .option("--since <commit>", "leave out the steps that have passed on this commit or a later one")
   .option("--again", "run all of verify, also the steps that have passed on HEAD")
   .option("--skip <steps>", "leave out these steps, separated by commas")
-  .action(async (tier: string, named: readonly string[], flags: Flags) => {
-    const steps = TIERS[tier] ?? [];
-    if (flags.list) console.log(steps.map(({ name, command }) => `${name.padEnd(22)}${command.join(" ")}`).join("\n"));
-    else await runTier(tier, steps, named, flags);
+  .addHelpText(
+    "after",
+    "\nAny other argument after one step goes to its program, in place of the step's own: npm run verify -- crash --help",
+  )
+  .action(async (tier: keyof typeof TIERS, named: readonly string[], flags: Flags) => {
+    const listed = tier === "verify" ? STEPS : TIERS[tier];
+    if (flags.list) console.log(stepsTable(listed, readMeasuredSeconds()));
+    else await runTier(tier, named.length > 0 ? listed : TIERS[tier], named, flags);
   });
-await program.parseAsync();
+
+const [, firstName = "", ...ownArgs] = process.argv.slice(2);
+const firstStep = findStep(firstName);
+if (firstStep && isDirectRun(firstStep, ownArgs[0])) runDirectly([...firstStep.program, ...ownArgs], [firstStep]);
+else await program.parseAsync();
+
+function isDirectRun(step: Step, next: string | undefined): boolean {
+  if (ON_DEMAND_STEPS.includes(step)) return true;
+  if (next === undefined || STEPS.some(({ name }) => isNamedBy(name, next))) return false;
+  return next === "--list" || !program.options.some(({ long }) => long === next.split("=")[0]);
+}
 
 async function runTier(tier: string, all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
   const skipped = flags.skip?.split(",") ?? [];
   const steps = all.map(withResultNames);
   const names = steps.flatMap((step) => step.names);
   const unknown = [...named, ...skipped].find((argument) => !names.some((name) => isNamedBy(argument, name)));
-  if (unknown !== undefined) program.error(`There is no step "${unknown}": see --status.`);
+  if (unknown !== undefined) program.error(`There is no step "${unknown}": see --list.`);
   const chosen = names
     .filter((name) => named.length === 0 || named.some((argument) => isNamedBy(argument, name)))
     .filter((name) => !skipped.some((argument) => isNamedBy(argument, name)));
@@ -73,7 +92,7 @@ function passedSince(since: string, names: readonly string[], switches: string):
 
 function withResultNames(step: Step): NamedStep {
   if (!step.parts) return { step, names: [step.name] };
-  const [command = "", ...args] = step.command;
+  const [command = "", ...args] = commandOf(step);
   const list = execFileSync(command, [...args, "--list"], { cwd: repositoryRoot, encoding: "utf8" });
   return { step, names: Array.from(list.matchAll(/^\S+/gm), ([part]) => `${step.name}/${part}`) };
 }

@@ -1,4 +1,4 @@
-# Runs each step of `npm run verify` in jobs of its own, except those that judge time. See CONTRIBUTING.md.
+# Runs each step of `npm run verify` in jobs of its own, except those that judge time. See docs/internals/testing.md.
 name: nightly
 run-name: nightly of ${{ inputs.ref || github.sha }}
 

@@ -39,7 +39,7 @@ jobs:
       - name: Build and test the site
         env:
           BASE_PATH: ${{ steps.pages.outputs.base_path }}
-        run: npm run suite -- site --base "$BASE_PATH/"
+        run: npm run verify -- site --base "$BASE_PATH/"
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v5
         with:

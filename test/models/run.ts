@@ -17,7 +17,7 @@ const SEARCHES: Readonly<Record<string, readonly (readonly string[])[]>> = {
   "lease-handover": [[], ["HANDOVER=3"]],
 };
 
-/** `npm run suite -- models`: checks the Promela models in this folder with spin. */
+/** `npm run verify -- models`: checks the Promela models in this folder with spin. */
 const command = suiteCommand(
   "models",
   `Visits every state of each model with spin, and checks that its rules hold. Then plants each of the model's bugs, and

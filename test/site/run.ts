@@ -13,7 +13,7 @@ import { checkSearch } from "./check-search.ts";
 import { checkThemes } from "./check-themes.ts";
 import { SCREENSHOTS_FOLDER, SiteBrowser } from "./site-browser.ts";
 
-const { base, build } = new Command("npm run suite -- site")
+const { base, build } = new Command("npm run verify -- site")
   .description(
     `Builds the manual's site, tests it in headless Chromium, and saves screenshots in ${SCREENSHOTS_FOLDER}.`,
   )

@@ -13,6 +13,6 @@ test("a page documents every KVORUM_ variable that a tool or a test reads", () =
   expect(reads.length).toBeGreaterThan(10);
   expect(
     reads.filter(({ name }) => !documented.has(name)),
-    "add these variables to the environment switches in CONTRIBUTING.md",
+    "add these variables to the environment switches in docs/internals/testing.md",
   ).toEqual([]);
 });

@@ -111,7 +111,7 @@ const SERVER: Program = {
 };
 
 /**
- * The operator's executable, and the two modules with which `npm run suite -- operator-idle` runs the operator against
+ * The operator's executable, and the two modules with which `npm run verify -- operator-idle` runs the operator against
  * a test API server.
  */
 const OPERATOR: Program = {

@@ -11,7 +11,7 @@ import { repositoryRoot } from "../repository-root.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run suite -- robustness`: runs etcd's robustness suite against dist/bin/etcd. Clients write while members are
+ * `npm run verify -- robustness`: runs etcd's robustness suite against dist/bin/etcd. Clients write while members are
  * killed, partitioned and slowed down. Porcupine then checks linearizability, and a model checks every watch event.
  */
 const SCENARIO_COUNT = 8;

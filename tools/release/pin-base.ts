@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseBaseImage, pinBaseImage } from "./pinned-base.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
-/** `npm run suite -- pin-base`: writes the base image's current digest into the Dockerfile. Needs skopeo and the registry. */
+/** `npm run verify -- pin-base`: writes the base image's current digest into the Dockerfile. Needs skopeo and the registry. */
 const file = process.argv[2] ?? join(repositoryRoot, "Dockerfile");
 const pinned = pinBaseImage(readFileSync(file, "utf8"), (image) =>
   execFileSync("skopeo", ["inspect", "--raw", `docker://${image}`]),

@@ -58,7 +58,7 @@ export function sbom(bundled: readonly string[]): Spdx {
   };
 }
 
-// `npm run suite -- sbom` prints the SBOM of this checkout's build, and builds first if a source has changed.
+// `npm run verify -- sbom` prints the SBOM of this checkout's build, and builds first if a source has changed.
 if (process.argv[1] === import.meta.filename) {
   execFileSync(process.execPath, [join(repositoryRoot, "tools/set-up.js"), "--build"], { stdio: "inherit" });
   const bundled = JSON.parse(readFileSync(join(repositoryRoot, "dist", BUNDLED_PACKAGES_FILE), "utf8")) as string[];

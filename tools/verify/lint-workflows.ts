@@ -17,7 +17,7 @@ const ACTIONLINT: GoModule = {
   builds: [{ name: "actionlint", path: "github.com/rhysd/actionlint/cmd/actionlint" }],
 };
 
-/** `npm run suite -- workflows [ARGS]`: lints the GitHub workflows with actionlint, and their scripts with shellcheck. */
+/** `npm run verify -- workflows [ARGS]`: lints the GitHub workflows with actionlint, and their scripts with shellcheck. */
 const actionlint = goBinary([ACTIONLINT], "actionlint");
 const shellcheck = findShellcheck();
 if (shellcheck === "") console.warn("the workflows' scripts are not checked: install shellcheck or micromamba");

@@ -2,7 +2,8 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { repositoryRoot } from "../repository-root.ts";
 import type { MeasuredSeconds } from "./measured-seconds.ts";
-import type { Step } from "./steps.ts";
+import type { Need } from "./needs.ts";
+import type { Step } from "./step.ts";
 import { TIERS } from "./tiers.ts";
 
 /** One job of the nightly workflow. `steps` holds its arguments for `npm run verify`, separated by spaces. */
@@ -16,8 +17,11 @@ export const MAX_JOB_SECONDS: number = 150 * 60;
 /** A generous guess for a scenario that has never been measured. */
 export const UNMEASURED_SCENARIO_SECONDS: number = 15 * 60;
 
-const VERIFY = TIERS["verify"] ?? [];
-const STEPS = VERIFY.filter(({ isSetUp, notNightly }) => !isSetUp && notNightly === undefined);
+/** A shared runner has neither. */
+const UNMET_NEEDS: readonly Need[] = ["idle CPUs", "cgroup v1"];
+const STEPS = TIERS.verify.filter(
+  ({ isSetUp, needs }) => !isSetUp && !needs.some((need) => UNMET_NEEDS.includes(need)),
+);
 
 /** Returns a job for each step, and as many for a step with scenarios as their durations need. */
 export function planNightly(measured: MeasuredSeconds): readonly NightlyJob[] {
@@ -28,9 +32,9 @@ export function planNightly(measured: MeasuredSeconds): readonly NightlyJob[] {
   });
 }
 
-/** Returns the names under which the nightly jobs record their results. */
-export function nightlyResultNames(): readonly string[] {
-  return STEPS.flatMap(resultNames);
+/** Returns the names under which these steps record their results. */
+export function allResultNames(steps: readonly Step[]): readonly string[] {
+  return steps.flatMap(resultNames);
 }
 
 /** Lists the scenarios by their files, because `--list` needs the npm packages. Some have a step of their own. */
@@ -38,7 +42,7 @@ function resultNames({ name, parts }: Step): readonly string[] {
   if (!parts) return [name];
   const files = readdirSync(join(repositoryRoot, "test/e2e/scenarios")).filter((file) => file.endsWith(".ts"));
   const hasOwnStep = (id: string): boolean =>
-    VERIFY.some(({ command }) => command.at(-2) === parts.flag && command.at(-1) === id);
+    TIERS.verify.some(({ args }) => args.at(-2) === parts.flag && args.at(-1) === id);
   const ids = files.map((file) => basename(file, ".ts")).filter((id) => !hasOwnStep(id));
   return ids.toSorted().map((id) => `${name}/${id}`);
 }

@@ -1,4 +1,4 @@
-import type { Step } from "./steps.ts";
+import type { Step } from "./step.ts";
 
 /** A step with the names under which its results are recorded: its own, or `STEP/PART` for each of its parts. */
 export interface NamedStep {
@@ -22,6 +22,6 @@ export function selectSteps(steps: readonly NamedStep[], isWanted: (name: string
     if (wanted.length === 0) return step.name === "build" && hasWork ? [step] : [];
     if (!step.parts) return [step];
     const parts = wanted.map((name) => name.slice(step.name.length + 1));
-    return [{ ...step, command: [...step.command, step.parts.flag, parts.join(",")] }];
+    return [{ ...step, args: [...step.args, step.parts.flag, parts.join(",")] }];
   });
 }

@@ -7,7 +7,7 @@ import { parseNumber, suiteCommand } from "../../test/support/harness/suite-comm
 import { Verdicts } from "../../test/support/harness/verdicts.ts";
 
 /**
- * `npm run suite -- sim`: simulates whole clusters in one process, in virtual time. While clients write, read and
+ * `npm run verify -- sim`: simulates whole clusters in one process, in virtual time. While clients write, read and
  * watch, members crash at arbitrary disk calls, lose unsynced data, and are partitioned and replaced. Checkers then
  * verify the history.
  */
@@ -44,7 +44,7 @@ async function run(): Promise<void> {
     } catch (error) {
       console.error(`seed ${String(seed)}:`, error);
       console.error(
-        `to reproduce: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace${values.standby ? " --standby" : ""}`,
+        `to reproduce: npm run verify -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace${values.standby ? " --standby" : ""}`,
       );
       break;
     }

@@ -6,7 +6,7 @@ import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./clien
 import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
 
-/** `npm run suite -- clients` runs third-party clients against three members with TLS and auth. */
+/** `npm run verify -- clients` runs third-party clients against three members with TLS and auth. */
 const CHECKS_TIMEOUT_MS = 180_000;
 
 const options = suiteCommand(

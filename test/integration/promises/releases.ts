@@ -33,7 +33,7 @@ export interface Release {
 }
 
 /**
- * The releases, oldest first. After adding one, record its interfaces: `npm run suite -- files test/package/releases
+ * The releases, oldest first. After adding one, record its interfaces: `npm test -- test/package/releases
  * --update`.
  */
 export const RELEASES: readonly Release[] = [

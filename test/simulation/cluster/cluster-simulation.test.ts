@@ -8,7 +8,7 @@ async function runSeed(seed: number): Promise<SimulationStats> {
   try {
     return await new ClusterSimulation({ seed }).run();
   } catch (error) {
-    throw new Error(`to reproduce: npm run suite -- sim --seed ${String(seed)} --trace`, { cause: error });
+    throw new Error(`to reproduce: npm run verify -- sim --seed ${String(seed)} --trace`, { cause: error });
   }
 }
 

@@ -10,7 +10,7 @@ import { withFirstValues, withVersion } from "./changed-charts.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./helm.ts";
 
 /**
- * `npm run suite -- chart` tests the Helm chart:
+ * `npm run verify -- chart` tests the Helm chart:
  *
  * - `helm lint` reports nothing.
  * - A real API server accepts the output of `helm template` in a server-side dry run, for the default values and for

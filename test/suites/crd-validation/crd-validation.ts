@@ -20,7 +20,7 @@ import { checkBuiltObjects } from "./objects.ts";
 import { INVALID_PLATFORM_SETTINGS, VALID_PLATFORM_SETTINGS } from "./platform.ts";
 
 /**
- * `npm run suite -- crd-validation` tests the CRDs in `crds/` against a real API server:
+ * `npm run verify -- crd-validation` tests the CRDs in `crds/` against a real API server:
  *
  * - An invalid object is rejected with the message in its row and with no other error.
  * - A valid object is accepted.

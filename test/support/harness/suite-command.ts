@@ -4,7 +4,7 @@ import { TEST_SEED } from "./test-seed.ts";
 
 /** Returns the command line of a suite, to which the caller adds its options. */
 export function suiteCommand(name: string, description: string): Command {
-  return new Command(`npm run suite -- ${name}`).description(description.replace(/(?<!\n)\n(?!\n)/g, " "));
+  return new Command(`npm run verify -- ${name}`).description(description.replace(/(?<!\n)\n(?!\n)/g, " "));
 }
 
 /** Parses the value of a numeric option. */

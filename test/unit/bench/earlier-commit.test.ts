@@ -79,7 +79,7 @@ test.each([
 });
 
 test("verify runs two benchmarks beside the pinned commit, and CI runs no benchmark", () => {
-  const pinned = TIERS["verify"]?.filter(({ command }) => command.includes(BASELINE_COMMIT));
+  const pinned = TIERS.verify.filter(({ args }) => args.includes(BASELINE_COMMIT));
   expect(pinned?.map(({ name }) => name)).toEqual(["bench-production", "bench-steady"]);
-  expect(TIERS["ci"]?.filter(({ command }) => command.includes("test/bench/bench.ts"))).toEqual([]);
+  expect(TIERS.ci.filter(({ program }) => program.includes("test/bench/bench.ts"))).toEqual([]);
 });

@@ -6,26 +6,26 @@ import { parse } from "yaml";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { readMeasuredSeconds, withOutcomes } from "../../../tools/verify/measured-seconds.ts";
 import {
+  allResultNames,
   expectedSeconds,
   MAX_JOB_SECONDS,
-  nightlyResultNames,
   planNightly,
   UNMEASURED_SCENARIO_SECONDS,
   type NightlyJob,
 } from "../../../tools/verify/plan-nightly.ts";
-import { LONG_SIMULATIONS } from "../../../tools/verify/suites.ts";
-import { CORE_FILES, TIERS } from "../../../tools/verify/tiers.ts";
+import { commandOf } from "../../../tools/verify/step.ts";
+import { TIERS } from "../../../tools/verify/tiers.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** GitHub's limit for one matrix. */
 const MAX_JOBS = 256;
-const verify = TIERS["verify"]!;
+const verify = TIERS.verify;
 const measured = readMeasuredSeconds();
 const outcome = (name: string, seconds: number, failed = 0) => ({ name, seconds, failed, passed: 1, missed: [] });
 const workflowJobs = (name: string) =>
   parse(readFileSync(join(repositoryRoot, `.github/workflows/${name}.yaml`), "utf8")).jobs;
 
-test("the nightly workflow gets a job for each step of verify that gives no reason against it, before npm ci", () => {
+test("the nightly workflow gets a job for each step of verify whose needs a shared runner meets, before npm ci", () => {
   const folder = tempFolder();
   cpSync(join(repositoryRoot, "tools"), join(folder, "tools"), {
     recursive: true,
@@ -36,7 +36,11 @@ test("the nightly workflow gets a job for each step of verify that gives no reas
   const output = execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts"], { cwd: folder, encoding: "utf8" });
   const jobs = (JSON.parse(output) as readonly NightlyJob[]).map(({ name }) => name);
   const omitted = verify.filter(({ name, parts }) => !jobs.includes(parts ? `${name} 1` : name));
-  expect(omitted).toEqual(verify.filter(({ isSetUp, notNightly }) => isSetUp === true || notNightly !== undefined));
+  expect(omitted).toEqual(
+    verify.filter(
+      ({ isSetUp, needs }) => isSetUp === true || needs.includes("idle CPUs") || needs.includes("cgroup v1"),
+    ),
+  );
   expect(jobs).toEqual(expect.arrayContaining(["unit", "processes", "sim", "scenarios 2", "mild-faults"]));
   expect(new Set(jobs).size).toBe(jobs.length);
   expect(jobs.length).toBeLessThanOrEqual(MAX_JOBS);
@@ -86,7 +90,7 @@ test.each([
 });
 
 test("measured scenarios share a job if they fit, and one that fills a job runs alone", () => {
-  const fast = Object.fromEntries(nightlyResultNames().map((name) => [name, 1]));
+  const fast = Object.fromEntries(allResultNames(verify).map((name) => [name, 1]));
   const jobs = planNightly({ ...fast, "scenarios/create": MAX_JOB_SECONDS }).filter(({ name }) =>
     name.startsWith("scenarios "),
   );
@@ -108,8 +112,8 @@ test("a saved duration is replaced by the longest pass, and is dropped with its 
 });
 
 test("no nightly step fails on a missed figure or on a comparison with an earlier commit's speed", () => {
-  const judging = verify.filter(({ command }) => command.includes("KVORUM_JUDGE_TIME=1") || command.includes("--also"));
-  expect(new Set(judging.map(({ notNightly }) => notNightly))).toEqual(new Set(["judges time"]));
+  const judging = verify.filter((step) => /KVORUM_JUDGE_TIME=1|--also/.test(commandOf(step).join(" ")));
+  expect(new Set(judging.map(({ needs }) => needs.includes("idle CPUs")))).toEqual(new Set([true]));
 });
 
 test.each(["integration", "compat", "e2e", "ci"])(
@@ -118,10 +122,3 @@ test.each(["integration", "compat", "e2e", "ci"])(
     expect(verify).toEqual(expect.arrayContaining(TIERS[tier]!.filter(({ name }) => !name.startsWith("core-"))));
   },
 );
-
-test("each filter of the core steps selects a file, because vitest ignores one that does not", () => {
-  const patterns = ["test/{integration,conformance}/**/*.test.ts", ...LONG_SIMULATIONS];
-  const files = globSync(patterns, { cwd: repositoryRoot });
-  const filters = Object.values(CORE_FILES).flat();
-  expect(filters.filter((filter) => !files.some((file) => file.includes(filter)))).toEqual([]);
-});

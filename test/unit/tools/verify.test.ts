@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { resultsTable } from "../../../tools/verify/results-table.ts";
 import { selectSteps } from "../../../tools/verify/select-steps.ts";
+import { commandOf } from "../../../tools/verify/step.ts";
 import { StepOutput } from "../../../tools/verify/step-output.ts";
 import { appendResult, countingResults, readResults } from "../../../tools/verify/step-results.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
@@ -62,11 +63,14 @@ test("a line that a killed run left unfinished loses no other result", () => {
 
 test("a resumed run has the build, the remaining steps and only the remaining scenarios", () => {
   const steps = [
-    ...["build", "unit", "crash"].map((name) => ({ step: { name, command: [name] }, names: [name] })),
-    { step: { name: "e2e", command: ["e2e"], parts: { flag: "--scenario" } }, names: ["e2e/a", "e2e/b", "e2e/c"] },
+    ...["build", "unit", "crash"].map((name) => ({ step: { name, program: [name], args: [] }, names: [name] })),
+    {
+      step: { name: "e2e", program: ["e2e"], args: [], parts: { flag: "--scenario" } },
+      names: ["e2e/a", "e2e/b", "e2e/c"],
+    },
   ];
   const commands = (...wanted) =>
-    selectSteps(steps, (name) => wanted.includes(name)).map(({ command }) => command.join(" "));
+    selectSteps(steps, (name) => wanted.includes(name)).map((step) => commandOf(step).join(" "));
   expect(commands("crash", "e2e/a", "e2e/c")).toEqual(["build", "crash", "e2e --scenario a,c"]);
   expect(commands()).toEqual([]);
 });
@@ -110,9 +114,9 @@ test.each([
   ["fails if it reports no test", { prints: "done" }, "0 passed, 1 failed"],
   ["that only prepares others needs no test", { prints: "done", isSetUp: true }, "0 passed, 0 failed"],
 ])("a step %s", (_, { prints, ...fields }, totals) => {
-  const step = { name: "a", command: [process.execPath, "-p", JSON.stringify(prints)], ...fields };
+  const step = { name: "a", needs: [], program: [process.execPath], args: ["-p", JSON.stringify(prints)], ...fields };
   const script = `
-    import { runSteps } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/steps.ts"))};
+    import { runSteps } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/run-steps.ts"))};
     await runSteps([${JSON.stringify(step)}], () => {});`;
   expect(runScript(script).stdout.trimEnd().split("\n").at(-1)).toBe(totals);
 });

@@ -8,43 +8,30 @@ const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8
   .trim()
   .split("\n");
 
+/** The flags that etcd does not have. */
+const OWN_FLAGS = [
+  "compatibility",
+  "connection-threads",
+  "io-threads",
+  "value-cache-bytes",
+  "value-files",
+  "convert-etcd-data",
+  "check-data-dir",
+  "policy-file",
+  "audit-log-file",
+];
+
 describe("the table of options", () => {
   test("has exactly the 136 flags of etcd 3.6, our own, config-file and version", () => {
     expect(etcdFlags).toHaveLength(136);
     expect(ALL_FLAGS.map(({ name }) => name).toSorted()).toEqual(
-      [
-        ...etcdFlags,
-        "compatibility",
-        "connection-threads",
-        "io-threads",
-        "value-cache-bytes",
-        "value-files",
-        "convert-etcd-data",
-        "check-data-dir",
-        "policy-file",
-        "audit-log-file",
-        "config-file",
-        "version",
-      ].toSorted(),
+      [...etcdFlags, ...OWN_FLAGS, "config-file", "version"].toSorted(),
     );
   });
 
   test("lists every flag of etcd once under a heading", () => {
     const listed = OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name));
-    expect(listed.toSorted()).toEqual(
-      [
-        ...etcdFlags,
-        "compatibility",
-        "connection-threads",
-        "io-threads",
-        "value-cache-bytes",
-        "value-files",
-        "convert-etcd-data",
-        "check-data-dir",
-        "policy-file",
-        "audit-log-file",
-      ].toSorted(),
-    );
+    expect(listed.toSorted()).toEqual([...etcdFlags, ...OWN_FLAGS].toSorted());
   });
 
   test("gives every flag a default that is a valid value for it", () => {

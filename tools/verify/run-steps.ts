@@ -3,26 +3,14 @@ import { stripVTControlCharacters } from "node:util";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
 import { repositoryRoot } from "../repository-root.ts";
+import { describeUnmetNeeds } from "./needs.ts";
 import { StepOutput } from "./step-output.ts";
 import type { Outcome } from "./step-results.ts";
-
-/** One command of a test run. Its test counts are parsed from its summary lines. A step that reports no test fails. */
-export interface Step {
-  readonly name: string;
-  readonly command: readonly string[];
-  /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
-  readonly isSetUp?: boolean;
-  /** The reason why the nightly workflow leaves the step out. It runs every other step of `verify`. */
-  readonly notNightly?: "judges time" | "needs cgroup v1";
-  /**
-   * Set if the step has parts that are recorded singly. With `--list`, its command prints one line per part, which
-   * begins with the part's name. `flag` selects parts by a list with commas.
-   */
-  readonly parts?: { readonly flag: string };
-}
+import { commandOf, type Step } from "./step.ts";
 
 /**
- * Runs the steps in order, and continues after a failure. Reports each outcome as soon as it is known, unless a
+ * Runs the steps in order, and continues after a failure. A step that reports no test fails.
+ * Reports each outcome as soon as it is known, unless a
  * set-up step has failed, because later steps may then test an old build. Prints the total counts on a separate last
  * line, and sets a nonzero exit code if anything failed.
  */
@@ -34,7 +22,8 @@ export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outc
     if (isPrepared) onOutcome(outcome);
   };
   for (const [index, step] of steps.entries()) {
-    console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${step.command.join(" ")}`);
+    console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${commandOf(step).join(" ")}`);
+    for (const line of describeUnmetNeeds("This step", step.needs)) console.log(line);
     const startMs = performance.now();
     const { code, output } = await runStep(step, (part) => {
       if (step.parts) report({ ...part, name: `${step.name}/${part.name}` });
@@ -61,7 +50,7 @@ function runStep(
   step: Step,
   onPart: (outcome: Outcome) => void,
 ): Promise<{ readonly code: number; readonly output: StepOutput }> {
-  const [command = "", ...args] = step.command;
+  const [command = "", ...args] = commandOf(step);
   const child = spawn(command, args, {
     cwd: repositoryRoot,
     stdio: ["ignore", "pipe", "inherit"],

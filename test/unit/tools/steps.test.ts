@@ -1,0 +1,89 @@
+import { existsSync, globSync } from "node:fs";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { describeUnmetNeeds } from "../../../tools/verify/needs.ts";
+import { resolvePath, stepOfFile } from "../../../tools/verify/resolve-path.ts";
+import { stepsTable } from "../../../tools/verify/steps-table.ts";
+import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../tools/verify/test-files.ts";
+import { findStep, STEPS, TIERS } from "../../../tools/verify/tiers.ts";
+
+const longerFiles = listLongerFiles();
+
+test("the steps have distinct names, and their programs exist", () => {
+  expect(new Set(STEPS.map(({ name }) => name)).size).toBe(STEPS.length);
+  const paths = STEPS.flatMap(({ program }) =>
+    program.includes("node") ? [program[program.indexOf("node") + 1]] : [],
+  );
+  expect(paths.filter((path) => !existsSync(path))).toEqual([]);
+});
+
+test("each filter of a step selects a file, because vitest ignores one that does not", () => {
+  const filters = STEPS.flatMap((step) => step.filters ?? []);
+  expect(filters.filter((filter) => !longerFiles.some((file) => matchesFilter(file, filter)))).toEqual([]);
+});
+
+test("verify runs every test file", () => {
+  const unitFiles = new Set(listUnitFiles());
+  const others = globSync("test/**/*.test.ts").filter((file) => !unitFiles.has(file));
+  expect(others.filter((file) => !longerFiles.includes(file) || !TIERS.verify.includes(stepOfFile(file)))).toEqual([]);
+});
+
+test("test/integration has only folders", () => {
+  expect(globSync("test/integration/*.*")).toEqual([]);
+});
+
+test.each([
+  ["test/unit/raft/", []],
+  ["test/simulation/operator/controllers/standby.test.ts", ["long-simulations"]],
+  ["test/integration/start/", ["processes"]],
+  ["test/conformance/auth/", ["beside-etcd"]],
+  ["Wiped-Data-Dirs", ["processes"]],
+  // Files of the longer tiers have this word too.
+  ["lease", []],
+])("npm test -- %s has the needs of the steps %j", (path, names) => {
+  expect(resolvePath(path)).toEqual({ kind: "files", steps: names.map(findStep) });
+});
+
+test.each([
+  ["test/suites/crash/crash.ts", "node test/suites/crash/crash.ts"],
+  ["test/suites/fuzz/", "node test/suites/fuzz/fuzz.ts"],
+  ["test/e2e/scenarios/lose-disk.ts", "node test/e2e/run.ts --scenario lose-disk"],
+])("npm test -- %s runs %s", (path, command) => {
+  expect(resolvePath(path).command.join(" ")).toBe(command);
+});
+
+test.each([
+  ["test/suites/catch-up/", "one of catch-up-short, catch-up, absence"],
+  ["test/suites/fuzz/mutate.ts", "one of fuzz-short, fuzz"],
+  ["crash-short", '"npm run verify -- crash-short"'],
+  ["test/unit/rfat", "check its spelling"],
+  ["server/raft/", "name a test file"],
+])("npm test -- %s runs nothing, and advises: %s", (path, advice) => {
+  expect(resolvePath(path).reason).toContain(advice);
+});
+
+test("a missing program is named with its package, and one that the tests fetch is not", () => {
+  vi.stubEnv("PATH", "/nonexistent");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(describeUnmetNeeds("It", ["etcd", "ss"])).toEqual([
+    "It needs ss: install it, such as Debian's package iproute2.",
+  ]);
+});
+
+test("the list gives each step's duration, purpose and needs", () => {
+  const table = stepsTable(["scenarios", "models", "sim"].map(findStep), {
+    "scenarios/a": 100,
+    "scenarios/b": 140,
+    "scenarios-plain/a": 900,
+    sim: 7,
+  });
+  expect(
+    table
+      .split("\n")
+      .slice(1, 4)
+      .map((line) => line.split(/ {2,}/)),
+  ).toEqual([
+    ["scenarios", "4 min", findStep("scenarios").purpose, "root, Kubernetes"],
+    ["models", "?", findStep("models").purpose, "spin, gcc"],
+    ["sim", "7 s", findStep("sim").purpose, "only Node"],
+  ]);
+});

@@ -1,0 +1,39 @@
+import { existsSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { parseCLI } from "vitest/node";
+import { repositoryRoot } from "./repository-root.ts";
+import { resolvePath } from "./verify/resolve-path.ts";
+import { runDirectly } from "./verify/run-directly.ts";
+import { LONGER_PROJECT } from "./verify/test-files.ts";
+
+/**
+ * `npm test -- [PATH…] [FLAGS]`: runs any test files or folders with Vitest's flags, or one suite or scenario with its
+ * own. Without a path, it runs the tests that need only Node and little time.
+ */
+const args = process.argv.slice(2);
+const [first = "-", ...rest] = args;
+const firstSelection = first.startsWith("-") ? undefined : resolvePath(fromRoot(first));
+if (firstSelection?.kind === "program") runDirectly([...firstSelection.command, ...rest], [firstSelection.step]);
+else runFiles();
+
+function runFiles(): void {
+  const isHelp = args.some((argument) => argument === "--help" || argument === "-h");
+  const filters = isHelp ? [] : parseCLI(["vitest", "run", ...args], { allowUnknownOptions: true }).filter;
+  const steps = filters.flatMap((filter) => {
+    // Vitest accepts a line after a file's name.
+    const selection = resolvePath(fromRoot(filter.replace(/:\d+$/, "")));
+    if (selection.kind === "files") return selection.steps;
+    console.error(selection.kind === "nothing" ? selection.reason : `${filter} is a program: run it by itself.`);
+    return process.exit(1);
+  });
+  const project = steps.length === 0 ? [`--project=!${LONGER_PROJECT}`] : [];
+  const vitestArgs = args.map((argument) => (filters.includes(argument) ? fromRoot(argument) : argument));
+  runDirectly(["vitest", "run", ...project, ...vitestArgs], [...new Set(steps)]);
+}
+
+/** npm runs this program in the repository's root, and passes the user's folder in INIT_CWD. */
+function fromRoot(argument: string): string {
+  const path = resolve(process.env["INIT_CWD"] ?? repositoryRoot, argument);
+  if (!existsSync(path)) return argument;
+  return relative(repositoryRoot, path) + (path.endsWith(".ts") || path === repositoryRoot ? "" : "/");
+}

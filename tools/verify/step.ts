@@ -1,0 +1,89 @@
+import { randomInt } from "node:crypto";
+import { join } from "node:path";
+import { cacheFolder } from "../cache-folder.ts";
+import type { Need } from "./needs.ts";
+import { LONGER_PROJECT } from "./test-files.ts";
+
+/** What a step runs. */
+export interface Invocation {
+  /** The command line without `args`. A user's own arguments follow it. */
+  readonly program: readonly string[];
+  readonly args: readonly string[];
+  /** A seed that replaces the default. It is part of the command line, so the step's heading shows how to repeat the run. */
+  readonly seed?: number;
+  /** The step runs the test files whose paths contain one of these. */
+  readonly filters?: readonly string[];
+}
+
+/** One entry of `npm run verify -- --list`. Its test counts are parsed from its summary lines. */
+export interface Step extends Invocation {
+  readonly name: string;
+  readonly purpose: string;
+  readonly needs: readonly Need[];
+  /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
+  readonly isSetUp?: boolean;
+  /**
+   * Set if the step has parts that are recorded singly. With `--list`, its command prints one line per part, which
+   * begins with the part's name. `flag` selects parts by a list with commas.
+   */
+  readonly parts?: { readonly flag: string };
+}
+
+/** Returns an entry of the list. */
+export function step(name: string, purpose: string, needs: readonly Need[], invocation: Invocation): Step {
+  return { name, purpose, needs, ...invocation };
+}
+
+/** Returns the whole command line. */
+export function commandOf({ program, args, seed }: Invocation): readonly string[] {
+  return [...(seed === undefined ? [] : ["env", `KVORUM_SEED=${String(seed)}`]), ...program, ...args];
+}
+
+/** Runs a program, by its path from the repository's root. */
+export function node(path: string, ...args: readonly string[]): Invocation {
+  return { program: ["node", path], args };
+}
+
+/** Runs `test/suites/PATH.ts`. */
+export function suite(path: string, ...args: readonly string[]): Invocation {
+  return node(`test/suites/${path}.ts`, ...args);
+}
+
+/** Runs a benchmark. It saves its results in the cache, because a pass counts only in a clean tree. */
+export function bench(name: string, ...args: readonly string[]): Invocation {
+  return { program: ["node", "test/bench/bench.ts", name, `--out=${join(cacheFolder(), "bench-results")}`], args };
+}
+
+/** Runs test files that a plain `npm test` omits. */
+export function testFiles(...filters: readonly string[]): Invocation {
+  return { ...vitest(LONGER_PROJECT, filters), filters };
+}
+
+/** Runs test files of a plain `npm test`. */
+export function unitFiles(...filters: readonly string[]): Invocation {
+  return vitest(`!${LONGER_PROJECT}`, filters);
+}
+
+function vitest(project: string, filters: readonly string[]): Invocation {
+  return { program: ["vitest", "run", `--project=${project}`, "--reporter=default", ...filters], args: [] };
+}
+
+/** Sets an environment variable, given as `NAME=VALUE`. */
+export function withEnv(setting: string, invocation: Invocation): Invocation {
+  return { ...invocation, program: ["env", setting, ...invocation.program] };
+}
+
+/** Gives each run a new seed. */
+export function withRandomSeed(invocation: Invocation): Invocation {
+  return { ...invocation, seed: randomInt(2, 1_000_000) };
+}
+
+/** Gives the members I/O threads. */
+export function withIoThreads(invocation: Invocation): Invocation {
+  return withEnv("KVORUM_IO_THREADS=2", invocation);
+}
+
+/** Makes a test that needs etcd's programs fail, even if another step has fetched them. */
+export function withoutEtcd(invocation: Invocation): Invocation {
+  return withEnv("KVORUM_ETCD_BIN=/nonexistent", invocation);
+}

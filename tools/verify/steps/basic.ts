@@ -1,0 +1,64 @@
+import { node, step, testFiles, unitFiles, withEnv, withRandomSeed, type Step } from "../step.ts";
+
+/** The build, and the tests that need no other server. */
+export const BASIC_STEPS: readonly Step[] = [
+  { ...step("build", "Builds dist, if a source is newer", [], node("tools/set-up.js", "--build")), isSetUp: true },
+  {
+    ...step(
+      "programs",
+      "Fetches the programs of etcd and Kubernetes",
+      ["etcd", "Kubernetes"],
+      node("tools/programs/fetch-programs.ts"),
+    ),
+    isSetUp: true,
+  },
+  step("unit", "Unit, property and short simulation tests", [], {
+    program: ["npm", "test", "--silent", "--", "--reporter=default"],
+    args: [],
+  }),
+  step("check", "Types, lint, format, layers and tidiness", ["git"], {
+    program: ["npm", "run", "--silent", "check"],
+    args: [],
+    filters: ["test/tidy/"],
+  }),
+  step(
+    "long-simulations",
+    "Simulations of whole clusters and of the whole operator",
+    [],
+    testFiles("test/simulation/"),
+  ),
+  step("random-seeds", "The unit tests with a new seed", [], withRandomSeed(unitFiles("test/unit/"))),
+  step(
+    "sim",
+    "Clusters on virtual time, with crashes and partitions",
+    [],
+    node("tools/verify/sim.ts", "--seeds", "2000"),
+  ),
+  step(
+    "sim-standby",
+    "Simulated switchovers, with crashes and cuts",
+    [],
+    node("tools/verify/sim.ts", "--standby", "--seeds", "500"),
+  ),
+  step(
+    "archive-windows",
+    "Random gaps in an archive, with a new seed",
+    [],
+    withRandomSeed(withEnv("KVORUM_ARCHIVE_SEEDS=50", unitFiles("archive-windows"))),
+  ),
+  step("models", "Every state of the models of early commit and leases", ["spin", "gcc"], node("test/models/run.ts")),
+  step("mutants", "A test fails for each listed bug", [], node("test/mutants/run.ts")),
+  step(
+    "mutant-sample",
+    "Lists the generated bugs that .ci/run misses",
+    ["Linux", "etcd"],
+    withRandomSeed(node("test/mutants/sample.ts", "--size", "20")),
+  ),
+  step("site", "The site's links, search, phone layout and themes", ["Chromium"], node("test/site/run.ts")),
+  step(
+    "workflows",
+    "The GitHub workflows, with actionlint and shellcheck",
+    ["Go"],
+    node("tools/verify/lint-workflows.ts"),
+  ),
+];

@@ -1,0 +1,147 @@
+import { node, step, suite, testFiles, withEnv, withRandomSeed, type Step } from "../step.ts";
+
+const E2E = "test/e2e/run.ts";
+const EXPLORE = "test/simulation/operator/explore.ts";
+
+/** The tests of the operator, its chart and its backups. */
+export const OPERATOR_STEPS: readonly Step[] = [
+  step(
+    "crd-validation",
+    "The CRDs and the manual's examples on a real API server",
+    ["Linux", "etcd", "Kubernetes"],
+    suite("crd-validation/crd-validation"),
+  ),
+  step(
+    "chart",
+    "The chart on the oldest and the selected Kubernetes",
+    ["Linux", "etcd", "Kubernetes"],
+    suite("chart/every-kubernetes"),
+  ),
+  step(
+    "every-kubernetes",
+    "The chart and the CRDs on every supported Kubernetes",
+    ["root", "etcd", "Kubernetes"],
+    suite("chart/every-kubernetes", "--all"),
+  ),
+  step(
+    "chart-upgrade",
+    "The chart upgrades that of each earlier release",
+    ["Linux", "etcd", "Kubernetes", "git"],
+    suite("chart/chart-upgrade"),
+  ),
+  step("alert-rules", "The chart's alerts on made-up series", ["Linux"], suite("alerts/alerts", "--rules-only")),
+  step("alerts", "The chart's alerts and dashboard on a real Prometheus", ["Linux", "etcd"], suite("alerts/alerts")),
+  step(
+    "applications-1.34",
+    "Applications' Secrets on Kubernetes 1.34",
+    ["Linux", "etcd", "Kubernetes"],
+    withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")),
+  ),
+  step("backup", "Backups and restores against a real S3 server", ["Linux", "etcd", "Go"], suite("backup/backup")),
+  step(
+    "object-stores",
+    "One contract against S3 and Azurite, and standard tools",
+    ["Linux", "Go", "zstd", "age"],
+    testFiles("test/stores/"),
+  ),
+  step(
+    "archive-seeds",
+    "Archives of random histories restore like etcd's data",
+    ["Linux", "etcd"],
+    withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")),
+  ),
+  step(
+    "volume-renewal",
+    "The operator is killed at each point of a renewal",
+    [],
+    withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")),
+  ),
+  step(
+    "takeover-killed",
+    "The operator is killed at each point of a takeover",
+    [],
+    withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")),
+  ),
+  step(
+    "disasters-explored",
+    "Two simulated sites meet random disasters",
+    [],
+    withRandomSeed(withEnv("KVORUM_DISASTER_COURSES=200", testFiles("disasters/exploration"))),
+  ),
+  step(
+    "plan-explored",
+    "Every state of the planner with two faults",
+    [],
+    node(EXPLORE, "--members", "3", "--faults", "2"),
+  ),
+  step(
+    "nodes-explored",
+    "The same with lost nodes",
+    [],
+    node(EXPLORE, "--nodes", "--members=3", "--faults=2", "--removed=tell"),
+  ),
+  step(
+    "plan-random",
+    "Random courses of the planner with five members",
+    [],
+    node(EXPLORE, "--members", "5", "--faults", "2", "--courses", "50000"),
+  ),
+  step(
+    "damage-explored",
+    "Every state of the planner with damaged members",
+    [],
+    node(EXPLORE, "--damaged", "--members=3", "--faults=1", "--removed=tell"),
+  ),
+  step(
+    "damage-random",
+    "Random courses with damaged members",
+    [],
+    node(EXPLORE, "--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell"),
+  ),
+  step(
+    "recovery-explored",
+    "Every state of the planner after a recovery",
+    [],
+    node(EXPLORE, "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
+  ),
+  step("operator-idle", "The operator's cost at rest", ["Linux"], suite("operator-idle/operator-idle")),
+  step(
+    "kubernetes-smoke",
+    "The throwaway Kubernetes itself",
+    ["root", "Kubernetes"],
+    node("tools/kubernetes/smoke.ts"),
+  ),
+  step("scenarios-short", "The operator's main scenarios", ["root", "Kubernetes"], node(E2E)),
+  {
+    ...step("scenarios", "Every scenario without a step of its own", ["root", "Kubernetes"], node(E2E)),
+    parts: { flag: "--scenario" },
+  },
+  {
+    ...step("scenarios-plain", "The same without TLS", ["root", "Kubernetes"], node(E2E, "--plain")),
+    parts: { flag: "--scenario" },
+  },
+  step(
+    "standby",
+    "A switchover under an API server, a cut link and a failover",
+    ["root", "Kubernetes"],
+    node(E2E, "--scenario", "standby"),
+  ),
+  step(
+    "standby-disasters",
+    "A primary returns from older volumes, or gets a rival",
+    ["root", "Kubernetes"],
+    node(E2E, "--scenario", "standby-disasters"),
+  ),
+  step(
+    "standby-copies",
+    "A failover with members down, and a lost promoted disk",
+    ["root", "Kubernetes"],
+    node(E2E, "--scenario", "standby-copies"),
+  ),
+  step(
+    "failover-logins",
+    "A failover with stale users and a CORRUPT alarm",
+    ["root", "Kubernetes"],
+    node(E2E, "--scenario", "failover-logins"),
+  ),
+];

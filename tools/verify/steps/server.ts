@@ -1,0 +1,141 @@
+import type { Need } from "../needs.ts";
+import {
+  bench,
+  step,
+  suite,
+  testFiles,
+  unitFiles,
+  withEnv,
+  withIoThreads,
+  withoutEtcd,
+  withRandomSeed,
+  type Step,
+} from "../step.ts";
+
+/** What the files of `test/integration` need between them. */
+export const PROCESS_NEEDS: readonly Need[] = [
+  "Linux",
+  "curl",
+  "openssl",
+  "ss",
+  "ps",
+  "strace",
+  "python3",
+  "systemd-notify",
+];
+
+/** The tests of Kvorum's own processes. */
+export const SERVER_STEPS: readonly Step[] = [
+  step(
+    "processes",
+    "Real members and commands on loopback",
+    PROCESS_NEEDS,
+    withoutEtcd(testFiles("test/integration/")),
+  ),
+  step("permits", "The bootstrap protocol of the operator's pods", ["Linux"], suite("permits/permits")),
+  step("membership", "Scaling and replacement under load", ["Linux"], suite("membership/membership")),
+  step("crash-short", "A short run of crash", ["Linux", "strace"], suite("crash/crash", "--kills", "12")),
+  step(
+    "crash",
+    "Members that are killed under load lose no write",
+    ["Linux", "strace"],
+    withRandomSeed(suite("crash/crash", "--kills", "200")),
+  ),
+  step(
+    "crash-large-values",
+    "The same with value files",
+    ["Linux", "strace"],
+    withRandomSeed(suite("crash/crash", "--kills", "60", "--rate", "200", "--large-values")),
+  ),
+  step(
+    "restart-loop",
+    "A member that is killed again and again catches up",
+    ["Linux"],
+    withRandomSeed(suite("crash/restart-loop")),
+  ),
+  step(
+    "standstills",
+    "Paused members lose no write, lease or lock",
+    ["Linux"],
+    withRandomSeed(suite("process-pauses/process-pauses")),
+  ),
+  step(
+    "random-damage",
+    "Randomly damaged data is never served",
+    ["Linux"],
+    withRandomSeed(withEnv("KVORUM_DAMAGE_RUNS=600", testFiles("random-damage"))),
+  ),
+  step(
+    "catch-up-short",
+    "A short run of catch-up",
+    ["Linux"],
+    suite("catch-up/catch-up", "--keys", "20000", "--rounds", "0"),
+  ),
+  step(
+    "catch-up",
+    "A follower installs a snapshot under writes",
+    ["Linux"],
+    suite("catch-up/catch-up", "--keys", "1000000"),
+  ),
+  step("absence", "A follower that was away catches up from the log", ["Linux"], suite("catch-up/absence")),
+  step("fuzz-short", "A short run of fuzz", ["Linux"], suite("fuzz/fuzz", "--cases", "10000")),
+  step("fuzz", "Malformed input neither crashes nor changes a member", ["Linux"], suite("fuzz/fuzz")),
+  step(
+    "hang-ups",
+    "Clients that hang up after every byte",
+    ["Linux"],
+    withEnv("KVORUM_HANG_UPS=all", testFiles("hang-ups")),
+  ),
+  step("soak", "Memory, files and CPU time do not grow with age", ["Linux", "etcd"], suite("soak/soak")),
+  step(
+    "memory-limit",
+    "A member whose index fills its memory recovers",
+    ["root", "cgroup v1"],
+    suite("memory-limit/memory-limit"),
+  ),
+  step(
+    "full-disk",
+    "A member on a full disk exits cleanly and recovers",
+    ["root", "etcd"],
+    suite("full-disk/full-disk"),
+  ),
+  step(
+    "full-promotion",
+    "A promotion on a full volume changes nothing",
+    ["root"],
+    testFiles("test/package/full-promotion"),
+  ),
+  step(
+    "foreign-data-dir",
+    "etcdutl as root leaves the files to their owner",
+    ["root"],
+    testFiles("test/package/foreign-data-dir"),
+  ),
+  step(
+    "mild-faults",
+    "Faults that etcd rides out fail no call",
+    ["root", "etcd", "Go", "iptables"],
+    bench("faults", "--mild"),
+  ),
+  step("threads-tls", "The TLS unit tests with I/O threads", [], withIoThreads(unitFiles("test/unit/host/"))),
+  step(
+    "threads-processes",
+    "Tests of real members with I/O threads",
+    [...PROCESS_NEEDS, "etcd"],
+    withIoThreads(
+      testFiles("integration/host/", "integration/overload/", "integration/services/", "gateway/", "auth/"),
+    ),
+  ),
+  step(
+    "threads-memory-limit",
+    "memory-limit with I/O threads",
+    ["root", "cgroup v1"],
+    withIoThreads(suite("memory-limit/memory-limit")),
+  ),
+  step(
+    "threads-mild-faults",
+    "mild-faults with I/O threads",
+    ["root", "etcd", "Go", "iptables"],
+    bench("faults", "--mild", "--flags=--io-threads=2"),
+  ),
+];

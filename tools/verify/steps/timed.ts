@@ -1,0 +1,114 @@
+import { BASELINE_COMMIT } from "../baseline-commit.ts";
+import { bench, node, step, suite, testFiles, unitFiles, withEnv, type Step } from "../step.ts";
+
+const JUDGE_TIME = "KVORUM_JUDGE_TIME=1";
+
+/** The steps whose purpose is a time or a rate, which a shared machine cannot measure. */
+export const TIMED_STEPS: readonly Step[] = [
+  step(
+    "timed",
+    "Tests that limit real time",
+    ["idle CPUs", "Linux", "etcd"],
+    withEnv(JUDGE_TIME, testFiles("test/timed/", "removals", "paused-leader", "gateway-silence")),
+  ),
+  step(
+    "timed-unit",
+    "The figures of the unit tests",
+    ["idle CPUs"],
+    withEnv(JUDGE_TIME, unitFiles("api/watch/watch-stream", "client/client.test")),
+  ),
+  step(
+    "conversion-large",
+    "The time and memory of a large conversion",
+    ["idle CPUs", "root", "etcd"],
+    withEnv(JUDGE_TIME, suite("conversion/conversion", "--only", "large")),
+  ),
+  step(
+    "event-loop",
+    "Expensive work delays the event loop little",
+    ["idle CPUs", "Linux"],
+    suite("latency/event-loop"),
+  ),
+  step("heartbeats", "Expensive work delays heartbeats little", ["idle CPUs", "Linux"], suite("heartbeats/heartbeats")),
+  step("cost", "Expensive requests delay other clients little", ["idle CPUs", "Linux", "etcd"], suite("cost/cost")),
+  step(
+    "gateway-cost",
+    "The latency, memory and CPU time of etcd gateway",
+    ["idle CPUs", "Linux", "etcd", "Go"],
+    node("test/bench/gateway-cost.ts"),
+  ),
+  step(
+    "login-time",
+    "A login on a busy host, beside etcd",
+    ["idle CPUs", "Linux", "etcd"],
+    suite("latency/login-time"),
+  ),
+  step(
+    "reopen-time",
+    "The wait of calls while a store of 3 GB reopens",
+    ["idle CPUs", "Linux", "Go"],
+    suite("latency/reopen-time"),
+  ),
+  step(
+    "list-times",
+    "A large Kubernetes list, beside etcd",
+    ["idle CPUs", "Linux", "etcd", "Kubernetes"],
+    suite("latency/list-times"),
+  ),
+  step(
+    "archive",
+    "The cost of archiving, and the time of a restore",
+    ["idle CPUs", "Linux", "etcd"],
+    node("test/bench/archive.ts"),
+  ),
+  step(
+    "large-store",
+    "An update, a drain and a restore with 5 GB",
+    ["idle CPUs", "root", "Kubernetes"],
+    node("test/e2e/run.ts", "--scenario", "large-store"),
+  ),
+  step(
+    "large-failover",
+    "A failover with 3 GB",
+    ["idle CPUs", "root", "Kubernetes"],
+    node("test/e2e/run.ts", "--scenario", "large-failover"),
+  ),
+  step(
+    "bench-production",
+    "Large data, beside etcd and the baseline commit",
+    ["idle CPUs", "Linux", "etcd", "Go", "git"],
+    bench("production", "--also", BASELINE_COMMIT),
+  ),
+  step(
+    "bench-steady",
+    "A steady load, beside etcd and the baseline commit",
+    ["idle CPUs", "Linux", "etcd", "Go", "git"],
+    bench("steady", "--also", BASELINE_COMMIT),
+  ),
+  step(
+    "bench-replicated",
+    "The cost of replication, beside etcd",
+    ["idle CPUs", "Linux", "etcd", "Go"],
+    bench("replicated"),
+  ),
+  step(
+    "bench-faults",
+    "What clients see of each fault, beside etcd",
+    ["idle CPUs", "root", "etcd", "Go", "iptables"],
+    bench("faults"),
+  ),
+  step("bench-crowd", "Many clients at once, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("crowd")),
+  step("bench-cores", "The gain from more cores, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("cores")),
+  step(
+    "threads-bench-faults",
+    "bench-faults with I/O threads",
+    ["idle CPUs", "root", "etcd", "Go", "iptables"],
+    bench("faults", "--flags=--io-threads=2"),
+  ),
+  step(
+    "threads-bench-crowd",
+    "bench-crowd with I/O threads",
+    ["idle CPUs", "Linux", "etcd", "Go"],
+    bench("crowd", "--flags=--io-threads=2"),
+  ),
+];
