@@ -10,7 +10,7 @@ import { STORE_MUTANTS } from "./lists/stores.ts";
 import { VOTE_MUTANTS } from "./lists/votes.ts";
 import type { Mutant } from "./mutant.ts";
 
-/** The bugs that `npm run suite -- mutants` plants. */
+/** The bugs that `npm run verify -- mutants` plants. */
 export const MUTANTS: readonly Mutant[] = [
   ...COMMIT_MUTANTS,
   ...EARLY_COMMIT_MUTANTS,

@@ -1,6 +1,10 @@
 /** The parts of vitest's JSON report that decide an outcome. */
 export interface VitestReport {
   readonly testResults: readonly {
+    readonly name: string;
+    readonly status: string;
+    readonly startTime: number;
+    readonly endTime: number;
     /** Why the file did not load. Empty if it did. */
     readonly message: string;
     readonly assertionResults: readonly {
