@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 
 const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "*.ts"], { encoding: "utf8" })
@@ -36,6 +37,15 @@ test("no file has a to-do marker, and no test is skipped", () => {
     return todoMarkers.test(text) || (path.startsWith("test/") && skips.test(text));
   });
   expect(found).toEqual([]);
+});
+
+test("every relative import of a test names a file, because neither the type checker nor CI loads the suites", () => {
+  const missing = files.flatMap((path) =>
+    Array.from(readFileSync(path, "utf8").matchAll(/^(?:import|\}).* from "(\.[^"]+)";$/gm), ([, target]) =>
+      join(dirname(path), target),
+    ).filter((target) => path.startsWith("test/") && !existsSync(target)),
+  );
+  expect(missing).toEqual([]);
 });
 
 test("no check has a constant for its condition", () => {

@@ -1,5 +1,5 @@
 import { Option } from "commander";
-import { Lease } from "../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { RoutedNetwork } from "../../support/faults/routed-network.ts";
