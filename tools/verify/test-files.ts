@@ -10,7 +10,9 @@ export const UNIT_FILES = "test/{unit,simulation}/**/*.test.ts";
 /** Simulations that search many states or run the whole operator. They need only Node, but take too long. */
 export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/cluster/cluster-simulation.test.ts",
+  "test/simulation/cluster/planted-faults.test.ts",
   "test/simulation/operator/damage-exploration.test.ts",
+  "test/simulation/operator/node-exploration.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
   "test/simulation/operator/planted-bugs.test.ts",
   "test/simulation/operator/controllers/**/*.test.ts",

@@ -32,7 +32,11 @@ export const CORE_STEPS: readonly Step[] = [
     "core-simulations",
     "The core of long-simulations",
     [],
-    testFiles("test/simulation/cluster/", "test/simulation/operator/operator-exploration"),
+    testFiles(
+      "test/simulation/cluster/",
+      "test/simulation/operator/operator-exploration",
+      "test/simulation/operator/node-exploration",
+    ),
   ),
   step("core-processes", "The core of processes", PROCESS_NEEDS, withoutEtcd(testFiles(...PROCESS_FILES))),
   {
