@@ -62,6 +62,7 @@ export async function loadSurvivors(
     else lostRanges.push(rows);
   }
   const savedRevision = await nameFromSavedIndex(copy, lostRecords, lostRanges);
+  countLostRevisions(machine, lostRecords);
   const lostSpans = lostRanges
     .map(({ first, last }) => ({ from: Math.max(revisionOf(first), savedRevision + 1), to: revisionOf(last) }))
     .filter(({ from, to }) => from <= to);
@@ -110,6 +111,20 @@ async function nameFromSavedIndex(
   const rows = await copy.getMany(inRanges.map(({ storeKey }) => storeKey));
   for (const [index, record] of inRanges.entries()) if (!rows[index]) records.push(record);
   return pages === header.pages ? header.revision : 0;
+}
+
+/**
+ * Raises the current revision to that of the newest lost record. The WAL's writes would otherwise get lower revisions
+ * than they had, and a later comparison with such a revision would take the wrong branch.
+ */
+function countLostRevisions({ mvcc }: StateMachine, records: readonly LostRecord[]): void {
+  mvcc.restore({
+    lastRevision: records.reduce((newest, { main }) => Math.max(newest, main), mvcc.currentRevision),
+    scheduledCompactRevision: mvcc.compactRevision,
+    finishedCompactRevision: mvcc.cleanedRevision,
+    unsavedRecords: mvcc.unsavedRecords,
+    savedRevision: mvcc.savedRevision,
+  });
 }
 
 /** Returns the main revision at a bound, which may be a shortened row key, or lie before the bucket. */

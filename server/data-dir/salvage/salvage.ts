@@ -62,9 +62,8 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
   const lostCurrent = lostCurrentRecords(survivors);
   const unapplied = await replayEntries({ source, copy, survivors, lostKeys: lostCurrent }, entries);
   const selection = selectKeys(survivors, lostCurrent, unapplied);
-  const { lostRecords, lostSpans, machine } = survivors;
-  const revisions = [...lostRecords.map(({ main }) => main), ...lostSpans.map(({ to }) => to)];
-  const highest = revisions.reduce((a, b) => Math.max(a, b), machine.mvcc.currentRevision);
+  const { lostSpans, machine } = survivors;
+  const highest = lostSpans.reduce((newest, { to }) => Math.max(newest, to), machine.mvcc.currentRevision);
   const skippedEntries = (entries.at(-1)?.index ?? machine.consistentIndex) - machine.consistentIndex;
   const bumpRevision = target.bumpRevision + highest + skippedEntries - selection.lastKeptRevision;
   const identity = options.keepsIdentity ? await keptIdentity(options, survivors) : undefined;
