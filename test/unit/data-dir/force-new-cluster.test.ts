@@ -131,3 +131,15 @@ test("a removal of the last voter, which cannot be applied, does not prevent for
   const { changes } = await runForceNewCluster(logWith({ voters: [1n], learners: [2n] }, new Map([[7, removal]])));
   expect(changes).toEqual(["remove 2"]);
 });
+
+test.each([
+  [[2, 3], true],
+  [[2, 4], false],
+  [[2], false],
+])("a promotion that expects the voters %j makes a learner beside 2 and 3 a voter: %s", async (among, isVoter) => {
+  const context = Buffer.from(JSON.stringify({ id: 1, isPromote: true, among }));
+  const promotion = entryOfConfChange({ id: 0n, type: ConfChangeType.AddNode, nodeId: SELF, context });
+  const forcing = runForceNewCluster(logWith({ voters: [2n, 3n], learners: [1n] }, new Map([[8, promotion]])));
+  if (isVoter) expect((await forcing).changes).toEqual(["remove 2", "remove 3"]);
+  else await expect(forcing).rejects.toThrow("is not a voter");
+});

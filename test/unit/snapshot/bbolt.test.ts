@@ -126,3 +126,14 @@ test("the reader rejects keys that are out of order", async () => {
   const file = await writeBuckets(new Map([["b", largeRows(10).toReversed()]]));
   await expect(gather((await BboltReader.open(file)).rows("b"))).rejects.toThrow("keys are out of order");
 });
+
+test.each([
+  ["an inline bucket", 10, /inline bucket: an element points beyond the page/],
+  ["a page", 2000, /page \d+: an element points beyond the page/],
+])("the reader rejects a value that extends beyond %s, and names the place", async (_, valueBytes, reason) => {
+  const file = await writeBuckets(new Map([["b", [[Buffer.from("the key"), new Uint8Array(valueBytes)]]]]));
+  // The value's size is the last field before the only key.
+  const keyOffset = Buffer.from(await file.read(0, await file.size())).indexOf("the key");
+  await file.write([Uint8Array.of(0, 0, 1, 0)], keyOffset - 4);
+  await expect(gather((await BboltReader.open(file)).rows("b"))).rejects.toThrow(reason);
+});

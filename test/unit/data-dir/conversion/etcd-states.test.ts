@@ -263,3 +263,11 @@ test("the start that a pod shares with the etcd command converts nothing", async
   await expect(host.kvorumData()).rejects.toThrow("was written by etcd, not by Kvorum");
   expect(await host.names()).toEqual(names);
 });
+
+test("reading the mode of a directory without a WAL fails with the same remedy as its conversion", async () => {
+  const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
+  await host.disk.remove(host.folder.wal);
+  const { message } = await host.toKvorum().catch((error) => error);
+  expect(message).toContain("--wal-dir");
+  await expect(readKeptMode({ disk: host.disk, folder: host.folder, dropsV2Data: false })).rejects.toThrow(message);
+});

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
+import { stagedPaths } from "../../../../server/data-dir/conversion/staged-files.ts";
 import { hasConversionMarker, hasEtcdDatabase } from "../../../../server/data-dir/safeguards/etcd-guard.ts";
 import { DiskError, noSpaceError } from "../../../../server/ports/disk-error.ts";
 import { TEST_SEED } from "../../../support/harness/test-seed.ts";
@@ -140,5 +141,21 @@ test("the conversion gives up if etcd opens its database meanwhile", async () =>
     await host.writeDatabase("db", [...firstEntries(), ...puts(5, 7, 2, 10_000)]);
   };
   await expect(host.toKvorum()).rejects.toThrow("etcd was started during the conversion");
+  expect(await host.names()).toEqual(names);
+});
+
+test.each([
+  ["toKvorum", "store"],
+  ["toEtcd", "database"],
+])("%s does not finish, and deletes nothing, if its staged %s is lost", async (direction, staged) => {
+  const host = await etcdHost();
+  if (direction === "toEtcd") await host.toKvorum();
+  const path = stagedPaths(host.folder)[staged];
+  host.diesAt = (operation, from) => operation === "rename" && from === path;
+  expect(await host[direction]()).toBe(false);
+  host.diesAt = () => false;
+  await host.disk.remove(path);
+  const names = await host.names();
+  await expect(host[direction]()).rejects.toThrow(/cannot finish, because \/data\/\S+ is missing: restore a copy/);
   expect(await host.names()).toEqual(names);
 });

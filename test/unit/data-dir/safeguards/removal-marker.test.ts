@@ -114,3 +114,18 @@ test("a disproved report does not clear the marker of an earlier process or of a
   await afterRestart.stop();
   expect((await machine.start()).pastRemoval?.reporters).toEqual([3n]);
 });
+
+test("a report that cannot be written is logged, and does not block the next one", async () => {
+  const [disk, warnings] = [new SimulatedDisk(), []];
+  const logger = { ...silentLogger, warn: (...line) => warnings.push(line) };
+  const options = { disk, memberFolder: "/", clock: new ManualClock(), logger };
+  const marker = await RemovalMarker.read(options);
+  disk.hook = () => Promise.reject(new Error("EIO"));
+  marker.recordDispute({ unconfirmed: [2n], refuted: [] });
+  await marker.stop();
+  expect(warnings).toEqual([["failed to record the peers' reports of this member's removal", { error: "EIO" }]]);
+  disk.hook = undefined;
+  marker.recordDispute({ unconfirmed: [3n], refuted: [] });
+  await marker.stop();
+  expect((await RemovalMarker.read({ ...options, disk: disk.cutPower() })).pastRemoval?.reporters).toEqual([3n]);
+});

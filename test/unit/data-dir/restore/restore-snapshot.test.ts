@@ -1,0 +1,107 @@
+import { describe, expect, test } from "vitest";
+import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { checkRestoreTarget, restoreSnapshot } from "../../../../server/data-dir/restore/restore-snapshot.ts";
+import { inspectData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
+import { hashFilePrefix } from "../../../../server/snapshot/snapshot-file.ts";
+import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../../support/storage/snapshot-rows.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
+import { appendTrailer, writeDatabase } from "../../../support/storage/write-database.ts";
+import { restoreTarget, valuesOf } from "../stopped-member.ts";
+
+const WRONG_HASH = /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/;
+/** The hash of a database of this size is checked during the import. */
+const LARGE_BYTES = 4 * 1024 * 1024;
+const failList = (operation) => (operation === "list" ? Promise.reject(new Error("EACCES")) : undefined);
+const wrongHash = async () => new Uint8Array(32);
+const slowWrongHash = () => new Promise(setImmediate).then(wrongHash);
+
+async function check(paths, { hasSeparateWal = true, isListable = true } = {}) {
+  const disk = new SimulatedDisk();
+  for (const path of paths) await disk.makeFolder(path);
+  if (!isListable) disk.hook = failList;
+  return checkRestoreTarget(disk, dataFolder("/data", "/wal"), hasSeparateWal);
+}
+
+/** Returns the options that restore a snapshot of one key. Zeros extend its database to `minBytes`. */
+async function snapshot({ minBytes = 0, hasHash = true } = {}) {
+  const target = restoreTarget(undefined, { file: "/db", skipHashCheck: false });
+  const rows = [putRow(2, "k", bytes("value")), ...metaRows()];
+  const { databaseBytes } = await writeDatabase(target.disk, "/db", ETCD_BUCKETS, () => slicesOf(rows));
+  const file = await target.disk.open("/db", "existing");
+  await file.write([], Math.max(minBytes, databaseBytes));
+  if (hasHash) await appendTrailer(target.disk, "/db");
+  const overwrite = async (text) => {
+    const offset = Buffer.from(await file.read(0, databaseBytes)).indexOf(text);
+    await file.write([bytes("X")], offset);
+  };
+  return { ...target, overwrite };
+}
+
+describe.each([
+  ["small", 0],
+  ["large", LARGE_BYTES],
+])("a %s snapshot", (size, minBytes) => {
+  test("is restored durably, and only a large one is hashed on another thread", async () => {
+    const options = await snapshot({ minBytes });
+    let isOffloaded = false;
+    const hashPrefix = (file, length) => {
+      isOffloaded = true;
+      return hashFilePrefix(file, length);
+    };
+    await restoreSnapshot({ ...options, hashPrefix });
+    expect([valuesOf(await options.load()), isOffloaded]).toEqual([{ k: "value" }, size === "large"]);
+    expect((await inspectData(options.disk.cutPower(), options.folder)).kind).toBe("resume");
+  });
+
+  test.each(["value", "meta"])("with damage to %j is refused for its hash, and leaves no files", async (text) => {
+    const options = await snapshot({ minBytes });
+    await options.overwrite(text);
+    await expect(restoreSnapshot(options)).rejects.toThrow(WRONG_HASH);
+    expect(await options.disk.list("/")).toEqual(["db"]);
+  });
+});
+
+test.each([
+  ["a small snapshot with a wrong hash opens no store", 0],
+  ["a wrong hash stops the reading of a large snapshot", LARGE_BYTES],
+])("%s", async (_, minBytes) => {
+  const options = await snapshot({ minBytes });
+  await options.overwrite("value");
+  let stores = 0;
+  const openStore = (path) => options.openStore(path).finally(() => stores++);
+  await expect(restoreSnapshot({ ...options, openStore, hashPrefix: wrongHash })).rejects.toThrow(WRONG_HASH);
+  expect(stores).toBe(0);
+});
+
+test("a restore of a large snapshot waits for a hash that takes longer than the import", async () => {
+  const options = await snapshot({ minBytes: LARGE_BYTES });
+  await expect(restoreSnapshot({ ...options, hashPrefix: slowWrongHash })).rejects.toThrow(WRONG_HASH);
+  expect([valuesOf(await options.load()), await options.disk.list("/")]).toEqual([{ k: "value" }, ["db"]]);
+});
+
+test("a snapshot without a hash needs --skip-hash-check", async () => {
+  const options = await snapshot({ hasHash: false });
+  await expect(restoreSnapshot(options)).rejects.toThrow("snapshot missing hash but --skip-hash-check=false");
+  await restoreSnapshot({ ...options, skipHashCheck: true });
+  expect(valuesOf(await options.load())).toEqual({ k: "value" });
+});
+
+describe("the destination", () => {
+  const NOT_EMPTY = 'data-dir "/data" not empty or could not be read';
+
+  test("may be missing or empty, or hold the leftovers of a restore", async () => {
+    for (const paths of [[], ["/data"], ["/data/lock", "/data/member.restoring", "/data/member.restoring.lock"]])
+      await expect(check(paths)).resolves.toBeUndefined();
+  });
+
+  test("is refused if it holds anything else, or cannot be listed", async () => {
+    await expect(check(["/data/lock", "/data/member"])).rejects.toThrow(NOT_EMPTY);
+    await expect(check(["/data"], { isListable: false })).rejects.toThrow(NOT_EMPTY);
+  });
+
+  test("is refused if a separate WAL folder exists", async () => {
+    await expect(check(["/wal"])).rejects.toThrow('wal-dir "/wal" exists');
+    await expect(check(["/wal"], { hasSeparateWal: false })).resolves.toBeUndefined();
+  });
+});

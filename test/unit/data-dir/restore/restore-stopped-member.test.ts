@@ -1,0 +1,72 @@
+import { expect, test } from "vitest";
+import { bucketRange } from "../../../../server/backend/buckets.ts";
+import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { readStoppedMember } from "../../../../server/data-dir/restore/read-stopped-member.ts";
+import { restoreStoppedMember } from "../../../../server/data-dir/restore/restore-stopped-member.ts";
+import { etcdDatabasePath } from "../../../../server/data-dir/safeguards/etcd-guard.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
+import {
+  grant,
+  hasValue,
+  MEMBER,
+  put,
+  remove,
+  restoreTarget,
+  revoke,
+  rowsOf,
+  rowTexts,
+  stoppedMember,
+  storeWith,
+  txn,
+  valuesOf,
+} from "../stopped-member.ts";
+
+async function restore({ disk, folder, rows }) {
+  const [target, store] = [restoreTarget(disk), await storeWith(rows)];
+  const failure = await restoreStoppedMember(target, { folder, store });
+  expect(rowTexts(await rowsOf(store, { from: Uint8Array.of(0) })), "the source").toEqual(rowTexts(rows));
+  expect(store.openScans).toBe(0);
+  const machine = await target.load();
+  return { failure, machine, values: valuesOf(machine), store: target.store };
+}
+
+test.each([undefined, "/wal"])("a restore has the history and the leases after the WAL in %s", async (walFolder) => {
+  const stored = [grant(2n), grant(4n), grant(6n), put("a"), put("b", "1", 4n), put("c")];
+  const logged = [grant(1n), grant(3n), revoke(4n), grant(7n), txn([hasValue("a", "1")], [put("a", "2")]), remove("c")];
+  const member = await stoppedMember(stored, logged, { walFolder });
+  const { failure, values, store } = await restore({ ...member, folder: { ...member.folder, wal: "/old/member/wal" } });
+  expect([failure, values]).toEqual([undefined, { a: "2" }]);
+  const range = { from: bucketRange("key").from, to: bucketRange("lease").to };
+  const expected = await rowsOf(await storeWith(member.machine.rows()), range);
+  expect(rowTexts(await rowsOf(store, range))).toEqual(rowTexts(expected));
+});
+
+test("a restore applies the whole WAL to an empty store, and a comparison sees a large write before it", async () => {
+  const large = "x".repeat(300_000);
+  const logged = [put("a", large), txn([hasValue("a", large)], [put("a", "equal")]), { authRoleAdd: { name: "r" } }];
+  const { machine, values } = await restore({ ...(await stoppedMember([], logged)), rows: [] });
+  expect(values).toEqual({ a: "equal" });
+  expect(machine.resolve(machine.apply({ authRoleList: {} }).response).roles).toEqual(["r"]);
+});
+
+test.each([
+  ["etcd has written to it", ({ folder }) => etcdDatabasePath(folder)],
+  ["kvorum.json cannot be used", ({ storeFolder }) => `${storeFolder}/kvorum.json`],
+])("a restore takes only the store, and gives the reason, if %s", async (reason, fileOf) => {
+  const member = await stoppedMember([put("a", "stored")], [put("a", "logged")]);
+  await member.disk.remove(fileOf(member));
+  await writeDurableFile(member.disk, fileOf(member), "something else");
+  expect(await restore(member)).toMatchObject({ failure: expect.stringContaining(reason), values: { a: "stored" } });
+});
+
+test("a backup of a stopped member needs no readable marker file, but then names no owner", async () => {
+  const { disk, folder, storeFolder, rows } = await stoppedMember([put("a")]);
+  const options = { disk, folder, scratch: "/copy", beginCopy: async () => [], openStore: () => storeWith(rows) };
+  expect(await readStoppedMember(options)).toMatchObject({ owner: { selfId: MEMBER.selfId }, logTrouble: undefined });
+  await writeDurableFile(disk, `${storeFolder}/kvorum.json`, "damaged");
+  const { owner, logTrouble, database } = await readStoppedMember(options);
+  expect([owner, logTrouble]).toEqual([undefined, expect.stringContaining("kvorum.json cannot be used")]);
+  let text = "";
+  for await (const chunk of database()) text += Buffer.from(chunk).toString("latin1");
+  expect(text).toContain(Buffer.from([0x0a, 1, ...bytes("a")]).toString("latin1"));
+});
