@@ -69,6 +69,13 @@ describe("a cluster's backup readiness", () => {
       undefined,
     ],
     [
+      "names the schedule whose first backup comes soonest",
+      { schedules: [pendingSchedule, { ...etcdBackupSchedule({}, "soon"), status: { nextScheduleTime: atHour(14) } }] },
+      "False NoBackupYet",
+      "EtcdBackupSchedule soon takes the first one at 2026-11-01T14:00:00Z",
+      undefined,
+    ],
+    [
       "is false and names a schedule that cannot start a backup",
       { schedules: [pendingSchedule, invalidSchedule] },
       "False NoBackupYet",
