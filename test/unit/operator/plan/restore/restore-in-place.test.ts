@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { previousDataText } from "../../../../../operator/plan/restore/previous-data.ts";
+import { previousDataCondition, previousDataText } from "../../../../../operator/plan/restore/previous-data.ts";
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
@@ -102,4 +102,83 @@ test.each([
   const restore = { ...base.restore, status: { ...base.restore.status, startedAt } };
   const step = restoreInPlace({ ...base, nowMs: minutes * 60_000, restore, cluster: { ...base.cluster, status } });
   expect(step).toMatchObject({ kind, message: expect.stringMatching(message) });
+});
+
+const COMPLETE = { store: "s", outcome: "Complete", revision: 70 };
+const COMPACTED = { store: "t", outcome: "Compacted", revision: 69, message: "it is compacted" };
+const NO_BACKUP = { store: "u", outcome: "NoBackup", message: "it has no backup" };
+
+function afterAppending(archives, restoreUID = "uid-of-r") {
+  const base = observation(true);
+  const restore = { ...base.restore, status: { snapshot: { revision: 50 } } };
+  return { ...base, restore, cluster: { ...base.cluster, status: { archiveTail: { restoreUID, archives } } } };
+}
+
+test.each([
+  [[COMPLETE, { store: "t" }], "True", "Complete", /all acknowledged writes/, /up to revision 70$/],
+  [[COMPACTED], "False", "Compacted", /Store t .* compacted$/, /69, and lacks revisions 70 to 70. .* t .* compacted$/],
+  [
+    [COMPLETE, NO_BACKUP, COMPACTED],
+    "False",
+    "NoBackup",
+    /^The archive in \w+ u .* no backup. .* t /,
+    /revision 70. .* u .* t /,
+  ],
+  [[NO_BACKUP], "False", "NoBackup", /no backup$/, /^The archive cannot restore the previous data. /],
+])("a restore says which archives may lack the last writes (%#)", (archives, status, reason, message, note) => {
+  expect(previousDataCondition(afterAppending(archives))).toEqual({
+    type: "PreviousDataArchived",
+    status,
+    reason,
+    message: expect.stringMatching(message),
+  });
+  expect(previousDataText(afterAppending(archives), 1_000_000_070)).toMatch(note);
+});
+
+test.each([
+  ["has appended to none", observation(true)],
+  ["has not finished with any", afterAppending([{ store: "s" }])],
+  ["finds only the record of an earlier restore", afterAppending([COMPLETE], "earlier")],
+])("a restore says nothing about the archives if it %s", (_, observed) => {
+  expect([previousDataCondition(observed), previousDataText(observed)]).toEqual([undefined, undefined]);
+});
+
+test.each([
+  ["never existed", undefined, undefined, "ClusterNotFound", "without spec.inPlace"],
+  ["is gone", undefined, "uid-of-x", "ClusterDeleted", "x was deleted"],
+  ["is being deleted", { deletionTimestamp: "2026-01-01T00:00:00Z" }, "uid-of-x", "ClusterDeleted", "x was deleted"],
+  ["was created again", { uid: "other" }, "uid-of-x", "ClusterDeleted", "x was deleted"],
+])("a restore fails if its cluster %s, unless it has completed before", (_, metadata, clusterUID, reason, text) => {
+  const base = observation(false);
+  const cluster = metadata && { ...base.cluster, metadata: { ...base.cluster.metadata, ...metadata } };
+  const observed = { ...base, cluster, restore: { ...base.restore, status: { clusterUID } } };
+  expect(restoreInPlace(observed)).toEqual({ kind: "Fail", reason, message: expect.stringContaining(text) });
+  expect(restoreInPlace({ ...observed, completedRestores: ["r"] })).toEqual({ kind: "Skip" });
+});
+
+test.each([
+  [
+    "Unschedulable",
+    "its node is cordoned",
+    /but why. .* PVC data-x-0 and the store: .* another store. its node is cordoned$/,
+  ],
+  ["Unschedulable", undefined, /or use another store$/],
+  ["StoreUnreachable", "its node is cordoned", /and is retrying: why$/],
+])("a check of the snapshot that is %s explains the wait, if x-0 reports: %s", (reason, message, text) => {
+  const { restore, cluster, ...rest } = observation(false);
+  const step = restoreInPlace({
+    ...rest,
+    restore: { ...restore, status: { snapshot: restore.status.snapshot } },
+    cluster: {
+      ...cluster,
+      status: {
+        members: [
+          { name: "x-1", message: "unrelated" },
+          { name: "x-0", message },
+        ],
+      },
+    },
+    verifyJob: { kind: "Running", problem: { reason, message: "why" } },
+  });
+  expect(step).toEqual({ kind: "Wait", phase: "Validating", reason, message: expect.stringMatching(text) });
 });
