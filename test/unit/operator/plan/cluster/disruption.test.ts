@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readyPodsToKeep } from "../../../../../operator/plan/cluster/disruption.ts";
+import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../../../operator/plan/cluster/disruption.ts";
 import { learnerAt, observed, pod, running, unreachable, voter } from "../observed.ts";
 
 const ordinals = (size: number): readonly number[] => Array.from({ length: size }, (_, ordinal) => ordinal);
@@ -47,4 +47,20 @@ test.each([
   [2, 1],
 ])("with %i members and the last one about to be removed, %i pods must stay ready", (size, expected) => {
   expect(readyPodsToKeep(pods(size), voters(size), size - 1)).toBe(expected);
+});
+
+const damagedPod = (ordinal) => pod(ordinal, { process: running(ordinal, { damage: [{ file: "f", reason: "r" }] }) });
+const ONE_INTACT = [pod(0), damagedPod(1), damagedPod(2)];
+
+test.each([
+  ["one of three is intact", ONE_INTACT, undefined, 3],
+  ["two of three are intact", [...pods(2), damagedPod(2)], undefined, 0],
+  ["a second intact pod is not ready", [...ONE_INTACT, unreachable(3)], undefined, 3],
+  ["only two are ready", [pod(0), damagedPod(1), unreachable(2)], undefined, 0],
+  ["a replacement deletes the claim", ONE_INTACT, { type: "Replace", phase: "DeleteClaim" }, 0],
+  ["a replacement evicts the pod", ONE_INTACT, { type: "Replace", phase: "DeletePod" }, 0],
+  ["a replacement waits", ONE_INTACT, { type: "Replace", phase: "Wait" }, 3],
+  ["a rollout evicts a pod", ONE_INTACT, { type: "Rollout", phase: "DeletePod" }, 3],
+])("the budget protects the last intact copy from a drain: %s", (_, all, operation, expected) => {
+  expect(readyPodsToKeepForDamage(all, operation)).toBe(expected);
 });

@@ -175,3 +175,14 @@ test("waits for starting members until ten minutes after their last progress", (
   const reasons = [599_999, 600_000].map((ms) => plan({ ...first, recorded, nowMs: lastProgressMs + ms }).reason);
   expect(reasons).toEqual(["Adopting", "AdoptionBlocked"]);
 });
+
+test.each([
+  ["the claims' former owner", "former", {}, "TakeObjects"],
+  ["an owner whose claims are already relabeled", "former", { isOwned: true, formerUid: undefined }, "TakeObjects"],
+  ["another owner", "other", {}, "Wait"],
+  ["no owner", undefined, {}, "Wait"],
+])("takes the objects that were left behind only with their volumes: the spec names %s", (_, adopt, marks, kind) => {
+  const claims = [claim(0, { isOwned: false, formerUid: "earlier" }), { ...retainedClaim(1), ...marks }];
+  const observation = adoptingCluster({ cluster: { adopt }, claims, orphanedObjects: ["StatefulSet x"] });
+  expect(plan(observation).step.kind).toBe(kind);
+});

@@ -61,3 +61,17 @@ test.each([
   const job = { kind: "Running", problem: { reason: "StoreUnreachable", message: "no response" }, isRetrying: true };
   expect(nextStep({ job, tailJob: { taskId: "s/0/0", createdMs: NOW_MS - ageMs } }).archive?.outcome).toBe(outcome);
 });
+
+const CREATE = { kind: "CreateRestoreJob", append: { store: "s", ordinal: 0 } };
+const TIMED_OUT = { archive: { outcome: "TimedOut", message: expect.stringContaining("quota exceeded") } };
+
+test.each([
+  ["CreateRestoreJob", 179_999, CREATE],
+  ["CreateRestoreJob", 180_000, TIMED_OUT],
+  ["ScaleStatefulSet", 180_000, CREATE],
+])("gives up on a Job that is refused for three minutes: %s is refused after %i ms", (key, ageMs, step) => {
+  const operation = { type: "Bootstrap", target: "x-0", startedMs: NOW_MS - ageMs };
+  expect(
+    nextStep({ recorded: { voters: 3, operation }, refusals: [{ key, message: "quota exceeded" }] }),
+  ).toMatchObject(step);
+});

@@ -2,8 +2,12 @@ import { expect, test } from "vitest";
 import type { Decision } from "../../../../../../operator/plan/cluster/decision.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import {
+  recoveryPossible,
+  withSurvivors,
+} from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { NOW_MS, claim, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import { cutOff, failingOver, LOST_AT, partner, partnerPod, SITE } from "../partner/sites.ts";
 
 const QUORUM_LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
 
@@ -93,4 +97,37 @@ test("does not count a learner as a survivor, and offers no recovery for a healt
     reason: "NoSurvivor",
   });
   expect(recoveryPossible(observed(3), { ...QUORUM_LOST, reason: "AsWanted" })).toMatchObject({ status: "False" });
+});
+
+test.each([
+  [7, undefined],
+  [8, "The partner y has revision 8, so recover or fail over there instead"],
+])("points to the partner only if it has more data than revision 7: it has %i", (newest, sentence) => {
+  const site = { ...SITE, role: "Standby" };
+  const standby = [3, newest].map((revision, ordinal) => partnerPod(ordinal, { healthy: false, site, revision }));
+  const pods = [survivor(0, 2, 17), waiting(1, "Empty"), waiting(2, "Empty")];
+  const lost = observed(3, { members: undefined, pods, partner: partner("Primary", standby) });
+  const sentences = recoveryPossible(lost, QUORUM_LOST).message.split(". ");
+  expect(sentences.find((text) => text.includes("partner"))).toBe(sentence);
+});
+
+const messageWith = (...others) => recoveryPossible(failingOver([cutOff(0), ...others]), QUORUM_LOST).message;
+
+test("names the silent members of a standby before a failover", () => {
+  expect(messageWith(unreachable(1), unreachable(2))).toContain(". x-1, x-2 may have later writes");
+  expect(messageWith(cutOff(1), waiting(2, "Empty"))).not.toContain("may have later writes");
+});
+
+test("offers a copy from before the failover in the members' rows once no member has data", () => {
+  const former = { clusterUid: "u", clusterId: "c0" };
+  const lost = observed(2, {
+    members: undefined,
+    pods: [waiting(0, "Empty"), pod(1, { process: { kind: "Waiting", volume: "Foreign", former } })],
+    claims: [claim(0), claim(1, { isKept: true })],
+    recorded: { clusterId: "c1", quorumLostAt: LOST_AT },
+  });
+  expect(withSurvivors([{ name: "x-0" }, { name: "x-1" }], lost, QUORUM_LOST)).toEqual([
+    { name: "x-0" },
+    { name: "x-1", survivor: { rank: 1, message: expect.stringContaining("x-1 has a copy from before the failover") } },
+  ]);
 });

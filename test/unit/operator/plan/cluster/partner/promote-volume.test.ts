@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
+import { replaceData } from "../../../../../../operator/plan/cluster/lifecycle/replace-data.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
@@ -136,5 +137,49 @@ describe("the old copy of a standby of two", () => {
     };
     const decision = plan(observation);
     expect([recoveryPossible(observation, decision).status, decision.step.kind]).toEqual([status, kind]);
+  });
+});
+
+test("a kept copy moves the members up, so the old copy above it stays until the data is verified", () => {
+  const observation = {
+    ...afterFailover([copyPod(0), copyPod(1), verified(2, "Running")], [2], 1),
+    claims: [claim(0, { isKept: true }), claim(1), claim(2)],
+  };
+  expect(plan(observation)).toMatchObject({ step: { kind: "Wait" }, reason: "VerifyingData" });
+});
+
+const stranded = (ordinal) => unreachable(ordinal, { terminating: true, isForFormerData: true });
+
+describe("before the new data is served", () => {
+  const PROMOTION = { ordinal: 0, compared: [] };
+  const CONTINUE = { step: { kind: "GrantSeed" } };
+  const stopping = (pods, promotion, replicas = 0) => {
+    const inPlaceRestore = { inProgress: { kind: "Failover", promotion } };
+    const statefulSet = { replicas, templateObserved: true };
+    return replaceData(
+      observed(2, { members: undefined, recorded: {}, pods, inPlaceRestore, statefulSet }),
+      () => CONTINUE,
+    );
+  };
+
+  test("the former pods are stopped", () => {
+    expect(stopping([pod(0, { isForFormerData: true }), waiting(1, "Empty")], PROMOTION, 1)).toMatchObject({
+      step: { kind: "ScaleStatefulSet", replicas: 0 },
+      message: expect.stringMatching(/previous data: x-0$/),
+    });
+  });
+
+  test.each([
+    ["a promotion waits for its own stranded pod", stranded(0), PROMOTION, "Wait"],
+    [
+      "a promotion waits for another pod that runs",
+      pod(1, { terminating: true, isForFormerData: true }),
+      PROMOTION,
+      "Wait",
+    ],
+    ["a promotion leaves another stranded pod behind", stranded(1), PROMOTION, "GrantSeed"],
+    ["a restore waits for every pod", stranded(1), undefined, "Wait"],
+  ])("%s", (_, formerPod, promotion, kind) => {
+    expect(stopping([formerPod], promotion).step.kind).toBe(kind);
   });
 });

@@ -1,5 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { quorumLostAt } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/observed-partner.ts";
+import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, observed, pod, unreachable } from "../../observed.ts";
@@ -140,4 +142,25 @@ test.each([
   const conditions = clusterConditions(observation, plan(observation));
   expect(conditions.find(({ type }) => type === "Available")).toMatchObject({ reason: "Fenced" });
   expect(conditions.map(({ reason }) => reason)).not.toContain("QuorumLost");
+});
+
+test.each([
+  ["another cluster", { recorded: { clusterId: "c2" } }, "y-0"],
+  ["this cluster", { recorded: { clusterId: "c1" } }, undefined],
+  ["the cluster that a restore replaces", { inPlaceRestore: { inProgress: { formerClusterId: "c1" } } }, undefined],
+  ["another cluster than a restore replaces", { inPlaceRestore: { inProgress: { formerClusterId: "c2" } } }, "y-0"],
+  ["a cluster while this site has none", {}, undefined],
+])("a partner without a quorum is a rival only with another cluster ID: it belongs to %s", (_, site, name) => {
+  const pods = [partnerPod(0, { healthy: false })];
+  expect(partnerPrimary({ partner: partner("Primary", pods), recorded: {}, ...site })?.name).toBe(name);
+});
+
+test.each([
+  ["a standby's", [true, true], "ForeignVolume"],
+  ["partly a primary's", [true, false], "PartnerIsPrimary"],
+  ["absent", [], "PartnerIsPrimary"],
+])("beside a primary, the advice to adopt is given only for a standby's volumes: they are %s", (_, marks, reason) => {
+  const retained = marks.map((isStandby, ordinal) => claim(ordinal, { isOwned: false, formerUid: "old", isStandby }));
+  const observation = { ...adopting({}, [partnerPod(0, {})]), claims: [...retained, claim(2)] };
+  expect(unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason: "ForeignVolume" }).reason).toBe(reason);
 });

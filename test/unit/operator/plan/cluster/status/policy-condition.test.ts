@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { policyCondition } from "../../../../../../operator/plan/cluster/status/policy-condition.ts";
-import { observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { policyConfigName } from "../../../../../../operator/types/names.ts";
+import { NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
 
 const POLICY = {
   isRequested: true,
@@ -73,3 +74,33 @@ test.each([
   const policy = { ...POLICY, namesUsers: true };
   expect(conditionWith(reporting(1, { checksum: "new" }), { policy, cluster })).toMatch(expected);
 });
+
+test.each([
+  [`ApplyObject ConfigMap ${policyConfigName("x")}`, "False ObjectRefused: quota exceeded"],
+  ["ApplyObject Service x", "True PolicyLoaded"],
+])("only a refusal of the policy's ConfigMap is reported: %s", (key, expected) => {
+  const refusals = [{ key, reason: "ObjectRefused", message: "quota exceeded", retryAtMs: NOW_MS }];
+  expect(conditionWith(reporting(1, { checksum: "new" }), { refusals })).toMatch(expected);
+});
+
+test("a member without a pod makes the condition Unknown", () => {
+  expect(conditionWith(undefined, { pods: [CURRENT] })).toMatch(/^Unknown PolicyPending: .* from x-1$/);
+});
+
+test.each([
+  ["knows them", ["leases"], true, false, "False PolicyPending"],
+  ["does not know them", ["keys"], true, false, /^False PolicyUnsupported: .* image of x-1 .* set spec.version/],
+  ["is about to restart", undefined, false, false, "False PolicyPending"],
+  ["is about to get another image", undefined, true, true, "False PolicyPending"],
+])(
+  "limits on leases that the file omits are reported, if a member %s",
+  (_, limitNames, upToDate, isImageChanging, expected) => {
+    const pods = [
+      reporting(0, { checksum: "new", limitNames: ["leases"] }),
+      reporting(1, { checksum: "new", limitNames }, { upToDate }),
+    ];
+    expect(conditionWith(undefined, { pods, policy: { ...POLICY, omitsLeases: true, isImageChanging } })).toMatch(
+      expected,
+    );
+  },
+);

@@ -1,0 +1,60 @@
+import { expect, test } from "vitest";
+import { quorumLost } from "../../../../../../operator/plan/cluster/membership/quorum-lost.ts";
+import { partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
+import { timestamp } from "../../../../../../operator/types/condition.ts";
+import { NOW_MS, observed, unreachable } from "../../observed.ts";
+import { cutOff, failingOver, partner, partnerPod } from "./sites.ts";
+
+/** Returns a primary at revision 7, whose standby has these members. */
+function primaryOf(standby, overrides = {}) {
+  const pods = standby.map((member, ordinal) => partnerPod(ordinal, member));
+  return observed(1, { partner: partner("Primary", pods, overrides) });
+}
+
+test.each([
+  ["is behind", [{ revision: 2 }, { revision: 4 }], 3, true],
+  ["is level, and was probed later", [{ revision: 9 }], 0, true],
+  ["is cut off and behind", [{ revision: 6, healthy: false }], 1, false],
+  ["is cut off at the same revision", [{ healthy: false }], undefined, false],
+  ["does not respond", [undefined], undefined, false],
+  ["belongs to another cluster", [{ revision: 2, clusterId: "c2" }], undefined, false],
+])(
+  "the status has the lag of a standby's newest member if that is known: it %s",
+  (_, standby, lagRevisions, isLevel) => {
+    expect(partnerStatus(primaryOf(standby), undefined, false)).toEqual({
+      name: "y",
+      namespace: "ns",
+      role: "Primary",
+      switchovers: 0,
+      lagRevisions,
+      lastSyncTime: isLevel ? timestamp(NOW_MS) : undefined,
+    });
+  },
+);
+
+test.each([
+  [9000, false, 5, 9000],
+  [9000, true, 3, 9000],
+  [10_000, false, 3, 0],
+])(
+  "the lag is refreshed every 10 s, or with the other figures: after %i ms, with them: %s",
+  (ageMs, withStats, lagRevisions, newAgeMs) => {
+    const observation = primaryOf([{ revision: 4 }], { lastSyncTime: timestamp(NOW_MS - ageMs) });
+    expect(partnerStatus(observation, { lagRevisions: 5 }, withStats)).toMatchObject({
+      lagRevisions,
+      lastSyncTime: timestamp(NOW_MS - newAgeMs),
+    });
+  },
+);
+
+test.each([
+  ["no member runs yet", unreachable(1), "Resume", "Resuming"],
+  ["a member runs", cutOff(1), "Resume", "PartnerUnreachable"],
+  ["it is not resuming", unreachable(1), "ScaleUp", "PartnerUnreachable"],
+])("a standby without a quorum blames its primary unless it is just starting: %s", (_, second, type, reason) => {
+  const recorded = { clusterId: "c1", operation: { type, target: "x", startedMs: NOW_MS } };
+  expect(quorumLost(failingOver([unreachable(0), second], { recorded }))).toMatchObject({
+    step: { kind: "Wait" },
+    reason,
+  });
+});
