@@ -44,10 +44,8 @@ function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compa
     };
     remaining = range.isSingle ? visitOne(view, range, visit) : view.index.scan(remaining, SLICE_KEYS, visit);
     if (found.length > 0) isMissing = false;
-    if (needsRecords(compare)) {
-      for (const record of yield* fetchRecords(records, found, cacheAllowance))
-        if (!compareHolds(compare, comparedKeyFromRecord(record))) return false;
-    } else if (!found.every((version) => compareHolds(compare, comparedKeyFromIndex(version)))) return false;
+    const fetched = needsRecords(compare) ? yield* fetchRecords(records, found, cacheAllowance) : undefined;
+    if (!found.every((version, i) => compareHolds(compare, comparedKey(version, fetched?.[i])))) return false;
     if (pace.shouldYield(visitedCount)) yield;
   }
   return !isMissing || compareHolds(compare, undefined);
@@ -64,21 +62,17 @@ export function needsRecords({ target }: Compare): boolean {
 }
 
 /**
- * Wraps a record for a value or lease compare. Fields are decoded on demand, because a compare reads only one field but
- * may cover all keys.
+ * Wraps a key's version, and its record if the compare needs that. Fields are decoded on demand, because a compare reads
+ * only one field but may cover all keys.
  */
-function comparedKeyFromRecord(record: Uint8Array): ComparedKey {
+function comparedKey({ version, createRevision, main }: KeyVersion, record: Uint8Array = EMPTY): ComparedKey {
   return {
-    version: 0,
-    createRevision: 0,
-    modRevision: 0,
+    version,
+    createRevision,
+    modRevision: main,
     lease: () => decodeRecord(record).lease,
     value: () => recordValue(record),
   };
-}
-
-function comparedKeyFromIndex({ version, createRevision, main }: KeyVersion): ComparedKey {
-  return { version, createRevision, modRevision: main, lease: () => 0n, value: () => EMPTY };
 }
 
 const EMPTY = new Uint8Array();

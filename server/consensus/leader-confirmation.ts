@@ -44,7 +44,7 @@ export class LeaderConfirmation {
     this.#options = options;
     this.#barrier = new ReadBarrier({
       ...options,
-      applied: { value: Infinity, waitFor: () => Promise.resolve() },
+      applied: undefined,
       requestReadIndex: (id) => options.requestConfirmation(Uint8Array.of(CONTEXT_PREFIX, ...id)),
     });
     options.pauses.onPause(this.#onPause);

@@ -37,7 +37,7 @@ export type RequestReadIndex = (context: Uint8Array) => void;
  */
 export class ReadBarrier {
   readonly #requestReadIndex: RequestReadIndex;
-  readonly #applied: AppliedPosition;
+  readonly #applied: AppliedPosition | undefined;
   readonly #clock: Clock;
   readonly #nextId: () => bigint;
   readonly #timeoutMs: number;
@@ -56,7 +56,8 @@ export class ReadBarrier {
 
   constructor(options: {
     readonly requestReadIndex: RequestReadIndex;
-    readonly applied: AppliedPosition;
+    /** Undefined if the callers read no state, and wait only for the quorum. */
+    readonly applied: AppliedPosition | undefined;
     readonly clock: Clock;
     readonly nextId: () => bigint;
     readonly timeoutMs: number;
@@ -87,7 +88,7 @@ export class ReadBarrier {
     if (!this.#requestIds.has(id)) return;
     const batch = this.#takeInFlightBatch();
     this.#confirmedReaders += batch.length;
-    if (this.#applied.value >= index) this.#release(batch, 0);
+    if (!this.#applied || this.#applied.value >= index) this.#release(batch, 0);
     else {
       this.#applying.add(batch);
       this.#applied.waitFor(index).then(

@@ -278,10 +278,6 @@ export class RawNode {
     return this.#raft.log.committed;
   }
 
-  get lastIndex(): Index {
-    return this.#raft.log.lastIndex;
-  }
-
   /** Whether a snapshot has replaced the log, and is not written yet. */
   get isInstallingSnapshot(): boolean {
     return this.#raft.log.hasUnstableSnapshot;

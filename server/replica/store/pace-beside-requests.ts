@@ -10,7 +10,7 @@ export function paceBesideRequests(
     clock,
     stats,
   }: { readonly replica: Replica; readonly clock: Clock; readonly stats?: NodeStats | undefined },
-  isUrgent = (): boolean => false,
+  isUrgent: () => boolean,
 ): BackgroundPace {
   const countRequests = (): number => replica.machine.consistentIndex + (stats?.mvcc.ranges ?? 0);
   return new BackgroundPace({ clock, countRequests, isUrgent });
