@@ -94,3 +94,24 @@ test("a dead member can be replaced after the others have restarted and forgotte
   await cluster.advance(8000);
   expect((await replace()).phase).toBe("replaced");
 });
+
+test.each([
+  ["the WAL", true, 1],
+  ["the rest of the data", false, 0],
+])(
+  "only the space on the WAL's volume limits the log for an absent member: the volume of %s is full",
+  async (_, isWalFull, snapshots) => {
+    const freeBytes = (folder: string) => (folder.endsWith("/wal") === isWalFull ? 0 : Infinity);
+    const circumstances = { snapshotBytes: 1e9, walSegmentBytes: 2048 };
+    const cluster = new FailingCluster(3, seededRandom(1), CONFIG, circumstances, { freeBytes });
+    await cluster.start();
+    await cluster.advance(3000);
+    const absent = must(cluster.followers[0]);
+    absent.kill();
+    for (let round = 0; round < 8; round++) await putMany(cluster, cluster.leader, 20);
+    await cluster.advance(2000);
+    absent.start();
+    await cluster.advanceUntil(() => absent.node?.machine.mvcc.currentRevision === 161);
+    expect(cluster.network.snapshots).toBe(snapshots);
+  },
+);

@@ -56,6 +56,8 @@ export interface MemberWorld {
   /** Overrides for the default node configuration. */
   readonly config?: Partial<NodeConfig>;
   readonly durability?: DurabilityChecker;
+  /** Returns the free space on the volume of a folder. By default, there is no limit. */
+  readonly freeBytes?: (folder: string) => number;
   /** Called with the entries that a member is about to apply. */
   readonly onCommitted?: (member: SimulatedMember, batch: ApplyBatch) => void;
   readonly onLog: (member: SimulatedMember, message: string, fields: LogFields) => void;
@@ -210,7 +212,7 @@ export class SimulatedMember {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: this.#world.circumstances.walSegmentBytes,
       lock: (path) => disk.lock(path),
-      freeBytes: () => Promise.resolve(Infinity),
+      freeBytes: (folder) => Promise.resolve(this.#world.freeBytes?.(folder) ?? Infinity),
       openStore: async (path) =>
         openValueFileStore(
           await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),

@@ -25,7 +25,7 @@ export class SmallCluster {
     random: Random,
     config: Partial<NodeConfig> = {},
     circumstances: Partial<Circumstances> = {},
-    observers: Partial<Pick<MemberWorld, "onCommitted" | "onLog">> = {},
+    observers: Partial<Pick<MemberWorld, "onCommitted" | "onLog" | "freeBytes">> = {},
   ) {
     const time = this.time;
     this.network = new SimulatedNetwork(time, random);

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { pause } from "../../../server/ports/pause.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
@@ -68,4 +68,28 @@ test.each<[string, CatchUp]>([
   ],
 ])("%s defers the alarm for 60 seconds", async (_, catchUp) => {
   expect(await laggingMember("quota", catchUp).secondsToAlarm(0)).toBe(60);
+});
+
+test.each([
+  ["its proposal", "propose", 2],
+  ["the flush of its cause", "flushForRequest", 2],
+  ["the catch-up before it", "catchUp", 1],
+])("an alarm is logged as failed if %s fails, and the next write raises it", async (_, failing, proposals) => {
+  const member = new TestMachine(LIMITS.memory);
+  for (let keys = 0; member.machine.quota.fits(1); keys++) member.put(String(keys).padEnd(1000), "");
+  const steps = Object.fromEntries(
+    ["propose", "flushForRequest", "catchUp"].map((name) => [name, vi.fn(() => Promise.resolve())]),
+  );
+  steps[failing].mockRejectedValueOnce(new Error("injected"));
+  const logger = { warn: vi.fn() };
+  const options = { selfId: 1n, replica: member, flusher: steps, clock: new ManualClock(), logger };
+  const alarm = new SpaceAlarm({ ...options, ...steps });
+  for (let writes = 0; writes < 2; writes++) {
+    alarm.onExceeded(1, false);
+    await new Promise(setImmediate);
+  }
+  expect(logger.warn.mock.calls.filter(([message]) => message === "failed to raise alarm")).toEqual([
+    ["failed to raise alarm", { alarm: "NOSPACE", error: "Error: injected" }],
+  ]);
+  expect(steps.propose).toHaveBeenCalledTimes(proposals);
 });

@@ -231,3 +231,12 @@ test("a damaged retained segment costs a snapshot, and only to the members that 
   expect(await member.readAfter(35)).toEqual(range(36, 60));
   expect(member.logger.warn).toHaveBeenCalledOnce();
 });
+
+test("a failure to delete retained segments is logged, and the next tick deletes them", async () => {
+  const member = await Member.with(15);
+  await member.writeUpTo(60);
+  member.peers = [];
+  vi.spyOn(member.wal, "dropRetained").mockRejectedValueOnce(new Error("I/O error"));
+  expect([await member.after(0), await member.after(0)]).toEqual([4, 0]);
+  expect(member.logger.warn.mock.calls).toEqual([["failed to delete retained WAL segments", { error: "I/O error" }]]);
+});

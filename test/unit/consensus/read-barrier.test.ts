@@ -129,4 +129,16 @@ describe("ReadBarrier", () => {
     barrier.fail("stopped");
     await rejected;
   });
+
+  test("fails the readers that wait for the state machine when it stops, and frees their places", async () => {
+    const readers = Promise.allSettled(Array.from({ length: MAX_READERS }, () => barrier.wait()));
+    await nextIteration();
+    barrier.onReadState(lastRequest(), 7);
+    applied.fail("stopped");
+    expect(new Set((await readers).map(({ reason }) => reason?.fault))).toEqual(new Set(["stopped"]));
+    const next = barrier.wait();
+    await nextIteration();
+    barrier.onReadState(lastRequest(), 5);
+    await expect(next).resolves.toBeUndefined();
+  });
 });

@@ -50,3 +50,18 @@ test("finding the newest key does not reserve memory for all keys", () => {
       .reduce((sum, amount) => sum + amount);
   expect(reservedBytes(1n)).toBeLessThan(reservedBytes(0n) / 2);
 });
+
+test.each([
+  ["a read", (mvcc) => mvcc.currentView()],
+  ["a transaction", (mvcc) => mvcc.beginWrite()],
+])("a long range of %s fails only if a compaction passes its revision during a pause", (_, viewOf) => {
+  const compacting = new TestMachine();
+  for (let i = 0; i < 6000; i++) compacting.put(String(i), "");
+  const request = create(RangeRequestSchema, { ...ALL, revision: 5001n });
+  const [kept, passed] = [0, 1].map(() => planRange(viewOf(compacting.machine.mvcc), request));
+  expect([kept.next().done, passed.next().done]).toEqual([false, false]);
+  compacting.compact(5001);
+  expect(compacting.run(kept).frame.count).toBe(5000);
+  compacting.compact(5002);
+  expect(() => compacting.run(passed)).toThrow("compacted");
+});

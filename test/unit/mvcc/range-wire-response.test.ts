@@ -1,13 +1,15 @@
-import { toBinary } from "@bufbuild/protobuf";
+import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { RangeResponseBuffer } from "../../../server/mvcc/range-response-buffer.ts";
-import { RangeWireResponse } from "../../../server/mvcc/range-wire-response.ts";
+import { RangeWireResponse, readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { decodeRecord, encodeRecord, withoutValue } from "../../../server/mvcc/record-codec.ts";
 import { wireResponseEncoder } from "../../../server/mvcc/wire-response.ts";
 import type { RangeFrame } from "../../../server/mvcc/range-plan.ts";
-import { RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { RangeRequestSchema, RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { BATCH_BYTES } from "../../../server/mvcc/fetching.ts";
+import { bytes as utf8, TestMachine, text } from "../../support/storage/test-machine.ts";
 
 const encode = wireResponseEncoder(RangeResponseSchema);
 const counter = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 40 }));
@@ -110,4 +112,28 @@ describe("a range response", () => {
     const message: RangeResponse = { $typeName: "etcdserverpb.RangeResponse", kvs: [], more: true, count: 7n };
     expect([...encode(message)]).toEqual([0x18, 1, 0x20, 7]);
   });
+});
+
+test.each([
+  ["short keys reserves one batch", 10, 1],
+  ["more than a MiB of keys reserves one batch and those keys", 30_000, 2],
+])("a keys-only range over large values and %s", (_, keyLength, reservationCount) => {
+  const writer = new TestMachine();
+  const keys = Array.from({ length: 48 }, (_key, n) => String(n).padStart(keyLength, "0"));
+  for (const key of keys) writer.put(key, "v".repeat(BATCH_BYTES / 16));
+  const member = writer.restarted();
+  const { mvcc } = member.machine;
+  const reading = readRange(
+    mvcc,
+    mvcc,
+    create(RangeRequestSchema, { key: utf8("0"), rangeEnd: utf8("1"), keysOnly: true }),
+  );
+  const reservations = [];
+  let step = reading.next();
+  while (!step.done) {
+    if (typeof step.value === "number") reservations.push(step.value);
+    step = reading.next(step.value?.map?.((revision) => member.fetch(revision)));
+  }
+  expect(step.value.kvs.map(({ key, value }) => text(key) + text(value))).toEqual(keys);
+  expect([reservations[0], reservations.length]).toEqual([BATCH_BYTES, reservationCount]);
 });

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { KeyValueSchema } from "../../../server/proto/gen/kv_pb.js";
 import {
   decodeRecord,
+  decodeRecordHeader,
   encodeRecord,
   encodeTombstone,
   recordValue,
@@ -72,4 +73,23 @@ test("records and tombstones use separate buffers, so that a record retains no t
   const key = Uint8Array.of(1);
   const record = encodeRecord(key, key, { createRevision: 1, modRevision: 1, version: 1, lease: 0n });
   expect(encodeTombstone(key).buffer).not.toBe(record.buffer);
+});
+
+test("a record that is cut off gives its key and revisions as long as all of them remain", () => {
+  const [key, metadata] = [Uint8Array.of(1, 2), { createRevision: 2, modRevision: 300, version: 7, lease: 0n }];
+  const record = encodeRecord(key, new Uint8Array(5), metadata);
+  const headerBytes = withoutValue(record).length;
+  const header = expect.objectContaining({ key, createRevision: 2n, modRevision: 300n, version: 7n });
+  const lengths = Array.from({ length: record.length + 1 }, (_, length) => length);
+  expect(lengths.map((length) => decodeRecordHeader(record.subarray(0, length)))).toEqual(
+    lengths.map((length) => (length < headerBytes ? undefined : header)),
+  );
+});
+
+test.each([
+  ["a deletion", encodeTombstone(Uint8Array.of(1))],
+  ["zeros", new Uint8Array(20)],
+  ["a record with its revisions swapped", Uint8Array.of(0x0a, 1, 1, 0x18, 3, 0x10, 2, 0x20, 1)],
+])("the bytes of %s are not mistaken for the start of a put", (_, damaged) => {
+  expect(decodeRecordHeader(damaged)).toBeUndefined();
 });

@@ -302,4 +302,25 @@ describe("the apply queue", () => {
     expect([revision(), applied.value, testMachine.machine.consistentIndex]).toEqual([1, 0, 0]);
     expect(events).not.toContain("done");
   });
+
+  test.each([
+    ["within one slice", 0],
+    ["over several slices", 10],
+  ])("notifies many watchers %s, before it responds or applies the next entry", async (_, msPerRead) => {
+    const watcherCount = 12_000;
+    const seen = [];
+    const deliver = (_events, at) => seen.push(`revision ${at} after ${settled.length} responses`);
+    const target = { key: bytes("k"), rangeEnd: bytes(""), minRevision: 0 };
+    for (let n = 0; n < watcherCount; n++) testMachine.machine.watchHub.add({ ...target, deliver });
+    clock.msPerRead = msPerRead;
+    queue.push({ entries: [put(1, "a", 7n), put(2, "b", 7n)], done: () => {} });
+    await settle();
+    expect(seen.length < watcherCount).toBe(msPerRead > 0);
+    while (clock.pendingIterations.length > 0) {
+      clock.pendingIterations.shift()();
+      await settle();
+    }
+    expect([...new Set(seen)]).toEqual(["revision 2 after 0 responses", "revision 3 after 1 responses"]);
+    expect([seen.length, settled.length, applied.value]).toEqual([2 * watcherCount, 2, 2]);
+  });
 });

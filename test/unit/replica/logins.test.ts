@@ -75,3 +75,11 @@ test("revokes the tokens of one user, or clears all tokens", () => {
   logins.clear();
   expect(logins.userOf("b.2")).toBe(undefined);
 });
+
+test("a token is pending only until its login is applied, and a malformed one never is", () => {
+  const { applied, logins } = setUp();
+  const pending = () => ["a.5", "a.6", "a.7", "a"].filter((token) => logins.isPending(token));
+  expect(pending()).toEqual(["a.6", "a.7"]);
+  applied.advanceTo(6);
+  expect(pending()).toEqual(["a.7"]);
+});

@@ -95,3 +95,8 @@ test("a heartbeat is late if the same leader sent the previous one to that peer 
   send(2n);
   expect(lateCount).toBe(1);
 });
+
+test("a scrape before the log has opened finds no pending proposals and no retained segments", () => {
+  const { consensus, log } = new NodeStats();
+  expect([consensus.pendingProposals(), log.retainedBytes()]).toEqual([0, 0]);
+});

@@ -177,3 +177,22 @@ test.each([
   guards.get(1n)?.onRecordedIndex(6n, 100, isStandby);
   expect(runElections([])).toEqual(leaders);
 });
+
+test.each([
+  ["has synced more than it has applied", { applied: 5, stableIndex: 7, lastIndex: 7 }, 5],
+  [
+    "has applied entries that replace a deposed leader's, before their sync",
+    { applied: 6, stableIndex: 4, lastIndex: 7 },
+    4,
+  ],
+  ["has applied entries beyond the end of its WAL", { applied: 6, stableIndex: 6, lastIndex: 3 }, 3],
+])(
+  "a member that %s reports only what it would keep in a power failure",
+  (_, { applied, stableIndex, lastIndex }, reported) => {
+    const guard = new OlderCopyGuard({
+      raft: { basicStatus: () => ({ applied }), stableIndex },
+      log: { lastIndex: () => lastIndex },
+    });
+    expect(guard.appliedIndexToReport()).toBe(reported);
+  },
+);

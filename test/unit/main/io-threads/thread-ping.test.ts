@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { expect, test, vi } from "vitest";
-import { MAX_ITERATION_MS, ThreadPing } from "../../../../server/main/io-threads/thread-ping.ts";
+import { checkThreads, MAX_ITERATION_MS, ThreadPing } from "../../../../server/main/io-threads/thread-ping.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 function pingedThread() {
@@ -30,4 +30,18 @@ test("a stuck thread gets one ping, fails later checks at once, and passes again
   const result = ping.isResponsive();
   worker.emit("message");
   expect(await result).toBe(true);
+});
+
+test.each([
+  [[], { isHealthy: true, reason: "" }],
+  [[0], { isHealthy: false, reason: expect.stringContaining("the I/O thread io-0 is stuck") }],
+  [[1, 2], { isHealthy: false, reason: expect.stringContaining("the I/O thread io-1 is stuck") }],
+])("the health check names the first of the stuck threads %j", async (stuck, expected) => {
+  const threads = [0, 1, 2].map((n) => ({ ...pingedThread(), name: `io-${n}` }));
+  const result = checkThreads(threads);
+  for (const [n, { worker, clock }] of threads.entries()) {
+    if (!stuck.includes(n)) worker.emit("message");
+    clock.advance(MAX_ITERATION_MS);
+  }
+  expect(await result).toEqual(expected);
 });

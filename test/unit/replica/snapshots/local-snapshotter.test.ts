@@ -119,3 +119,27 @@ describe("the local snapshotter", () => {
     expect(events).toContain("marker 18 synced");
   });
 });
+
+test.each(["flush", "compact"])("a failed %s is fatal, and no further snapshot begins", async (failing) => {
+  const [error, calls, failures] = [new Error("I/O error"), [], []];
+  const step = (name) => async () => {
+    calls.push(name);
+    if (name === failing) throw error;
+    return { index: 1, confState };
+  };
+  const applied = new AppliedIndex(0);
+  const snapshotter = new LocalSnapshotter({
+    applied,
+    flush: step("flush"),
+    log: () => ({ compact: step("compact") }),
+    snapshotIndex: 0,
+    snapshotCount: 1,
+    onFailure: (failure) => failures.push(failure),
+  });
+  for (const index of [1, 2]) {
+    applied.advanceTo(index);
+    snapshotter.onApplied();
+    await new Promise(setImmediate);
+  }
+  expect([calls, failures]).toEqual([failing === "flush" ? ["flush"] : ["flush", "compact"], [error]]);
+});

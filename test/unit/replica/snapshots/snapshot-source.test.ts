@@ -16,8 +16,7 @@ import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { gather } from "../../../support/storage/snapshot-rows.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 import { recordSource, withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
-import { DamageError } from "../../../../server/ports/damage-error.ts";
-import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
+import { DamageError, type Damage } from "../../../../server/ports/damage-error.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;
@@ -44,6 +43,7 @@ describe("an outgoing snapshot", () => {
   let scanPins: Pins;
   let source: SnapshotSource;
   let flusher: StoreFlusher;
+  let damage: Damage[];
 
   beforeEach(() => {
     clock = new ManualClock();
@@ -56,8 +56,9 @@ describe("an outgoing snapshot", () => {
       throw error;
     });
     scanPins = new Pins();
+    damage = [];
     source = new SnapshotSource({
-      knownDamage: NO_KNOWN_DAMAGE,
+      knownDamage: { damage, lastDamagedRevision: 0 },
       records: recordSource(replica, async (_, revision) => (await store.getMany([rowKey(revision)]))[0]),
       replica,
       flusher,
@@ -176,5 +177,35 @@ describe("an outgoing snapshot", () => {
     await store.write([{ key, value: new Uint8Array(500_000) }], { sync: true });
     await expect(sendTo(alwaysNeeded)).rejects.toThrow("canceled");
     expect(await countKeys(await readAll(await source.take()))).toBe(101);
+  });
+
+  test.each([
+    ["has not begun", false, 100],
+    ["has begun", true, "DamageError"],
+  ])(
+    "an unreadable record comes from a peer only before a compaction drops versions: it %s",
+    async (_, hasBegun, expected) => {
+      const { mvcc } = member.machine;
+      member.apply({ compaction: { revision: 50n } });
+      if (hasBegun) mvcc.compactionSlices(mvcc.compactionJobs[0]).next();
+      replica.store = withUnreadableRecords(store, [90]);
+      const outcome = readAll(await source.take()).then(countKeys, (error) => error.constructor.name);
+      expect(await outcome).toBe(expected);
+    },
+  );
+
+  test.each([
+    ["a value that a peer has", "000001.val", undefined, "taken"],
+    ["a value that no peer has", "000001.val", 1, "DamageError"],
+    ["a table", "000001.ldb", 1, "taken"],
+  ])("known damage fails a snapshot before it begins only if a value is lost: %s", async (_, file, crc, expected) => {
+    damage.push({ file, reason: "corrupt", revision: 90 });
+    // The peer's copy is refused if it does not have the expected checksum.
+    replica.store = withUnreadableRecords(store, [90], crc);
+    const outcome = await source.take().then(
+      (snapshot) => snapshot.release().then(() => "taken"),
+      (error) => error.constructor.name,
+    );
+    expect([outcome, scanPins.count]).toEqual([expected, 0]);
   });
 });

@@ -1,13 +1,11 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { AutoCompactor, type AutoCompaction } from "../../../../server/replica/store/auto-compactor.ts";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
-import type { Logger } from "../../../../server/ports/logger.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const MINUTE_MS = 60_000;
-const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** Sets up a member whose revision the test controls, and records the revisions that it compacts to. */
 function setUp(policy: AutoCompaction, isLeader = true) {
@@ -16,13 +14,14 @@ function setUp(policy: AutoCompaction, isLeader = true) {
   leadership.update(1n, isLeader, 0);
   const mvcc = { currentRevision: 1 };
   const compacted: number[] = [];
-  const propose = (command: Command): Promise<unknown> => {
+  const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
+  const propose = vi.fn((command: Command): Promise<unknown> => {
     compacted.push(Number(command.compaction?.revision));
     return Promise.resolve();
-  };
+  });
   const replica = { machine: { mvcc } } as unknown as Replica;
-  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger: silentLogger, propose });
-  return { clock, mvcc, compacted, compactor, leadership };
+  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger, propose });
+  return { clock, mvcc, compacted, compactor, leadership, propose, logger };
 }
 
 test("in revision mode, the leader checks every five minutes and retains the configured number of revisions", async () => {
@@ -72,4 +71,27 @@ test("a follower does not compact, but samples revisions for when it becomes lea
     clock.advance(MINUTE_MS);
   }
   expect(compacted).toEqual([2100]);
+});
+
+test("a compaction that fails is logged, and proposed again at the next check", async () => {
+  const { clock, mvcc, compacted, propose, logger } = setUp({ mode: "revision", retention: 10 });
+  mvcc.currentRevision = 12;
+  propose.mockRejectedValueOnce(new Error("timeout"));
+  for (let checks = 0; checks < 3; checks++) {
+    clock.advance(5 * MINUTE_MS);
+    await new Promise(setImmediate);
+  }
+  expect([propose.mock.calls.length, compacted]).toEqual([2, [2]]);
+  expect(logger.warn.mock.calls).toEqual([["failed auto compaction", { revision: 2, error: "Error: timeout" }]]);
+  expect(logger.info.mock.calls).toEqual([["completed auto compaction", { revision: 2 }]]);
+});
+
+test("nothing is compacted while the retention covers the whole history, or after a stop", () => {
+  const { clock, mvcc, compacted, compactor } = setUp({ mode: "revision", retention: 10 });
+  mvcc.currentRevision = 11;
+  clock.advance(5 * MINUTE_MS);
+  mvcc.currentRevision = 100;
+  compactor.stop();
+  clock.advance(5 * MINUTE_MS);
+  expect(compacted).toEqual([]);
 });

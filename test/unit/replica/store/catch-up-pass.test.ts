@@ -276,3 +276,32 @@ test("each watcher gets exactly its own events, however watches, writes, flushes
   await fc.assert(property, { numRuns: 100 });
   expect(Math.min(rowsRead.scanned, rowsRead.lookedUp), "both ways of reading the store are used").toBeGreaterThan(0);
 });
+
+test("overlapping watchers whose events do not fit into one pass each get a large revision once, and whole", async () => {
+  const [keys, watcherCount] = [4100, 500];
+  const store = new WatchedStore();
+  for (let agent = 0; agent < keys; agent++) store.testMachine.put(keyOf(agent), "");
+  const { revision } = store.testMachine.delete("/agents/", "/agents0");
+  await store.flusher.flush();
+  const deliveries = Array.from({ length: watcherCount }, (_, n) => {
+    const lengths = [];
+    const sink = { isReady: () => true, deliver: (events) => lengths.push(events.length) > 0 };
+    store.watchers.add(target("/agents/", `/b${String(n)}`), revision, sink);
+    return lengths;
+  });
+  await store.catchUp();
+  expect(deliveries).toEqual(deliveries.map(() => [keys]));
+  expect(store.rowsRead.scanned).toBe(2 * keys);
+});
+
+test("an I/O error while a watcher reads history is fatal, and the watcher skips no event", async () => {
+  const store = await storeWithHistory(3);
+  const [error, failures, sink] = [new Error("I/O error"), [], new CountingSink()];
+  const fail = () => Promise.reject(error);
+  Object.assign(store.replica.store, { getMany: fail, scan: () => ({ next: fail, close: async () => {} }) });
+  store.onFailure = (failure) => failures.push(failure);
+  store.watchers.add(SHARED_PREFIX, 2, sink);
+  await expect.poll(() => failures).toEqual([error]);
+  store.testMachine.put(keyOf(0), "later");
+  expect(sink.events).toBe(0);
+});

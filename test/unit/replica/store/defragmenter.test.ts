@@ -1,9 +1,12 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { Defragmenter } from "../../../../server/replica/store/defragmenter.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
+import { NodeStats } from "../../../../server/replica/node-stats.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { MemoryStore } from "../../../support/storage/memory-store.ts";
 
 const STORE_CLOSED_ERROR = new DiskError("compact", "store", new Error("the store is closed"));
 
@@ -60,4 +63,37 @@ test("a defragmentation empties the value cache, and reports its size as garbage
   const collectDropped = (bytes) => dropped.push(bytes);
   await new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger, collectDropped }).run();
   expect([machine.mvcc.cacheBytes, dropped]).toEqual([0, [100]]);
+});
+
+/** Sets up a defragmenter with a real flusher. `compact` stands in for the store's compaction. */
+function withFlusher(compact) {
+  const [clock, stats] = [new ManualClock(), new NodeStats()];
+  const replica = { machine: new TestMachine().machine, store: Object.assign(new MemoryStore(), { compact }) };
+  const flusher = new StoreFlusher(replica, clock, expect.unreachable);
+  return { stats, flusher, defragmenter: new Defragmenter({ replica, flusher, clock, stats, logger: silentLogger }) };
+}
+
+test.each([
+  [false, "no-space"],
+  [true, "stopped"],
+])("a defragmentation that fills the disk fails only its request (the member stops: %s)", async (isStopping, fault) => {
+  const { flusher, defragmenter } = withFlusher(async () => {
+    if (isStopping) await flusher.stop();
+    throw new DiskError("compact", "store", Object.assign(new Error("No space left on device"), { code: "ENOSPC" }));
+  });
+  await expect(defragmenter.run()).rejects.toMatchObject({ fault });
+});
+
+test("a defragmentation reports the bytes that it moves as its progress", async () => {
+  const { stats, defragmenter } = withFlusher(async (_, onMoved) => [100, 50].forEach((bytes) => onMoved(bytes)));
+  const reports = [];
+  for (const step of ["begin", "add", "end"])
+    vi.spyOn(stats.catchUp, step).mockImplementation((...values) => reports.push([step, ...values].join(" ")));
+  await defragmenter.run();
+  expect(reports).toEqual([
+    "begin Defragmenting",
+    "add Defragmenting 100",
+    "add Defragmenting 50",
+    "end Defragmenting",
+  ]);
 });

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { ALL_BUCKETS } from "../../../../server/backend/buckets.ts";
 import { must } from "../../../../server/base/assert.ts";
@@ -298,4 +298,62 @@ test("a key whose deletion an interrupted compaction has removed does not come b
   expect(restarted.machine.mvcc.compactionJobs).toMatchObject([{ isResumed: true }]);
   await setUp(100, restarted, store).saver.saveBeforeCompaction(() => true);
   expect((await loadFromStore(store)).mvcc.index.get("k0")?.isAlive).toBeUndefined();
+});
+
+test.each([
+  ["is only scheduled", false, 103],
+  ["has begun to drop versions", true, undefined],
+])("the index is saved beside a compaction only if that is yet to begin: it %s", async (_, hasBegun, revision) => {
+  const fixture = setUp(50);
+  const { member, store, saver } = fixture;
+  const { mvcc } = member.machine;
+  putKeys(fixture, 100);
+  putKeys(fixture, 2);
+  compact(member, 103, false);
+  if (hasBegun) mvcc.compactionSlices(mvcc.compactionJobs[0], () => 1).next();
+  await saver.saveBeforeCompaction(() => true);
+  expect((await readSavedIndexHeader(store))?.revision).toBe(revision);
+});
+
+test.each([
+  ["it writes its pages", ({ store }) => [store, "hasFreeSpace"]],
+  ["it waits for the flush", ({ flusher }) => [flusher, "flush"]],
+])("a save is abandoned if a compaction drops versions while %s", async (_, stepOf) => {
+  const fixture = setUp(50);
+  putKeys(fixture, 100);
+  fixture.member.delete("k0");
+  vi.spyOn(...stepOf(fixture)).mockImplementationOnce(async () => {
+    compact(fixture.member, 102, true);
+    return true;
+  });
+  await fixture.saver.saveBeforeCompaction(() => true);
+  expect([await readSavedIndexHeader(fixture.store), fixture.failures]).toEqual([undefined, []]);
+});
+
+test.each([
+  [101, "extended", { place: 0, pages: 2 }],
+  [102, "replaced", { place: 1, pages: 1 }],
+])("after a compaction to revision %i, an index that was saved at 101 is %s", async (revision, _, expected) => {
+  const fixture = setUp(50);
+  const { member, store, saver } = fixture;
+  putKeys(fixture, 100);
+  await runSaver(fixture);
+  member.delete("k0");
+  member.put("later", "");
+  compact(member, revision, true);
+  await saver.saveBeforeCompaction(() => true);
+  expect(await usableSavedIndex(store)).toMatchObject({ ...expected, revision: 103 });
+  expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
+});
+
+test.each([
+  ["an I/O error is fatal, and ends all saving", new Error("I/O error"), true],
+  ["damage only postpones the save", new DamageError("read", { file: "1.ldb", reason: "bad" }), false],
+])("during a save, %s", async (_, error, isFatal) => {
+  const fixture = setUp(50);
+  putKeys(fixture, 100);
+  vi.spyOn(fixture.store, "write").mockRejectedValueOnce(error);
+  expect(await runSaver(fixture)).toBeUndefined();
+  expect((await runSaver(fixture))?.revision).toBe(isFatal ? undefined : 101);
+  expect(fixture.failures).toEqual(isFatal ? [error] : []);
 });

@@ -32,8 +32,10 @@ export class WatchedStore {
     pins: new Pins(),
     workQueue: new WorkQueue(this.clock, SLICED_WORK),
     clock: this.clock,
-    onFailure: rethrow,
+    onFailure: (error) => this.onFailure(error),
   });
+  /** Receives the watchers' fatal errors. */
+  onFailure: (error: unknown) => void = rethrow;
 
   /** Runs the event loop until no watcher is behind, and returns the number of iterations. */
   async catchUp(afterIteration?: () => void): Promise<number> {
