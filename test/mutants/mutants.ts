@@ -2,6 +2,7 @@ import { COMMIT_MUTANTS } from "./lists/commits.ts";
 import { DISASTER_MUTANTS } from "./lists/disasters.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
 import { ETCD_PEER_MUTANTS } from "./lists/etcd-peers.ts";
+import { GUARD_MUTANTS } from "./lists/guards.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
@@ -22,4 +23,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ETCD_PEER_MUTANTS,
   ...STORE_MUTANTS,
   ...DISASTER_MUTANTS,
+  ...GUARD_MUTANTS,
 ];
