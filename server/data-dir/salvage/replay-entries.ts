@@ -55,8 +55,13 @@ export async function replayEntries(options: ReplayOptions, entries: readonly En
   return changed;
 }
 
+/** A member skips an entry that it cannot decode, so such an entry counts as empty. */
 function requestOf({ type, data }: Entry): InternalRaftRequest | undefined {
-  return type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
+  try {
+    return type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Even a plain write counts if its key is lost, because its version or the later revisions would come out wrong. */

@@ -7,6 +7,7 @@ import { writeLogIdentity, writeStoreIdentity } from "../../../server/data-dir/s
 import { saveFirstIndex } from "../../../server/data-dir/store/index-pages.ts";
 import { encodeWalMetadata } from "../../../server/data-dir/wal-survey.ts";
 import { confChangeOfEntry } from "../../../server/raft/conf-change.ts";
+import { EntryType } from "../../../server/proto/raft-message.ts";
 import { Wal } from "../../../server/wal/wal.ts";
 import { MemoryStore } from "../../support/storage/memory-store.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
@@ -99,7 +100,7 @@ export function restoreTarget(disk = new SparseDisk(), fields = {}) {
 
 /**
  * Creates the data directory of a cluster's only member. Its store has applied `stored`, and its WAL also has `logged`.
- * A step is a request, a membership entry or `SAVE_INDEX`. The first put has revision 2. The result has the store's
+ * A step is a request, an entry without its position, or `SAVE_INDEX`. The first put has revision 2. The result has the store's
  * `rows`, and the `machine` after all steps.
  */
 export async function stoppedMember(stored, logged = [], { walFolder = "", ...markerFields } = {}) {
@@ -110,8 +111,8 @@ export async function stoppedMember(stored, logged = [], { walFolder = "", ...ma
     const index = entries.length + 1;
     const entry = "type" in step ? { ...step, index, term: 2 } : requestEntry(index, 2, step);
     entries.push(entry);
-    if ("type" in step) machine.machine.applyConfChange(entry, confChangeOfEntry(entry));
-    else machine.apply(step);
+    if (!("type" in step)) machine.apply(step);
+    else if (step.type !== EntryType.Normal) machine.machine.applyConfChange(entry, confChangeOfEntry(entry));
     machine.finishCompactions();
   };
   for (const step of [...MEMBER.entries, ...stored]) await apply(step);

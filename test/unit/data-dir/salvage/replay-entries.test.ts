@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { EMPTY_ORIGIN } from "../../../../server/data-dir/safeguards/data-origin.ts";
+import { EntryType } from "../../../../server/proto/raft-message.ts";
 import { bytes } from "../../../support/storage/test-machine.ts";
 import { CountingStore, grant, hasValue, put, remove, revoke, txn } from "../stopped-member.ts";
 import { damagedMember, erase, revisions, salvageMember, spoilValue } from "./damaged-member.ts";
@@ -45,6 +46,11 @@ describe("the replay of the WAL", () => {
     const isUnchanged = { key: bytes("b"), target: 2, targetUnion: { case: "modRevision", value: 6n } };
     const logged = [put("b", "old"), txn([isUnchanged], [put("b", "new")])];
     return expectOutcome({ records: { 5: spoilValue }, logged }, ["current c 5"], { a: "new", b: "new" }, 7);
+  });
+
+  test("skips an entry that cannot be decoded, as the members do", () => {
+    const logged = [{ type: EntryType.Normal, data: Uint8Array.of(0xff) }, put("b", "2")];
+    return expectOutcome({ records, logged }, ["current a 4"], { b: "2", c: "1" }, 6);
   });
 
   test("ends at an entry that fails, but not at a failure of the disk", async () => {
