@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DeferredCommit } from "../../../server/consensus/deferred-commit.ts";
 import { EntryType } from "../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -24,4 +24,33 @@ test.each([
   { appends: [0, 15], writes: [10, 25] },
 ])("a commit index gets its own write only if no entry follows within 10 ms: $appends", ({ appends, writes }) => {
   expect(separateWrites(appends)).toEqual(writes);
+});
+
+test("a flush writes only a commit index that is waiting, and only once", () => {
+  const clock = new ManualClock();
+  const wal = { append: vi.fn(async () => undefined) };
+  const deferred = new DeferredCommit({ clock, wal, onFailure: () => undefined }, 0);
+  deferred.flush();
+  deferred.tryDefer(0);
+  deferred.onAppend([{ type: EntryType.Normal, index: 1 }]);
+  clock.advance(100);
+  expect(wal.append.mock.calls).toEqual([]);
+  deferred.tryDefer(0);
+  deferred.onAppend([]);
+  deferred.flush();
+  clock.advance(100);
+  expect(wal.append.mock.calls).toEqual([[{ entries: [], sync: false }]]);
+});
+
+test.each([
+  ["the log at the start", 7, EntryType.Normal],
+  ["an appended simple change", 0, EntryType.ConfChange],
+  ["an appended joint change", 0, EntryType.ConfChangeV2],
+])("a commit is deferred only after every entry that may change the members: %s", (_, lastIndex, type) => {
+  const deferred = new DeferredCommit({ clock: new ManualClock() }, lastIndex);
+  deferred.onAppend([
+    { type, index: 7 },
+    { type: EntryType.Normal, index: 8 },
+  ]);
+  expect([deferred.tryDefer(6), deferred.tryDefer(7)]).toEqual([false, true]);
 });

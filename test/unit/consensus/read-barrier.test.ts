@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { MAX_READERS, ReadBarrier } from "../../../server/consensus/read-barrier.ts";
@@ -140,5 +140,67 @@ describe("ReadBarrier", () => {
     await nextIteration();
     barrier.onReadState(lastRequest(), 5);
     await expect(next).resolves.toBeUndefined();
+  });
+
+  test("schedules one callback, however many readers arrive in an iteration or during a request", async () => {
+    const schedule = vi.spyOn(clock, "nextIteration");
+    for (let i = 0; i < 100; i++) void barrier.wait();
+    await nextIteration();
+    for (let i = 0; i < 100; i++) void barrier.wait();
+    expect(schedule).toHaveBeenCalledTimes(1);
+  });
+
+  test("sends nothing more after a response, even if the leader changes", async () => {
+    void barrier.wait();
+    await nextIteration();
+    barrier.onReadState(lastRequest(), 5);
+    barrier.onLeaderChanged();
+    clock.advance(5000);
+    await nextIteration();
+    expect(requests).toHaveLength(1);
+  });
+
+  test("does not release the next batch with a late response to the previous one", async () => {
+    void barrier.wait();
+    await nextIteration();
+    barrier.onReadState(requests[0], 5);
+    const onReleased = vi.fn();
+    void barrier.wait().then(onReleased);
+    await nextIteration();
+    barrier.onReadState(requests[0], 5);
+    await nextIteration();
+    expect(onReleased).not.toHaveBeenCalled();
+  });
+
+  test("gives the readers that arrived during a request their own timeout", async () => {
+    const faults = [];
+    const wait = () => barrier.wait().catch(({ fault }) => faults.push(fault));
+    void wait();
+    await nextIteration();
+    void wait();
+    for (const ms of [1999, 1, 1999, 1]) {
+      clock.advance(ms);
+      await nextIteration();
+      faults.push(ms);
+    }
+    expect(faults).toEqual([1999, "timeout", 1, 1999, "timeout", 1]);
+  });
+
+  test("redirects each reader that has a redirection once, at whichever stage it waits", async () => {
+    const refuse = vi.fn(() => new Error("redirected"));
+    const outcomes = [];
+    const addReaders = async () => {
+      for (const redirection of [{ refuse }, undefined])
+        void barrier.wait(redirection).catch(({ message }) => outcomes.push(message));
+      await nextIteration();
+    };
+    await addReaders();
+    barrier.onReadState(lastRequest(), 7);
+    await addReaders();
+    await addReaders();
+    barrier.redirect();
+    barrier.redirect();
+    await nextIteration();
+    expect([outcomes, refuse.mock.calls.length]).toEqual([Array(3).fill("redirected"), 3]);
   });
 });

@@ -35,6 +35,7 @@ function setUp() {
   const writes: (WalAppend & { readonly complete: () => void })[] = [];
   const sent: Message[] = [];
   const applied: number[] = [];
+  const [batches, installs] = [[], []];
   const loop = new ReadyLoop({
     selfId: 1n,
     clock,
@@ -47,9 +48,13 @@ function setUp() {
     network: { send: (messages: readonly Message[]) => sent.push(...messages), canSendNow: () => true } as never,
     client: {
       proposals,
-      onCommitted: ({ entries }) => void applied.push(...entries.map(({ index }) => index)),
+      onCommitted: (batch) => {
+        batches.push(batch);
+        applied.push(...batch.entries.map(({ index }) => index));
+      },
       onReadState: () => undefined,
-      installSnapshot: () => Promise.resolve(),
+      installSnapshot: (snapshot, onReplaced) =>
+        new Promise((complete) => installs.push({ snapshot, onReplaced, complete })),
     },
     onApplied: () => undefined,
     onSendSnapshot: () => undefined,
@@ -68,6 +73,8 @@ function setUp() {
     proposals,
     writes,
     applied,
+    batches,
+    installs,
     receive,
     sentOf: (type: MessageType) => sent.filter((message) => message.type === type),
     /** Receives an entry from member 2, the leader of term 1. */
@@ -141,4 +148,62 @@ test("a leader's queued work is not forwarded to a successor that it hears of in
   propose(context);
   receive({ type: Heartbeat, from: 2n, term: 2 });
   expect(sentOf(Prop)).toEqual([]);
+});
+
+test.each([
+  ["a joint change", EntryType.ConfChangeV2, true],
+  ["a simple change", EntryType.ConfChange, false],
+  ["a request", EntryType.Normal, false],
+])("only the commit of a joint change gets a sync, for which applying waits: %s", async (_, type, isSynced) => {
+  const { receive, complete, writes, batches } = setUp();
+  receive({ type: App, from: 2n, term: 1, entries: [{ type, index: 1, term: 1, data: undefined }] });
+  await complete(0);
+  receive({ type: Heartbeat, from: 2n, term: 1, commit: 1 });
+  const syncs = writes.slice(1).filter(({ sync }) => sync);
+  const state = () => Promise.race([batches[0].commitSynced, settle().then(() => "waiting")]);
+  expect([syncs.length, await state()]).toEqual(isSynced ? [1, "waiting"] : [0, undefined]);
+  for (const write of syncs) write.complete();
+  expect(await state()).toBeUndefined();
+});
+
+test("a snapshot within the log is installed after a sync, and a stop waits for the installation", async () => {
+  const { loop, writes, complete, installs } = setUp();
+  const snapshot = { data: undefined, metadata: { index: 0, term: 0, confState: { ...confState, learners: [4n] } } };
+  const finished = [];
+  void loop.installWithinLog(snapshot).then(() => finished.push("installation"));
+  void loop.stop().then(() => finished.push("stop"));
+  await settle();
+  expect([writes, installs]).toMatchObject([[{ sync: true }], []]);
+  await complete(0);
+  expect([installs, finished]).toMatchObject([[{ snapshot }], []]);
+  installs[0].complete();
+  await settle();
+  expect(finished).toEqual(["installation", "stop"]);
+});
+
+test("Raft takes the configuration of a snapshot within the log when the state is replaced", async () => {
+  const { raft, loop, complete, installs } = setUp();
+  void loop.installWithinLog({ metadata: { confState: { ...confState, learners: [4n] } } });
+  await complete(0);
+  expect([...raft.status().configuration.learners]).toEqual([]);
+  installs[0].onReplaced();
+  expect([...raft.status().configuration.learners]).toEqual([4n]);
+});
+
+test("a loop that has stopped installs no snapshot, and acknowledges no applied entry", async () => {
+  const { raft, loop, receiveEntry, complete, writes, batches } = setUp();
+  receiveEntry(1, 1);
+  await complete(0);
+  await loop.stop();
+  await loop.installWithinLog({});
+  batches[0].done();
+  expect([writes.length, raft.applied]).toEqual([1, 0]);
+});
+
+test("syncCommitted has nothing to wait for once the applied entries are synced", async () => {
+  const { loop, receiveEntry, complete } = setUp();
+  receiveEntry(1, 1);
+  await complete(0);
+  receiveEntry(2, 1);
+  expect(loop.syncCommitted()).toBeUndefined();
 });

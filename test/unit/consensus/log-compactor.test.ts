@@ -1,0 +1,59 @@
+import { expect, test, vi } from "vitest";
+import { LogCompactor } from "../../../server/consensus/log-compactor.ts";
+import { EntryType } from "../../../server/proto/raft-message.ts";
+import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
+import { silentLogger } from "../../support/network/peer-member.ts";
+import { ManualClock } from "../../support/time/manual-clock.ts";
+
+/** A log of ten entries with 100 bytes each. A peer needs the WAL from entry 3 on. */
+function setUp(catchUpEntries = 0, catchUpBytes = Infinity) {
+  const log = new MemoryStorage();
+  const data = new Uint8Array(100);
+  log.append(Array.from({ length: 10 }, (_, at) => ({ type: EntryType.Normal, term: 1, index: at + 1, data })));
+  const wal = { append: vi.fn(), releaseBelow: vi.fn() };
+  const options = { log, wal, retention: { findFirstNeeded: () => 3 }, clock: new ManualClock(), logger: silentLogger };
+  const compactor = new LogCompactor({ ...options, catchUpEntries, catchUpBytes });
+  return { log, wal, compact: (index) => compactor.compact({ index, confState: {} }) };
+}
+
+test.each([
+  [0, Infinity, 9],
+  [3, Infinity, 6],
+  [100, Infinity, 1],
+  [100, 300, 6],
+  [100, 299, 7],
+  [100, 750, 2],
+  [2, 300, 7],
+])(
+  "with limits of %i entries and %d bytes, a compaction at 8 keeps the log from %i on",
+  async (count, bytes, first) => {
+    const { log, compact } = setUp(count, bytes);
+    await compact(8);
+    expect(log.firstIndex()).toBe(first);
+  },
+);
+
+test("segments are released only after the marker is synced, and entries only after the segments", async () => {
+  const { log, wal, compact } = setUp();
+  const [marker, release] = [Promise.withResolvers(), Promise.withResolvers()];
+  wal.append.mockReturnValue(marker.promise);
+  wal.releaseBelow.mockReturnValue(release.promise);
+  void compact(8);
+  const states = [];
+  for (const finish of [() => undefined, marker.resolve, release.resolve]) {
+    finish();
+    await new Promise(setImmediate);
+    states.push([wal.releaseBelow.mock.calls.flat(), log.firstIndex()]);
+  }
+  expect(states).toEqual([
+    [[], 1],
+    [[8, 3], 1],
+    [[8, 3], 9],
+  ]);
+});
+
+test("a position that is no later than the last snapshot writes no marker", async () => {
+  const { wal, compact } = setUp();
+  for (const index of [8, 8, 7, 9]) await compact(index);
+  expect(wal.append.mock.calls.flat()).toMatchObject([8, 9].map((index) => ({ snapshot: { index }, sync: true })));
+});
