@@ -93,3 +93,69 @@ test.each([
   ]);
   expect(steps.propose).toHaveBeenCalledTimes(proposals);
 });
+
+/** Member 1, which is over its quota until the test sets `quota.freeBytes`. Its catch-up takes one second. */
+function fullMember({ isStandby = false, isCompacting = false, isWaitingForScan = false, alarmOf = 0n } = {}) {
+  const [clock, propose] = [new ManualClock(), vi.fn(async () => undefined)];
+  const quota = { freeBytes: 0, usedShare: 1, fits: (bytes) => bytes <= quota.freeBytes };
+  const machine = {
+    quota,
+    indexMemory: { isFull: false },
+    membership: { isStandby: () => isStandby },
+    mvcc: { compactionJobs: isCompacting ? [{}] : [] },
+    alarms: { has: () => alarmOf !== 0n, isRaisedBy: (id) => id === alarmOf },
+  };
+  const catchUp = vi.fn(() => pause(clock, 1000));
+  const options = { selfId: 1n, replica: { machine }, compactor: { isWaitingForScan }, logger: silentLogger };
+  const alarm = new SpaceAlarm({ ...options, clock, propose, catchUp, requestTimeoutMs: 1500 });
+  const run = async () => {
+    for (let i = 0; i < 4; i++) await new Promise(setImmediate).then(() => clock.advance(500));
+    await new Promise(setImmediate);
+  };
+  const admit = (bytes) =>
+    alarm.admit(bytes).then(
+      () => "admitted",
+      ({ fault }) => fault,
+    );
+  return { alarm, quota, propose, catchUp, run, admit };
+}
+
+test.each([
+  ["it still does not fit", {}, () => undefined, "no-space", true],
+  ["catching up frees space", {}, ({ quota }) => (quota.freeBytes = 10), "admitted", false],
+  ["the member stops", {}, ({ alarm }) => alarm.stop(), "stopped", false],
+  ["the member belongs to a standby", { isStandby: true }, () => undefined, "no-space", false],
+  ["its own alarm is active", { alarmOf: 1n }, () => undefined, "no-space", false],
+  ["another member's alarm is active", { alarmOf: 2n }, () => undefined, "no-space", true],
+  ["a compaction runs", { isCompacting: true }, () => undefined, "timeout", false],
+  ["a compaction waits for a scan", { isCompacting: true, isWaitingForScan: true }, () => undefined, "no-space", true],
+  ["a compaction runs during an alarm", { isCompacting: true, alarmOf: 2n }, () => undefined, "no-space", false],
+])("a write raises the alarm only if the member's size is final: %s", async (_, options, event, outcome, isRaised) => {
+  const member = fullMember(options);
+  const admitted = member.admit(10);
+  event(member);
+  await member.run();
+  expect([await admitted, member.propose.mock.calls.length > 0]).toEqual([outcome, isRaised]);
+});
+
+test("writes share one check, after which each is judged by its own size", async () => {
+  const { admit, quota, run, catchUp, propose } = fullMember();
+  const outcomes = [admit(11), admit(10)];
+  quota.freeBytes = 10;
+  await run();
+  expect([await Promise.all(outcomes), catchUp.mock.calls.length]).toEqual([["no-space", "admitted"], 1]);
+  propose.mockClear();
+  const next = admit(10);
+  await run();
+  expect([await next, catchUp.mock.calls.length, propose.mock.calls]).toEqual(["admitted", 2, []]);
+});
+
+test.each([
+  ["at once if its size is current", {}, true, [1, 0]],
+  ["after it has caught up otherwise", {}, false, [0, 1]],
+  ["never on a standby", { isStandby: true }, false, [0, 0]],
+])("a member that applies a write that does not fit raises the alarm %s", (_, options, isSizeCurrent, counts) => {
+  const { alarm, propose, catchUp } = fullMember(options);
+  alarm.onExceeded(10, isSizeCurrent);
+  expect([propose.mock.calls.length, catchUp.mock.calls.length]).toEqual(counts);
+});

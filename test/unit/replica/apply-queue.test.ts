@@ -2,6 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Outcome } from "../../../server/apply/outcome.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
+import { DamageError } from "../../../server/ports/damage-error.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { ApplyQueue } from "../../../server/replica/apply-queue.ts";
 import type { Proposals } from "../../../server/replica/proposals.ts";
@@ -11,7 +12,7 @@ import { MemoryStore } from "../../support/storage/memory-store.ts";
 import { memberJson } from "../../../server/cluster/member-json.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { Compare_CompareTarget as CompareTarget } from "../../../server/proto/gen/rpc_pb.js";
-import { encodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
+import { encodeConfChange, encodeConfChangeV2 } from "../../../server/proto/raft-codec-confchange.ts";
 import { ConfChangeType, EntryType, type Entry } from "../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { bytes, TestMachine, type RequestInit } from "../../support/storage/test-machine.ts";
@@ -61,6 +62,7 @@ describe("the apply queue", () => {
   let settled: [bigint, Outcome][];
   let events: string[];
   let failures: unknown[];
+  let terms;
   let flusher: { isOverfull: boolean; flush: () => Promise<void>; onApplied: () => void };
   let pendingFetch: PromiseWithResolvers<undefined> | undefined;
   let failureCheck: PromiseWithResolvers<undefined> | undefined;
@@ -77,6 +79,7 @@ describe("the apply queue", () => {
     applied = new AppliedIndex(machine.machine.consistentIndex);
     settled = [];
     events = [];
+    terms = [];
     pendingFetch = undefined;
     failureCheck = undefined;
     flusher = {
@@ -90,10 +93,11 @@ describe("the apply queue", () => {
     queue = new ApplyQueue({
       clock,
       applied,
+      logger: { error: () => undefined },
       replica: { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState },
       proposals: {
         hasWaiter: (id: bigint) => id === 7n,
-        onTermApplied: () => undefined,
+        onTermApplied: (term) => terms.push([term, applied.value]),
         settle: (id: bigint, outcome: Outcome) => settled.push([id, outcome]),
       } as unknown as Proposals<Outcome>,
       reader: {
@@ -208,6 +212,7 @@ describe("the apply queue", () => {
     const secondQueue = new ApplyQueue({
       clock,
       applied,
+      logger: { error: () => undefined },
       replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
       proposals: { hasWaiter: () => false, onTermApplied: () => {} } as unknown as Proposals<Outcome>,
       reader: {} as StoreReader,
@@ -322,5 +327,65 @@ describe("the apply queue", () => {
     }
     expect([...new Set(seen)]).toEqual(["revision 2 after 0 responses", "revision 3 after 1 responses"]);
     expect([seen.length, settled.length, applied.value]).toEqual([2 * watcherCount, 2, 2]);
+  });
+
+  test("reports a term once, right after its first entry", () => {
+    queue.push({ entries: [2, 2, 4, 4].map((term, at) => ({ ...entry(at + 1), term })), done: () => {} });
+    expect(terms).toEqual([
+      [2, 1],
+      [4, 3],
+    ]);
+  });
+
+  test("applies no joint change before its commit is synced", async () => {
+    const data = encodeConfChangeV2({ changes: [], transition: 0, context: undefined });
+    const entries = [entry(1), { ...entry(2), type: EntryType.ConfChangeV2, data }];
+    queue.push({ entries, commitSynced: new Promise(() => undefined), done: () => {} });
+    await settle();
+    expect([applied.value, events, failures]).toEqual([1, [], []]);
+  });
+
+  test("lets pending messages leave before it decodes a large entry", async () => {
+    queue.push({ entries: [put(1, "v".repeat(65_000)), put(2, "v".repeat(66_000))], done: () => {} });
+    await settle();
+    expect(applied.value).toBe(1);
+    clock.pendingIterations.shift()();
+    await settle();
+    expect(applied.value).toBe(2);
+  });
+
+  const DAMAGE = new DamageError("read", { file: "000001.val", reason: "corrupt" });
+
+  /** Entry 2 needs a record whose read fails. */
+  async function failAtRecord(error, members) {
+    start(restartedWithAPut());
+    Object.defineProperty(testMachine.machine.membership, "members", {
+      value: Array.from({ length: members }, () => ({})),
+    });
+    pendingFetch = Promise.withResolvers();
+    queue.push({ entries: [entry(2, { put: { key: bytes("k"), ignoreValue: true } })], done: () => {} });
+    pendingFetch.reject(error);
+    await settle();
+  }
+
+  test.each([
+    ["a sole member's unreadable record", DAMAGE, 1],
+    ["any other failure of a read", new Error("bug"), 2],
+  ])("fails fatally at %s", async (_, error, members) => {
+    await failAtRecord(error, members);
+    expect([failures, queue.blockedAt, applied.value]).toEqual([[error], undefined, 1]);
+  });
+
+  test.each([
+    ["a peer has it", () => undefined, 2],
+    ["the queue is paused for a snapshot", () => void queue.pauseWhenIdle(), 1],
+  ])("waits for an unreadable record until %s", async (_, event, index) => {
+    await failAtRecord(DAMAGE, 2);
+    expect([queue.blockedAt, applied.value]).toEqual([2, 1]);
+    pendingFetch = undefined;
+    event();
+    clock.advance(500);
+    await settle();
+    expect([failures, queue.blockedAt, applied.value]).toEqual([[], undefined, index]);
   });
 });

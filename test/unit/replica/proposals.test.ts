@@ -240,4 +240,47 @@ describe("proposals", () => {
     await expect(put()).rejects.toThrow("stopped");
     expect(proposals.hasQueued).toBe(false);
   });
+
+  test("only queued proposals whose clients can try another member are redirected", async () => {
+    const context = { isCancelled: false, redirection: { refuse: () => new Error("redirected") } };
+    void put("accepted", context);
+    offerBatch();
+    const redirected = put("queued", context);
+    void put("without a redirection");
+    proposals.redirect();
+    await expect(redirected).rejects.toThrow("redirected");
+    expect([offerBatch(), [1n, 2n, 3n].map((id) => proposals.hasWaiter(id))]).toEqual([[3n], [true, false, true]]);
+  });
+
+  test.each([
+    ["Raft drops them", () => proposals.nextBatch().settle("dropped", 2), true],
+    ["Raft accepts them", () => proposals.nextBatch().settle("accepted", 2), false],
+    [
+      "they are lost with their term",
+      () => [proposals.nextBatch().settle("accepted", 2), proposals.onTermApplied(3)],
+      true,
+    ],
+    ["they are redirected", () => proposals.redirect(), false],
+    ["they time out", () => clock.advance(1000), false],
+  ])("proposals count against the size limit exactly while they are queued: %s", (_, event, isFull) => {
+    const large = { length: 2_000_000 };
+    const context = { isCancelled: false, redirection: { refuse: () => new Error("redirected") } };
+    const tryPropose = () => {
+      const before = proposals.pending;
+      proposals.propose(() => large, context).catch(() => undefined);
+      return proposals.pending > before;
+    };
+    while (tryPropose());
+    event();
+    expect(tryPropose()).toBe(!isFull);
+  });
+
+  test("a lost proposal wakes the Raft loop, but a term without losses does not", () => {
+    void put();
+    proposals.onSnapshotInstalled();
+    proposals.onTermApplied(2);
+    expect([offerBatch("accepted", 2), wakeUpCount]).toEqual([[1n], 1]);
+    proposals.onTermApplied(3);
+    expect(wakeUpCount).toBe(2);
+  });
 });

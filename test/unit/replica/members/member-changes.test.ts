@@ -26,7 +26,7 @@ type ChangesLog = MemberChangesOptions["log"];
 function createMemberChanges(
   kinds: readonly MemberKind[],
   match: readonly number[] = [],
-  { clock = new ManualClock(), log = {} }: { readonly clock?: ManualClock; readonly log?: Partial<ChangesLog> } = {},
+  { clock = new ManualClock(), log = {}, leader = 1n, votersOutgoing = [], ...options } = {},
 ) {
   const { machine } = new TestMachine();
   kinds.forEach((kind, position) => {
@@ -60,20 +60,22 @@ function createMemberChanges(
     ...log,
   };
   const leadership = new TestLeadership();
-  leadership.update(1n, true, 0);
+  leadership.update(leader, leader === 1n, 0);
+  let lastId = 0n;
   return new MemberChanges({
     clock,
     leadership,
     selfId: 1n,
-    replica: { machine, store: new MemoryStore(), storeFolder: "", confState },
+    replica: { machine, store: new MemoryStore(), storeFolder: "", confState: { ...confState, votersOutgoing } },
     log: fakeLog,
-    nextId: () => 1n,
+    nextId: () => ++lastId,
     strictReconfigCheck: true,
     requestTimeoutMs: 1000,
     moveLeaderFrom: () => Promise.resolve(),
     canUseJoint: () => Promise.resolve(true),
     canSwap: () => Promise.resolve(true),
     canShareUrl: () => Promise.resolve(true),
+    ...options,
   });
 }
 
@@ -191,5 +193,154 @@ describe("the strict reconfiguration check matches etcd's", () => {
     ["rejects an unknown member", ["healthy"], [100], 9n, "member-not-found"],
   ])("promotion: %s", async (_, kinds, match, id, expected) => {
     await expect(createMemberChanges(kinds, match).promote(id, INTERNAL_CONTEXT)).rejects.toThrow(expected);
+  });
+});
+
+const THREE = ["healthy", "healthy", "healthy"];
+const NEW_URLS = ["http://new:2380"];
+const no = () => Promise.resolve(false);
+const addVoter = (changes) => changes.add(NEW_URLS, false, INTERNAL_CONTEXT);
+const addLearner = (changes) => changes.add(NEW_URLS, true, INTERNAL_CONTEXT);
+const addSuccessor = (urls) => (changes) => changes.add(urls, true, INTERNAL_CONTEXT, 2n);
+const remove = (id) => (changes) => changes.remove(id, INTERNAL_CONTEXT);
+const promote = (id) => (changes) => changes.promote(id, INTERNAL_CONTEXT);
+const swap = (successor, replaced) => (changes) => changes.swapMembers(successor, replaced, INTERNAL_CONTEXT);
+const update = (changes) => changes.update(2n, NEW_URLS, INTERNAL_CONTEXT);
+
+/** Its log accepts every change, and the test applies them. `outcomes` lists the requests that have ended. */
+function setUp(kinds, options = {}) {
+  const [clock, proposed, outcomes, moves] = [new ManualClock(), [], [], []];
+  const proposeConfChange = async (change) => (proposed.push(change), "accepted");
+  const log = { proposeConfChange, withdrawProposals: vi.fn() };
+  const moveLeaderFrom = async (id) => void moves.push(id);
+  const changes = createMemberChanges(kinds, [], { clock, log, moveLeaderFrom, ...options });
+  const request = async (call) => {
+    void call(changes).then(
+      () => outcomes.push("done"),
+      ({ message }) => outcomes.push(message),
+    );
+    await settle();
+  };
+  const apply = async (change, { fault, isJoint = false } = {}) => {
+    changes.onApplied({ fault }, change, isJoint);
+    await settle();
+  };
+  return { clock, log, changes, proposed, outcomes, moves, request, apply };
+}
+
+test.each([
+  ["a fourth voter", THREE, {}, addVoter, "joint"],
+  ["a fourth voter while a member does not respond", THREE, { canUseJoint: async (must) => !must }, addVoter, "simple"],
+  ["a second voter, whose vote is needed", ["healthy"], {}, addVoter, "simple"],
+  ["a third voter", ["healthy", "healthy"], {}, addVoter, "joint"],
+  ["an unchecked voter", ["healthy", "unstarted"], { strictReconfigCheck: false }, addVoter, "simple"],
+  ["a learner", THREE, {}, addLearner, "simple"],
+  ["a learner while a voter is down", ["healthy", "healthy", "down"], {}, addLearner, "unhealthy"],
+  ["a learner while a voter has not started", ["healthy", "unstarted"], {}, addLearner, "unhealthy"],
+  ["a successor for a voter that is down", ["healthy", "down", "healthy"], {}, addSuccessor(NEW_URLS), "simple"],
+  ["a successor without a quorum", ["healthy", "down", "down"], {}, addSuccessor(NEW_URLS), "unhealthy"],
+  ["a successor with a new URL beside etcd", THREE, { canShareUrl: no }, addSuccessor(NEW_URLS), "simple"],
+  ["a successor with the same URL", THREE, {}, addSuccessor(["http://2:2380"]), "simple"],
+  ["the same beside etcd", THREE, { canShareUrl: no }, addSuccessor(["http://2:2380"]), "not-capable"],
+  ["an update", THREE, {}, update, "simple"],
+  ["a learner's removal", ["healthy", "down", "learner"], {}, remove(3n), "simple"],
+  ["a voter's removal", THREE, { canUseJoint: async (must) => !must }, remove(2n), "joint"],
+  ["a voter's removal beside etcd", THREE, { canUseJoint: no }, remove(2n), "simple"],
+  ["an unchecked removal", ["healthy", "healthy", "down"], { strictReconfigCheck: false }, remove(2n), "joint"],
+  ["a promotion", ["healthy", "learner"], {}, promote(2n), "joint"],
+  ["a promotion on a follower", ["healthy", "learner"], { leader: 3n }, promote(2n), "not-leader"],
+  ["a promotion before a voter starts", ["healthy", "unstarted", "learner"], {}, promote(3n), "not-enough-started"],
+  ["the same unchecked", ["healthy", "unstarted", "learner"], { strictReconfigCheck: false }, promote(3n), "joint"],
+  ["a swap", [...THREE, "successor"], { canUseJoint: no }, swap(4n, 2n), "joint"],
+  ["a swap beside etcd", [...THREE, "successor"], { canSwap: no }, swap(4n, 1n), "not-capable"],
+  ["a swap of the leader", [...THREE, "learner"], {}, swap(4n, 1n), "leader-changed"],
+  ["a swap of the sole voter", ["healthy", "learner"], {}, swap(2n, 1n), "joint"],
+  ["a swap with a voter", THREE, {}, swap(3n, 1n), "member-not-learner"],
+])("a change of voters is joint if the members allow that: %s", async (_, kinds, options, call, expected) => {
+  const { request, proposed, outcomes } = setUp(kinds, options);
+  await request(call);
+  expect([...proposed.map((change) => ("changes" in change ? "joint" : "simple")), ...outcomes]).toEqual([expected]);
+});
+
+describe("a requested change", () => {
+  test("names the voters against which it was checked, and moves the leader from a member that leaves", async () => {
+    const { request, proposed, moves } = setUp([...THREE, "learner"]);
+    await request(remove(2n));
+    await request(swap(4n, 1n));
+    expect(JSON.parse(new TextDecoder().decode(proposed[0].context))).toEqual({ changeId: 1, among: [1, 2, 3] });
+    expect(moves).toEqual([2n, 1n]);
+  });
+
+  test("is not proposed as a simple change if a swap has become impossible", async () => {
+    const canSwap = vi.fn(no).mockResolvedValueOnce(true);
+    const { request, proposed, outcomes } = setUp([...THREE, "successor"], { canSwap });
+    await request(swap(4n, 2n));
+    expect([proposed, outcomes]).toEqual([[], ["not-capable"]]);
+  });
+
+  test("is checked again after the members have been polled", async () => {
+    const kinds = [...THREE];
+    const { request, proposed, outcomes } = setUp(kinds, { canUseJoint: async () => (kinds[2] = "down") });
+    await request(remove(2n));
+    expect([proposed, outcomes]).toEqual([[], ["unhealthy"]]);
+  });
+
+  test.each([
+    ["when the cluster has left its joint configuration", THREE, []],
+    ["at once if too few voters have started for that", ["healthy", "unstarted", "unstarted"], ["done"]],
+  ])("ends %s", async (_, kinds, whileJoint) => {
+    const { request, apply, proposed, outcomes } = setUp(kinds, { strictReconfigCheck: false });
+    await request(remove(2n));
+    await apply(proposed[0], { isJoint: true });
+    expect(outcomes).toEqual(whileJoint);
+    await apply({ changes: [] });
+    expect(outcomes).toEqual(["done"]);
+  });
+
+  test("waits for the one before it, also if that fails, but an invalid one fails at once", async () => {
+    const { request, apply, proposed, outcomes } = setUp(THREE);
+    for (const call of [update, update, promote(9n)]) await request(call);
+    await apply({ id: 77n }, { fault: "member-exist" });
+    expect([proposed.length, outcomes]).toEqual([1, ["member-not-found"]]);
+    await apply(proposed[0], { fault: "peer-url-exist" });
+    await apply(proposed[1]);
+    expect(outcomes).toEqual(["member-not-found", "peer-url-exist", "done"]);
+  });
+
+  test("is proposed again if another member's change came first, and leaves no timer", async () => {
+    const { clock, log, request, apply, proposed, outcomes } = setUp(THREE);
+    await request(update);
+    await apply(proposed[0], { fault: "members-changed" });
+    expect([proposed.length, outcomes]).toEqual([2, []]);
+    await apply(proposed[1]);
+    clock.advance(5000);
+    expect([outcomes, log.withdrawProposals.mock.calls]).toEqual([["done"], []]);
+  });
+
+  test.each([
+    ["once the configuration is not joint", (clock) => clock.advance(100), 1, []],
+    ["never after a pause beyond its timeout", (clock) => [(clock.nowMs += 900), clock.advance(100)], 0, ["timeout"]],
+  ])("is proposed %s", async (_, wait, count, expected) => {
+    const votersOutgoing = [1n];
+    const { clock, request, proposed, outcomes } = setUp(THREE, { votersOutgoing });
+    await request(update);
+    expect(proposed).toEqual([]);
+    votersOutgoing.pop();
+    wait(clock);
+    await settle();
+    expect([proposed.length, outcomes]).toEqual([count, expected]);
+  });
+
+  test.each([
+    ["its timeout", update, ({ clock }) => clock.advance(1000), ["timeout"]],
+    ["a stop", update, ({ changes }) => changes.fail(), ["stopped"]],
+    ["a report of the removal of this member", remove(1n), ({ changes }) => changes.onSelfRemoved(), ["done"]],
+    ["no such report if it removes another", remove(2n), ({ changes }) => changes.onSelfRemoved(), []],
+  ])("that is never applied ends with %s", async (_, call, interrupt, expected) => {
+    const member = setUp(THREE);
+    await member.request(call);
+    interrupt(member);
+    await settle();
+    expect(member.outcomes).toEqual(expected);
   });
 });

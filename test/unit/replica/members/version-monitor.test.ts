@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
@@ -32,9 +32,14 @@ function monitorWith(
   names.forEach((name, position) => {
     const id = BigInt(position + 1);
     const peerUrls = [`http://${String(id)}:2380`];
-    const member = { id, name, peerUrls, clientUrls: [], isLearner: false, replaces: undefined };
+    const member = { id, name, peerUrls, clientUrls: [], isLearner: name === "learner", replaces: undefined };
     const context = new TextEncoder().encode(memberJson(member));
-    const change = { id: 0n, type: ConfChangeType.AddNode, nodeId: id, context };
+    const change = {
+      id: 0n,
+      type: member.isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode,
+      nodeId: id,
+      context,
+    };
     machine.applyConfChange({ index: position + 1, term: 1 }, change);
   });
   const peerVersions = [...versions];
@@ -56,7 +61,7 @@ function monitorWith(
   const read = async (after: number, maxBytes: number) => entriesAfter(log, after, maxBytes);
   const options = { selfId: 1n, replica, leadership, log: { read }, calls, clock, logger, propose };
   const monitor = new VersionMonitor(options);
-  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions };
+  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions, calls };
 }
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
@@ -187,4 +192,41 @@ describe("joint consensus", () => {
     const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
     expect(await monitor.allAreKvorum()).toBe(true);
   });
+});
+
+const [KVORUM, ETCD] = [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")];
+
+test.each([
+  ["all run Kvorum", [KVORUM, KVORUM], "m3", true],
+  ["the others are silent", [undefined, undefined], "m3", true],
+  ["another voter runs etcd", [KVORUM, ETCD], "m3", false],
+  ["only the replaced voter runs etcd", [ETCD, KVORUM], "m3", true],
+  ["that etcd is needed, because a voter is silent", [ETCD, undefined], "m3", false],
+  ["that etcd is needed, because the third member is a learner", [ETCD, KVORUM], "learner", false],
+])("a successor may share a voter's URL only if no etcd must apply that: %s", async (_, versions, third, expected) => {
+  const { monitor } = monitorWith(versions, ["m1", "m2", third]);
+  await monitor.allAreKvorum();
+  expect(await monitor.canShareUrl(2n)).toBe(expected);
+});
+
+test.each([
+  ["both voter sets have a majority", [KVORUM, undefined, KVORUM], 2n, true],
+  ["only the old set has one", [KVORUM, undefined, undefined], 2n, false],
+  ["only the new set has one", [undefined, undefined, KVORUM], 2n, false],
+])("a swap beside a silent member needs known Kvorum members: %s", async (_, versions, replaced, expected) => {
+  const { monitor } = monitorWith(versions, ["m1", "m2", "m3", "learner"]);
+  expect(await monitor.canSwap(4n, replaced)).toBe(expected);
+});
+
+test("a follower polls its peers at a leader change and every four seconds, one poll at a time, until it stops", async () => {
+  const { monitor, leadership, clock, calls } = monitorWith([KVORUM], ["m1", "m2"]);
+  const version = vi.spyOn(calls, "version");
+  const pollsAfter = async (action) => {
+    action();
+    await nextIteration();
+    return version.mock.calls.length;
+  };
+  expect(await pollsAfter(() => leadership.update(2n, false, 0))).toBe(1);
+  expect(await pollsAfter(() => clock.advance(12_000))).toBe(2);
+  expect(await pollsAfter(() => [monitor.stop(), clock.advance(12_000)])).toBe(2);
 });

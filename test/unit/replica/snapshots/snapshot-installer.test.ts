@@ -146,6 +146,56 @@ describe("a received snapshot", () => {
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
+  test.each([
+    ["its database is ahead, as etcd's may be", -2, 0],
+    ["its message is ahead", 2, 2],
+  ])("has the later of its two log positions: %s", async (_, messageOffset, expectedOffset) => {
+    const expected = index + expectedOffset;
+    index += messageOffset;
+    installer.accept(index, await installer.receive(metadata(), body()));
+    await install();
+    expect(replica.machine.consistentIndex).toBe(expected);
+  });
+
+  test("does not take an alarm for one that index memory caused, unless the old state did", async () => {
+    leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
+    await takeSnapshot();
+    installer.accept(index, await installer.receive(metadata(), body()));
+    await install();
+    expect(replica.machine.indexMemory.hasCausedNoSpaceAlarm).toBe(false);
+  });
+
+  test("is installed with its own state and configuration, although a later one has arrived since", async () => {
+    const first = { ...metadata(), confState: { ...confState, learners: [2n] } };
+    installer.accept(index, await installer.receive(first, body()));
+    leader.put("later", "");
+    await takeSnapshot();
+    installer.accept(index, await installer.receive(metadata(), body()));
+    await installer.install({ data: undefined, metadata: first }, replica);
+    expect([replica.machine.mvcc.keyCount, replica.confState, stats.catchUp.task]).toEqual([
+      5,
+      first.confState,
+      undefined,
+    ]);
+    await install();
+    await new Promise(setImmediate);
+    expect([replica.machine.mvcc.keyCount, replica.confState]).toEqual([6, confState]);
+    expect((await disk.list("/data/member")).filter((name) => name.startsWith("store-"))).toHaveLength(1);
+  });
+
+  test("replaces the state only after the rename of its store is synced", async () => {
+    installer.accept(index, await installer.receive(metadata(), body()));
+    const { machine } = replica;
+    const sync = Promise.withResolvers<void>();
+    const syncFolder = vi.spyOn(disk, "syncFolder").mockReturnValue(sync.promise);
+    const installed = install();
+    for (let i = 0; i < 10; i++) await new Promise(setImmediate);
+    expect([syncFolder.mock.calls, replica.machine === machine]).toEqual([[[folder.member]], true]);
+    sync.resolve();
+    await installed;
+    expect(replica.machine).not.toBe(machine);
+  });
+
   test("installing a snapshot reads nothing from the new store", async () => {
     const newFolder = await installer.receive(metadata(), body());
     installer.accept(index, newFolder);

@@ -194,6 +194,13 @@ describe("an outgoing snapshot", () => {
     },
   );
 
+  test("a snapshot fails at an unreadable record if the leader's snapshot has replaced the state since", async () => {
+    replica.store = withUnreadableRecords(store, [90]);
+    const snapshot = await source.take();
+    replica.machine = new TestMachine().machine;
+    await expect(readAll(snapshot)).rejects.toThrow(DamageError);
+  });
+
   test.each([
     ["a value that a peer has", "000001.val", undefined, "taken"],
     ["a value that no peer has", "000001.val", 1, "DamageError"],
