@@ -114,6 +114,13 @@ describe("configuration changes", () => {
     );
   });
 
+  test("a new member counts as active until the next quorum check, and the others keep their state", () => {
+    const { members } = simpleChange(bootstrapped, [], options);
+    members.progress.get(2n).isRecentlyActive = false;
+    const { progress } = simpleChange(members, [{ type: ConfChangeType.AddNode, nodeId: 4n }], options).members;
+    expect(ids.slice(0, 4).map((id) => progress.get(id).isRecentlyActive)).toEqual([true, false, true, true]);
+  });
+
   test("every resulting configuration can be restored from a snapshot's ConfState", () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {

@@ -85,3 +85,63 @@ test.each([
   group.settle();
   expect(group.applied.get(1n)).toEqual(applied);
 });
+
+/** Member 1, which has just heard from member 2, the leader of term 2. `ask` returns the response to a request. */
+function follower(options = {}) {
+  const group = new RawNodeGroup({ voters: [1n, 2n, 3n] }, options);
+  group.elect(2n);
+  group.isDropped = () => true;
+  const raft = group.node(1n);
+  const ask = (type, fields = {}) => {
+    group.sent.length = 0;
+    raft.step(makeMessage({ type: MessageType[type], from: 3n, to: 1n, term: 3, index: 2, logTerm: 2, ...fields }));
+    group.settle();
+    const [response] = group.sent;
+    return response ? `${response.reject ? "rejected" : "granted"} in ${response.term}` : "ignored";
+  };
+  return { group, raft, ask };
+}
+
+test.each([
+  ["another member", {}, {}, "ignored", 2],
+  ["the target of a transfer", {}, { context: new TextEncoder().encode("CampaignTransfer") }, "granted in 3", 3],
+  ["the leader itself", {}, { from: 2n }, "granted in 3", 3],
+  ["another member, without the quorum check", { checkQuorum: false }, {}, "granted in 3", 3],
+  ["another member, in the leader's term", {}, { term: 2 }, "rejected in 2", 2],
+  ["another member, in an earlier term", {}, { term: 1 }, "ignored", 2],
+])("a follower protects its leader's lease against a vote request from %s", (_, options, fields, response, term) => {
+  const { raft, ask } = follower(options);
+  expect([ask("Vote", fields), raft.basicStatus().term]).toEqual([response, term]);
+});
+
+test.each([
+  [9, {}, "ignored"],
+  [10, {}, "granted in 3"],
+  [10, { index: 1 }, "rejected in 2"],
+  [10, { term: 1 }, "rejected in 2"],
+])("after %i silent ticks, a pre-vote with %o is %s, and changes no term or vote", (ticks, fields, response) => {
+  const { group, raft, ask } = follower();
+  group.tick(1n, ticks);
+  group.settle();
+  expect(ask("PreVote", fields)).toBe(response);
+  expect(raft.basicStatus()).toMatchObject({ term: 2, vote: 2n });
+});
+
+test("a member repeats its vote for the same candidate, and each vote restarts its election timeout", () => {
+  const { group, raft, ask } = follower({ checkQuorum: false });
+  for (let round = 0; round < 3; round++) {
+    expect(ask("Vote")).toBe("granted in 3");
+    group.tick(1n, 9);
+  }
+  expect(raft.basicStatus()).toMatchObject({ role: "follower", vote: 3n });
+});
+
+test.each([
+  ["App", { checkQuorum: true, preVote: false }, [2]],
+  ["Heartbeat", { checkQuorum: false, preVote: true }, [2]],
+  ["Heartbeat", { checkQuorum: false, preVote: false }, []],
+])("a former leader's %s gets the current term only if no vote request would bring it: %o", (type, options, terms) => {
+  const { group, raft, ask } = follower(options);
+  ask(type, { term: 1 });
+  expect([group.sent.map(({ term }) => term), raft.basicStatus().leader]).toEqual([terms, 2n]);
+});
