@@ -132,8 +132,8 @@ export async function createDataDirectory(options: RestoreTarget, fillStore: Fil
   const created: NewFolder[] = [];
   try {
     for (const parent of parents) created.push(await makeFolder(disk, parent));
-    await buildDataDirectory(options, fillStore);
     for (const parent of created) await syncCreatedFolders(disk, parent);
+    await buildDataDirectory(options, fillStore);
   } catch (error) {
     for (const { topmost } of created.toReversed()) if (topmost !== undefined) await disk.remove(topmost);
     throw error;
@@ -199,6 +199,7 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
   const wal = hasSeparateWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
   const temporaryFolder: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
   let isWalInPlace = false;
+  let isMemberInPlace = false;
   try {
     await disk.remove(member);
     await disk.remove(wal);
@@ -222,8 +223,11 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
     }
     await disk.syncFolder(member);
     await disk.rename(member, folder.member);
+    isMemberInPlace = true;
     await disk.syncFolder(folder.root);
   } catch (error) {
+    // A crash during the removal must not leave a partial folder under the name that a member starts from.
+    if (isMemberInPlace) await disk.rename(folder.member, member);
     await disk.remove(member);
     await disk.remove(wal);
     if (isWalInPlace) await disk.remove(folder.wal);

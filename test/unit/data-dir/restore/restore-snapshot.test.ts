@@ -1,6 +1,13 @@
 import { describe, expect, test } from "vitest";
+import { CLUSTER, META } from "../../../../server/backend/buckets.ts";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { checkRestoreTarget, restoreSnapshot } from "../../../../server/data-dir/restore/restore-snapshot.ts";
+import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
+import {
+  checkRestoreTarget,
+  restoreRows,
+  restoreSnapshot,
+} from "../../../../server/data-dir/restore/restore-snapshot.ts";
+import { makeDurableFolder } from "../../../../server/data-dir/durable-folder.ts";
 import { inspectData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
 import { hashFilePrefix } from "../../../../server/snapshot/snapshot-file.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
@@ -8,6 +15,7 @@ import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../../support/stora
 import { bytes } from "../../../support/storage/test-machine.ts";
 import { appendTrailer, writeDatabase } from "../../../support/storage/write-database.ts";
 import { restoreTarget, valuesOf } from "../stopped-member.ts";
+import { watchOrder } from "../watch-order.ts";
 
 const WRONG_HASH = /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/;
 /** The hash of a database of this size is checked during the import. */
@@ -105,3 +113,71 @@ describe("the destination", () => {
     await expect(check(["/wal"], { hasSeparateWal: false })).resolves.toBeUndefined();
   });
 });
+
+async function tree(disk, path = "") {
+  const names = await disk.list(path || "/").catch(() => []);
+  const below = await Promise.all(names.map((name) => tree(disk, `${path}/${name}`)));
+  return [path, ...below.flat()];
+}
+
+describe.each([
+  ["a new folder", [], undefined],
+  ["a mounted volume", ["/a/data"], undefined],
+  ["two new folders", [], "/b/c/wal"],
+  ["two mounted volumes", ["/a/data", "/b"], "/b/wal"],
+  ["a new folder and a mounted volume", ["/b"], "/b/wal"],
+])("a restore into %s", (_, mounts, wal) => {
+  async function target() {
+    const options = restoreTarget(undefined, { folder: dataFolder("/a/data", wal), hasSeparateWalFolder: !!wal });
+    for (const path of mounts) await makeDurableFolder(options.disk, path);
+    return { ...options, restore: () => restoreRows(options, slicesOf([putRow(2, "k", bytes("v"))]), "rows") };
+  }
+
+  test("survives a power failure, and leaves nothing of its own or an earlier attempt", async () => {
+    const { disk, folder, restore } = await target();
+    const leftovers = [`${folder.member}.restoring/old`, ...(wal ? [`${wal}.restoring/old`] : [])];
+    if (mounts.includes(folder.root)) for (const path of leftovers) await disk.makeFolder(path);
+    const unordered = watchOrder(disk);
+    await restore();
+    expect(unordered()).toEqual([]);
+    expect((await tree(disk)).filter((path) => /restoring|old/.test(path))).toEqual([]);
+    await (await disk.lock(`${folder.member}.restoring.lock`)).release();
+    expect((await inspectData(disk.cutPower(), folder)).kind).toBe("resume");
+  });
+
+  test("leaves everything as it was, whichever sync or rename fails", async () => {
+    for (let failAt = 0; ; failAt++) {
+      const { disk, restore } = await target();
+      const before = await tree(disk);
+      const [unordered, slow] = [watchOrder(disk), disk.hook];
+      let calls = 0;
+      disk.hook = (operation, path) =>
+        /sync|rename/.test(operation) && calls++ === failAt ? Promise.reject(new Error("EIO")) : slow(operation, path);
+      const outcome = await restore().catch((error) => error.message);
+      if (calls <= failAt) return;
+      expect([outcome, unordered(), await tree(disk)], `call ${failAt}`).toEqual([
+        expect.stringContaining("EIO"),
+        [],
+        before,
+      ]);
+    }
+  });
+});
+
+test.each([
+  ["3.6.0", true, "3.6"],
+  ["3.6.0", false, undefined],
+  ["3.7.0", true, undefined],
+  [undefined, true, undefined],
+])(
+  "data of etcd %s keeps mode 3.6 only on request (%s), and if etcd 3.6 could read it",
+  async (version, keepsVersion, mode) => {
+    const options = restoreTarget(undefined, { keepsVersion });
+    const rows = [
+      { bucket: "meta", key: META.storageVersion, value: bytes(version ?? "") },
+      { bucket: "cluster", key: CLUSTER.clusterVersion, value: bytes(version ?? "") },
+    ];
+    await restoreRows(options, slicesOf(version ? rows : []), "rows");
+    expect(await readKeptCompatibility(options.disk, options.folder)).toBe(mode);
+  },
+);
