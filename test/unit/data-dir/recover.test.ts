@@ -18,6 +18,7 @@ import { processDisk } from "../../simulation/cluster/process-disk.ts";
 import { SimulatedProcess } from "../../simulation/cluster/simulated-process.ts";
 import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";
 import { VirtualTime } from "../../simulation/cluster/virtual-time.ts";
+import { watchOrder } from "./watch-order.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unreachable = (): Promise<never> => Promise.reject(new Error("peer is unreachable"));
@@ -101,6 +102,10 @@ class TestHost {
     }
   }
 
+  watchOrder(): () => readonly string[] {
+    return watchOrder(this.#disk);
+  }
+
   cutPower(): void {
     this.#disk = this.#disk.cutPower(this.#random);
     this.#stores.cutPower(this.#random);
@@ -160,6 +165,19 @@ describe("recover", () => {
           !recovered.isFirstStart,
         ]);
       }
+    }
+  });
+
+  test.each([
+    ["an initial member", NEW_CLUSTER],
+    ["a learner", EXISTING_CLUSTER],
+  ])("finishes each change of the disk before it goes on, in the first starts of %s", async (_, options) => {
+    const host = new TestHost(options);
+    const unordered = host.watchOrder();
+    for (const forcesNewCluster of [false, false, options === NEW_CLUSTER]) {
+      const { lock } = must(await host.recover(Infinity, forcesNewCluster));
+      expect(unordered()).toEqual([]);
+      await lock.release();
     }
   });
 

@@ -195,3 +195,45 @@ describe("rejoining with an empty disk", () => {
     }
   });
 });
+
+describe("joining by the flags", () => {
+  const MEMBERS = [RUNNING, LEARNER, UNRELATED];
+  const flags = MEMBERS.map(({ peerUrls }, index) => ({ name: `x-${index}`, peerUrls }));
+  const RESPONDING = ["3.6.0", undefined, undefined];
+
+  /** Joins as x-1. Only the members with a cluster version respond. */
+  function joinBeside(versions, members = flags) {
+    const respond = async ([url], answer) => {
+      const etcdcluster = versions[MEMBERS.findIndex(({ peerUrls }) => peerUrls[0] === url)];
+      return etcdcluster === undefined ? unexpectedCall() : { etcdcluster, ...answer };
+    };
+    const calls = { version: (urls) => respond(urls, {}), members: (urls) => respond(urls, { members: MEMBERS }) };
+    return bootstrapExisting({ selfName: "x-1", members }, { calls, logger, compatibility: { version: "3.6.16" } });
+  }
+
+  test.each([
+    [RESPONDING],
+    [[undefined, undefined, "3.5.0"]],
+    [["not_decided", undefined, undefined]],
+    [["3.6.0", "3.7.0", "3.6.0"]],
+  ])("succeeds if another member responds, and none of them is newer: %j", async (versions) => {
+    expect((await joinBeside(versions)).selfId).toBe(3n);
+  });
+
+  test.each([
+    ["is 3.7.0, but this member's is 3.6.16", [undefined, undefined, "3.7.0"], flags],
+    ["is 3.7.0, but this member's is 3.6.16", ["not_decided", undefined, "3.7.0"], flags],
+    ["is 2.3.0, but", ["2.3.0"], flags],
+    ["none of http://x-0:2380,http://x-2:2380 responded", [undefined, "3.6.0"], flags],
+    ["lists only this member", RESPONDING, [flags[1]]],
+    ["y (http://y:2380) is not in", RESPONDING, flags.with(2, { name: "y", peerUrls: ["http://y:2380"] })],
+  ])("fails with %j (%#)", async (message, versions, members) => {
+    await expect(joinBeside(versions, members)).rejects.toThrow(message);
+  });
+
+  test("fails if no member tells its version", async () => {
+    const calls = { version: unexpectedCall, members: async () => ({ members: MEMBERS }) };
+    const joining = bootstrapExisting({ selfName: "x-1", members: flags }, { calls, logger });
+    await expect(joining).rejects.toThrow("no member responded to /version");
+  });
+});

@@ -7,13 +7,14 @@ import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { readEtcdDatabase } from "../../../../server/data-dir/conversion/etcd-database.ts";
 import { etcdMembers } from "../../../../server/data-dir/conversion/etcd-members.ts";
 import { surveyWal } from "../../../../server/data-dir/wal-survey.ts";
-import { readKeptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
+import { inspectEtcdData, readKeptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
 import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
 import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
 import { ConfChangeType, type Entry } from "../../../../server/proto/raft-message.ts";
 import { entryOfConfChange } from "../../../../server/raft/conf-change.ts";
 import { encodeSnapFile, receivedDatabaseName, snapFileName } from "../../../../server/snapshot/snap-file.ts";
 import { ConversionHost, firstEntries, puts, requestEntry, VOTERS, type MemberData } from "./conversion-host.ts";
+import { watchOrder } from "../watch-order.ts";
 
 const { AddNode, AddLearnerNode, RemoveNode } = ConfChangeType;
 const UP_TO_6 = [...firstEntries(), ...puts(5, 6, 2)];
@@ -270,4 +271,53 @@ test("reading the mode of a directory without a WAL fails with the same remedy a
   const { message } = await host.toKvorum().catch((error) => error);
   expect(message).toContain("--wal-dir");
   await expect(readKeptMode({ disk: host.disk, folder: host.folder, dropsV2Data: false })).rejects.toThrow(message);
+});
+
+const v2 = (index, Path) => requestEntry(index, 2, { v2: { Method: "PUT", Path, Val: "3.5.0" } });
+
+/** Inspects a directory with a snapshot at entry 6. `fifth` comes before it, and `seventh` after it. */
+async function inspect({ version = "3.5.0", fifth, seventh, data = new V2Store().encode(), dropsV2Data = false }) {
+  const applied = [...firstEntries(version), ...puts(5, 6, 2)];
+  const entries = [...(fifth ? applied.with(4, fifth) : applied), ...(seventh ? [seventh] : [])];
+  const snapshot = { index: 6, term: 2, confState: VOTERS };
+  const { disk, folder } = await ConversionHost.ofEtcd(applied, [
+    { ...LOG_UP_TO_6, entries },
+    { entries: [], snapshot },
+  ]);
+  await writeDurableFile(
+    disk,
+    `${folder.snapshots}/${snapFileName(snapshot)}`,
+    encodeSnapFile({ data, metadata: snapshot }),
+  );
+  return inspectEtcdData({ disk, folder, dropsV2Data });
+}
+
+describe("data of the v2 API", () => {
+  const V2_KEYS = Buffer.from(JSON.stringify({ Root: { Children: { 1: { Children: { key: {} } } } } }));
+
+  test.each([
+    ["the last snapshot", { data: V2_KEYS }, /\.snap holds data of the v2 API.*write-only-skip-check/],
+    ["a later entry", { seventh: v2(7, "/1/key") }, /entry 7 is a request of the v2 API.*write-only-skip-check/],
+  ])("in %s is dropped only on request, or if etcd 3.6 has dropped it already", async (_, contents, message) => {
+    await expect(inspect(contents)).rejects.toThrow(message);
+    for (const consent of [{ dropsV2Data: true }, { version: "3.6.0" }])
+      expect((await inspect({ ...contents, ...consent })).database.applied.index).toBe(6);
+  });
+
+  test.each([
+    ["a request before the snapshot", { fifth: v2(5, "/1/key") }],
+    ["etcd's own request", { seventh: v2(7, "/0/version") }],
+    ["a request of an unknown kind", { seventh: requestEntry(7, 2, { ID: 1n }) }],
+    ["a new leader's empty entry", { seventh: requestEntry(7, 2, {}) }],
+    ["a membership change", { seventh: change(7, AddLearnerNode, 4n) }],
+  ])("is not suspected in %s", async (_, contents) => {
+    expect((await inspect(contents)).database.applied.index).toBe(6);
+  });
+});
+
+test("a conversion in either direction finishes each change of the disk before it goes on", async () => {
+  const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6, { entries: puts(7, 9, 2) }]);
+  const unordered = watchOrder(host.disk);
+  expect([await host.toKvorum(), unordered()]).toEqual([true, []]);
+  expect([await host.toEtcd(), unordered()]).toEqual([true, []]);
 });

@@ -1,12 +1,15 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { newDataFolder } from "../../../../server/data-dir/restore/replacement.ts";
 import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "../../../../server/data-dir/permits/owner-file.ts";
 import { discardData, readVolume, writeOwnerFile } from "../../../../server/data-dir/permits/volume-files.ts";
 import type { VolumeContents } from "../../../../server/data-dir/permits/volume-verdict.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER } from "../permit-table.ts";
+import { watchOrder } from "../watch-order.ts";
 
 const folder = dataFolder("/data", undefined);
 /**
@@ -170,11 +173,26 @@ describe("the files on a volume", () => {
     }
   });
 
+  test.each([
+    ["a marker and a WAL", '{"clusterUid":"u","backup":"b"}', true, { clusterUid: "u", backup: "b" }],
+    ["no WAL", '{"clusterUid":"u","backup":"b"}', false, undefined],
+    ["an unreadable marker", "{", true, undefined],
+  ])("an in-place restore is prepared only if its data is whole: it has %s", async (_, marker, hasWal, prepared) => {
+    const [disk, root] = [await freshDisk(), newDataFolder("/data")];
+    await disk.makeFolder(`${root}/member/snap`);
+    if (hasWal) await disk.rename(folder.wal, `${root}/member/wal`);
+    await writeDurableFile(disk, `${root}/restored.json`, marker);
+    expect((await readVolume(disk, folder)).preparedRestore).toEqual(prepared);
+  });
+
   test("discarded data stays deleted after a power cut, and the owner file remains", async () => {
     const disk = await freshDisk();
     await writeOwnerFile(disk, folder, GRANTED);
     await disk.open("/data/restored.json", "create");
+    await disk.makeFolder("/data/member.restoring");
+    const unordered = watchOrder(disk);
     await discardData(disk, folder);
+    expect([unordered(), await disk.list("/data")]).toEqual([[], ["owner.json"]]);
     expect(await readVolume(disk.cutPower(), folder)).toEqual({
       owner: { kind: "present", content: GRANTED },
       restored: { kind: "absent" },

@@ -19,6 +19,7 @@ import { encodeCommand } from "../../../../server/replica/command.ts";
 import { Wal } from "../../../../server/wal/wal.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { bytes } from "../../../support/storage/test-machine.ts";
+import { MEMBER as STOPPED, put, restoreTarget, stoppedMember, storeWith } from "../stopped-member.ts";
 
 const BUMP = 1000;
 const OTHER_MEMBER = 5n;
@@ -90,4 +91,35 @@ test.each([
   const { folder, promotion } = await promoteWithLog(PUT, entry);
   await expect(promotion).rejects.toThrow(message);
   expect(existsSync(folder.root)).toBe(false);
+});
+
+/** Promotes a member at revision 3 on a simulated disk. */
+async function promoteStopped(fields, damage = async () => {}) {
+  const member = await stoppedMember([put("a")], [put("b")]);
+  await damage(member);
+  const source = {
+    folder: member.folder,
+    member: STOPPED,
+    cloneStore: (_, to) => member.disk.makeFolder(to).then(() => storeWith(member.rows)),
+    onStep: () => {},
+  };
+  return promoteMember({ ...source, seenRevision: 0, ...fields }, restoreTarget(member.disk, { bumpRevision: BUMP }));
+}
+
+test.each([
+  [2, 3, 0],
+  [10, 10, 7],
+])(
+  "if clients may have seen revision %d, the new cluster starts above %d",
+  async (seenRevision, highest, lackedRevisions) => {
+    expect(await promoteStopped({ seenRevision })).toEqual({ revision: highest + BUMP, lackedRevisions });
+  },
+);
+
+test.each([
+  ["another member's data", { member: { ...STOPPED, selfId: 1n } }, undefined, "belongs to member"],
+  ["another cluster's data", { member: { ...STOPPED, clusterId: 1n } }, undefined, "belongs to member"],
+  ["a directory without a store", {}, (member) => member.disk.remove(member.storeFolder), "contains no store"],
+])("a promotion refuses %s", async (_, fields, damage, message) => {
+  await expect(promoteStopped(fields, damage)).rejects.toThrow(message);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { bucketRange } from "../../../../server/backend/buckets.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
 import { readStoppedMember } from "../../../../server/data-dir/restore/read-stopped-member.ts";
 import { restoreStoppedMember } from "../../../../server/data-dir/restore/restore-stopped-member.ts";
 import { etcdDatabasePath } from "../../../../server/data-dir/safeguards/etcd-guard.ts";
@@ -20,6 +20,7 @@ import {
   txn,
   valuesOf,
 } from "../stopped-member.ts";
+import { watchOrder } from "../watch-order.ts";
 
 async function restore({ disk, folder, rows }) {
   const [target, store] = [restoreTarget(disk), await storeWith(rows)];
@@ -69,4 +70,35 @@ test("a backup of a stopped member needs no readable marker file, but then names
   let text = "";
   for await (const chunk of database()) text += Buffer.from(chunk).toString("latin1");
   expect(text).toContain(Buffer.from([0x0a, 1, ...bytes("a")]).toString("latin1"));
+});
+
+test("a backup of a stopped member opens a whole copy of its store, and closes what it has opened", async () => {
+  const { disk, folder, storeFolder, rows } = await stoppedMember([put("a")]);
+  const contents = { empty: "", small: "table", large: "abcdefg".repeat(80_000) };
+  for (const [name, text] of Object.entries(contents)) await writeDurableFile(disk, `${storeFolder}/${name}`, text);
+  await disk.makeFolder("/copy/leftover");
+  const [store, unordered, slow] = [await storeWith(rows), watchOrder(disk), disk.hook];
+  let openFiles = 0;
+  disk.hook = (operation, path) => {
+    openFiles += { open: 1, close: -1 }[operation] ?? 0;
+    return slow(operation, path);
+  };
+  const beginCopy = async () => Object.keys(contents);
+  const { database } = await readStoppedMember({
+    disk,
+    folder,
+    scratch: "/copy",
+    beginCopy,
+    openStore: async () => store,
+  });
+  await Array.fromAsync(database());
+  expect([unordered(), openFiles, store.openScans]).toEqual([[], 0, 0]);
+  const copies = (await disk.list("/copy")).map(async (name) => [name, await readSmallFile(disk, `/copy/${name}`)]);
+  expect(Object.fromEntries(await Promise.all(copies))).toEqual(contents);
+});
+
+test("a backup of a stopped member finds nothing in a directory without a store", async () => {
+  const { disk, folder, storeFolder } = await stoppedMember([]);
+  await disk.remove(storeFolder);
+  expect(await readStoppedMember({ disk, folder })).toBeUndefined();
 });

@@ -184,6 +184,11 @@ describe("lost rows", () => {
     return expectOutcome({ stored, lost: [{ first: lease, last: lease }] }, ["lease a 2"], { b: "1", c: "1" }, 4);
   });
 
+  test("that begin directly after the users cost none of them", () => {
+    const first = bucketRange("authUsers").to;
+    return expectOutcome({ lost: [{ first, last: first }] }, [], ALL_VALUES);
+  });
+
   test.each([
     [inBucket("auth"), "may have held users, roles or the switch for authentication"],
     [inBucket("authRoles"), "may have held users, roles or the switch for authentication"],
