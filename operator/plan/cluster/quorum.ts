@@ -21,7 +21,7 @@ export function hasQuorum(observation: Observation): observation is QuorateObser
   if (dependsOnPartner(observation)) return observation.members !== undefined;
   const all = voters(observation);
   const unmanaged = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
-  return all.length > 0 && healthyVoters(observation).length + unmanaged.length >= majority(all.length);
+  return healthyVoters(observation).length + unmanaged.length >= majority(all.length);
 }
 
 /** Checks whether the cluster may have a quorum. Nothing that discards data may be offered or begun while it does. */
