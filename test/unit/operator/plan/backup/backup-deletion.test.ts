@@ -42,3 +42,25 @@ describe("a backup that is being deleted", () => {
     expect(step).toEqual({ kind: "Release", leftBehind: expect.any(String) as string });
   });
 });
+
+test.each([
+  ["its own snapshot", "ns/x/uid/b/snapshot.db", {}, "CreateJob"],
+  ["a snapshot of another namespace", "other/x/uid/b/snapshot.db", {}, "Release"],
+  ["a snapshot of another cluster", "ns/y/uid/b/snapshot.db", {}, "Release"],
+  ["a snapshot of another backup", "ns/x/uid/c/snapshot.db", {}, "Release"],
+  ["any other file", "ns/x/uid/b/other.db", {}, "Release"],
+  ["its own snapshot, after an orphaning deletion", "ns/x/uid/b/snapshot.db", { isOrphaning: true }, "Release"],
+])("a deleted backup deletes only what is its own: %s", (_, key, overrides, kind) => {
+  const { backup, ...observation } = deletedBackup(true, 0, overrides);
+  expect(deletionStep({ ...observation, backup: { ...backup, status: { key } } }).kind).toBe(kind);
+});
+
+test.each([
+  [{ kind: "Failed", endedMs: DELETED_MS - 59_999 }, 0, { kind: "Wait", retryMs: 60_000 }],
+  [{ kind: "Failed", endedMs: DELETED_MS - 60_000 }, 0, { kind: "DeleteJob", purpose: "delete" }],
+  [{ kind: "Running", strandedOn: "n" }, 0, { kind: "AbandonJob" }],
+  [{ kind: "Succeeded" }, 3_600_000, { kind: "Release" }],
+  [{ kind: "Failed", endedMs: Infinity, message: "denied" }, 3_600_000, { kind: "Release", leftBehind: "denied" }],
+])("the Job that deletes the snapshot is retried until the limit: %j after %d ms", (deletion, afterMs, step) => {
+  expect(deletionStep(deletedBackup(true, afterMs, { deletion }))).toEqual(step);
+});

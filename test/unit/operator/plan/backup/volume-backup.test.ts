@@ -34,3 +34,22 @@ test("the Job of a volume backup is deleted as soon as it finishes, because its 
   const verified = { ...backup, status: { phase: "Verified", completedAt: new Date(0).toISOString() } } as const;
   expect(step({ kind: "Succeeded", result: undefined }, {}, { backup: verified })).toEqual({ kind: "DeleteJob" });
 });
+
+test.each([
+  ["that is bootstrapped", cluster, "c0de"],
+  ["that a restore has stopped", { ...cluster, status: { restoring: { formerClusterID: "01d" } } }, "01d"],
+  ["that is not bootstrapped", { ...cluster, status: {} }, "VolumeUnreachable"],
+  ["that is gone", undefined, "VolumeUnreachable"],
+])("a volume is read only if its cluster ID is known: a cluster %s", (_, owner, expected) => {
+  const source = volumeSource(owner, { member: "x-1", claim: "data-x-1", hasPod: false });
+  expect(source.kind === "Ready" ? source.clusterId : source.reason).toBe(expected);
+});
+
+test("a stored backup counts even if the member has got a pod since", () => {
+  const result = { ok: true, command: "backup-upload" };
+  expect(step({ kind: "Succeeded", result }, { hasPod: true })).toEqual({ kind: "Record", result });
+});
+
+test("a Job on a dead node is not replaced while it may use a member's volume", () => {
+  expect(step({ kind: "Running", strandedOn: "n" }).kind).toBe("Follow");
+});

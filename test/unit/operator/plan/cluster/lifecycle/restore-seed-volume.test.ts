@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
 import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outcome.ts";
+import { restoreSeedVolume } from "../../../../../../operator/plan/cluster/lifecycle/restore-seed-volume.ts";
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
-import { claim, NOW_MS, observed, unreachable, waiting } from "../../observed.ts";
+import { claim, NOW_MS, observed, pod, unreachable, waiting } from "../../observed.ts";
 
 /**
  * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the
@@ -163,4 +164,81 @@ describe("a cluster that bootstraps from a backup", () => {
   test("reports why the restore failed", () => {
     expect(plan(restoring(failedJob("StoreRefused", 0), { claims: emptyClaims })).message).toContain("why");
   });
+});
+
+const stepWith = (seed, isRestored, overrides) => {
+  const claims = [claim(0, { isRestored, terminating: true })];
+  return restoreSeedVolume(restoring(missingJob, { ...withStatefulSet, claims, pods: [seed], ...overrides }))?.step;
+};
+
+describe("a seed whose claim is being deleted", () => {
+  const PERMITTED = { recorded: { seed: { podUid: "p0", started: false } } };
+  const IN_PLACE = { inPlaceRestore: { inProgress: {} } };
+  const silent = unreachable(0, { unresponsiveSinceMs: NOW_MS });
+  const starting = pod(0, { process: { kind: "Starting" } });
+
+  test.each([
+    ["fell silent after its permit", silent, true, PERMITTED],
+    ["is starting", starting, false, {}],
+    ["is starting on the data of an in-place restore", starting, true, IN_PLACE],
+  ])("may hold the cluster, and is left running, if it %s", (_, seed, isRestored, overrides) => {
+    expect(stepWith(seed, isRestored, overrides)).toBeUndefined();
+  });
+
+  test.each([
+    ["is silent, but has had no permit", silent, true, {}],
+    ["is silent on a volume without the backup", silent, false, PERMITTED],
+    ["is silent, but belongs to the former data", { ...silent, isForFormerData: true }, true, PERMITTED],
+    ["has no running container", unreachable(0), true, PERMITTED],
+    ["is starting on the former data", starting, false, IN_PLACE],
+  ])("is stopped for another restore if it %s", (_, seed, isRestored, overrides) => {
+    expect(stepWith(seed, isRestored, overrides)).toEqual({ kind: "ScaleStatefulSet", replicas: 0 });
+  });
+});
+
+test("a Job on a dead node costs a new cluster its volume, but never the former data of an in-place restore", () => {
+  const observation = restoring({ kind: "Running", strandedOn: "n" }, { claims: emptyClaims });
+  expect(restoreSeedVolume(observation).step).toEqual({ kind: "DeleteClaim", ordinal: 0, uid: "c0" });
+  expect(restoreSeedVolume({ ...observation, inPlaceRestore: { inProgress: {} } })).toMatchObject({
+    step: { kind: "Wait" },
+    reason: "RestoreBlocked",
+    message: expect.stringContaining("kubectl taint node n "),
+  });
+});
+
+const stopping = (seed) => restoring(missingJob, { pods: [seed] });
+const withJob = (job, marks = {}) => restoring(job, { claims: [claim(0, marks)] });
+
+test.each([
+  ["a deleted claim", withJob(missingJob, { terminating: true }), /data-x-0 to be deleted/],
+  ["a Job that Kubernetes still retries", withJob({ ...failedJob("StoreRefused", 1e6), isTerminal: false }), /why/],
+  ["a deleted Job", withJob({ kind: "Terminating" }), /Job \S+ to be deleted/],
+  ["a Job without a problem", withJob({ kind: "Running" }), /is running$/],
+  ["a Job with one", withJob({ kind: "Running", problem: { message: "no image" } }), /is running; no image$/],
+  ["a pod that is stopping", stopping({ ...waiting(1, "Empty"), terminating: true }), /x-1 to stop$/],
+  ["a silent pod", stopping(unreachable(1)), /x-1 to stop$/],
+  ["a silent, deleted pod", stopping(unreachable(1, { terminating: true, node: { name: "n" } })), /x-1 \(n\) is down/],
+  [
+    "disk space",
+    { ...withJob(missingJob), seedRestore: { hasStore: true, job: missingJob, spaceProblem: "raise the limit" } },
+    /raise the limit$/,
+  ],
+])("a restore says that it waits for %s", (_, observation, message) => {
+  expect(restoreSeedVolume(observation)).toMatchObject({
+    step: { kind: "Wait" },
+    message: expect.stringMatching(message),
+  });
+});
+
+test.each([
+  ["an earlier Job has restored it", { outcome: "AlreadyRestored" }, { kind: "MarkFilled", claimUid: "c0" }],
+  ["the result is of another command", { command: "backup-upload" }, { kind: "DeleteRestoreJob" }],
+  ["the result is a failure", { ok: false }, { kind: "DeleteRestoreJob" }],
+])("only a restore's own success marks the volume: %s", (_, fields, step) => {
+  expect(plan(withJob({ kind: "Succeeded", result: { ...restoreResult, ...fields } })).step).toStrictEqual(step);
+});
+
+test("an earlier cluster's claim does not block the restore once it is being deleted", () => {
+  const claims = [claim(1, { isOwned: false, terminating: true })];
+  expect(describeStep(restoring(missingJob, { claims }))).toBe("CreateSeedClaim");
 });

@@ -52,6 +52,16 @@ test.each<[name: string, fleet: readonly FleetCluster[], expected: string | unde
     [waiting("a/x"), rolling("b/x", { isStuck: true, pods: [OLD, OLD, UNHEALTHY] })],
     "b/x",
   ],
+  ["a hibernated cluster does not block the others", [waiting("a/x"), rolling("b/x", { pods: [] })], "a/x"],
+  ["a hibernated cluster gets no turn", [waiting("a/x", { pods: [] }), waiting("b/x")], "b/x"],
+  ["a rollout of a spec blocks no upgrade", [waiting("a/x"), rolling("b/x", { lastChange: "Spec" })], "a/x"],
+  ["a rollout that a spec overtakes blocks no upgrade", [waiting("a/x"), rolling("b/x", { change: "Spec" })], "a/x"],
+  ["keeps a cluster until its last pod is back", [waiting("a/x"), rolling("b/x", { pods: [NEW, NEW] })], "b/x"],
+  [
+    "a cluster that is stuck with an unhealthy old pod does not block the others",
+    [waiting("a/x"), rolling("b/x", { isStuck: true, pods: [{ ...OLD, ready: false }, NEW] })],
+    "a/x",
+  ],
   ["ignores a template change that comes from the spec", [waiting("a/x", { change: "Spec" })], undefined],
 ])("%s", (_name, fleet, expected) => {
   expect(nextClusterToUpgrade(fleet)).toBe(expected);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { divergedPods } from "../../../../../../operator/plan/cluster/partner/divergence.ts";
+import { followPartner } from "../../../../../../operator/plan/cluster/partner/follow-partner.ts";
 import { partnerConditions } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { memberCommonName } from "../../../../../../operator/resources/tls/cluster-certificates.ts";
@@ -36,6 +37,38 @@ describe("a new site", () => {
     expect(plan(awaiting([{ ...empty, ordinal: 0 }])).step.kind).toBe("GrantSeed");
     for (const other of [partnerPod(0), { ...partnerPod(0), hasData: true }])
       expect(plan(awaiting([other]))).toMatchObject({ step: { kind: "Wait" }, reason: "StandbyBlocked" });
+  });
+
+  test("does not wait for a pod of the partner beyond its own size, unless that pod has data", () => {
+    const first = { ...empty, ordinal: 0 };
+    expect(plan(awaiting([first, partnerPod(1)])).step.kind).toBe("GrantSeed");
+    expect(plan(awaiting([first, { ...partnerPod(1), hasData: true }])).message).toContain("y has the data");
+  });
+
+  test.each([
+    ["its partner's name sorts first", [{ ...empty, ordinal: 0 }], { name: "a" }, {}, "for a to become the primary"],
+    ["it may not bootstrap", [{ ...empty, ordinal: 0 }], { mayBootstrap: false }, {}, "remove spec.partner"],
+    ["the member list is unknown", PRIMARY, {}, { members: undefined }, "y has the data"],
+    ["the partner is unhealthy", [partnerPod(0, { healthy: false })], {}, {}, "y responds, but has no quorum"],
+    ["a switchover is under way", PRIMARY, { role: "Switching" }, {}, "a new cluster joins its partner"],
+    ["the partner does not admit it", [{ ...PRIMARY[0], admitsMembers: false }], {}, {}, "name x in spec.partner of y"],
+    ["the partner is too old", [{ ...partnerPod(0, { site: undefined }), admitsMembers: false }], {}, {}, "upgrade y"],
+    ["its quota is too small", [partnerPod(0, { dbSizeQuota: 2 ** 32 })], {}, {}, "quotaBackendBytes to 4294967296"],
+  ])("neither joins nor bootstraps if %s", (_, pods, fields, overrides, message) => {
+    const observation = awaiting(pods, { members: [], ...overrides });
+    expect(plan({ ...observation, partner: { ...observation.partner, ...fields } })).toMatchObject({
+      step: { kind: "Wait" },
+      message: expect.stringContaining(message),
+    });
+  });
+
+  test.each([
+    ["a partner that serves", PRIMARY],
+    ["an empty partner", [{ ...empty, ordinal: 0 }]],
+  ])("first starts its pods beside %s, unless it is hibernated", (_, pods) => {
+    const bare = { members: [], pods: [], claims: [], statefulSet: undefined };
+    expect(followPartner(awaiting(pods, bare)).step).toEqual({ kind: "ScaleStatefulSet", replicas: 1 });
+    expect(followPartner(awaiting(pods, { ...bare, cluster: { desired: 0 } }))).toBeUndefined();
   });
 
   test("speaks of two new sites only if the partner has an empty volume", () => {
@@ -89,4 +122,20 @@ test.each([
   ["PartnerUnreachable", observed(1, { partner: partner("Primary", [partnerPod(0, undefined, "y0")]) })],
 ])("StandbyInSync has the reason %s", (reason, observation) => {
   expect(partnerConditions(observation, plan(observation))[0].reason).toBe(reason);
+});
+
+const CLOSED = [{ ...PRIMARY[0], admitsMembers: false }];
+const MISPLACED = { misplaced: { id: "m7", ordinal: 1 } };
+
+test.each([
+  ["waits during a switchover", PRIMARY, { role: "Switching", ...MISPLACED }, {}, "SwitchingOver"],
+  ["removes a member of the other role", PRIMARY, MISPLACED, {}, "ReplacingMember"],
+  ["removes none without a member list", PRIMARY, MISPLACED, { members: undefined }, undefined],
+  ["removes none without a cluster", PRIMARY, MISPLACED, { recorded: {} }, undefined],
+  ["keeps its volumes if its primary has dropped it", CLOSED, {}, {}, "StandbyBlocked"],
+  ["may hibernate all the same", CLOSED, {}, { cluster: { desired: 0 } }, undefined],
+  ["needs no admission as the primary", CLOSED, { role: "Primary" }, {}, undefined],
+  ["needs no admission by a silent pod", [{ ...partnerPod(0), admitsMembers: false }], {}, {}, undefined],
+])("a paired site %s", (_, pods, fields, overrides, reason) => {
+  expect(followPartner(standby(pods, fields, overrides))?.reason).toBe(reason);
 });

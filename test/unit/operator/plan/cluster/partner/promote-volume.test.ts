@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
 import { replaceData } from "../../../../../../operator/plan/cluster/lifecycle/replace-data.ts";
+import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
@@ -182,4 +183,79 @@ describe("before the new data is served", () => {
   ])("%s", (_, formerPod, promotion, kind) => {
     expect(stopping([formerPod], promotion).step.kind).toBe(kind);
   });
+});
+
+const prepare = (report, { formerClusterId = "c0", ...overrides } = {}) => {
+  const seed = pod(0, { process: { ...copyPod(0).process, ...report } });
+  const inPlaceRestore = { inProgress: { formerClusterId, promotion: { ordinal: 0 } } };
+  return prepareSeed(observed(1, { pods: [seed], recorded: {}, inPlaceRestore, ...overrides }), seed);
+};
+
+describe("the pod of the promoted member", () => {
+  const PROMOTE = { kind: "PromoteVolume", pod: "x-0", podUid: "p0", memberId: "old", clusterId: "c0" };
+
+  test.each([
+    ["the standby's data", {}],
+    ["a kept copy of an earlier cluster", { formerClusterId: "c9", claims: [claim(0, { isKept: true })] }],
+    ["the old copy of an earlier cluster", { formerClusterId: "c9", recorded: { oldCopyUid: "c0" } }],
+    ["the standby's data, after a permit for an earlier pod", { recorded: { seed: {} } }],
+  ])("builds the new cluster from %s", (_, overrides) => {
+    expect(prepare({}, overrides).step).toEqual(PROMOTE);
+  });
+
+  test("is given time to do so", () => {
+    expect(prepare({ promotion: { state: "Running" } })).toMatchObject({
+      step: { kind: "Wait" },
+      reason: "Recovering",
+    });
+  });
+
+  test.each([
+    ["it is prepared", { promotion: { state: "Prepared" } }, {}],
+    ["it has accepted its permit", { volume: "Granted" }, { recorded: { seed: {} } }],
+    ["it is starting", { kind: "Starting" }, {}],
+    ["the restore has a snapshot", {}, { inPlaceRestore: { inProgress: {} } }],
+  ])("needs no preparation if %s", (_, report, overrides) => {
+    expect(prepare(report, overrides)).toBeUndefined();
+  });
+
+  test.each([
+    ["another cluster's data", {}, { formerClusterId: "c9" }, /\): remove spec.recovery/],
+    ["another cluster's data and no claim", {}, { formerClusterId: "c9", claims: [] }, /\): remove spec.recovery/],
+    ["no member", { memberId: undefined }, {}, /\): remove spec.recovery/],
+    ["a permit that was not recorded", { volume: "Granted", former: undefined }, {}, /\): remove spec.recovery/],
+    [
+      "lost its data",
+      { volume: "Lost", former: undefined },
+      { claims: [claim(0, { isKept: true })] },
+      /\): run .*data-x-0/,
+    ],
+    ["failed", { promotion: { state: "Failed", error: "EIO" } }, {}, /\(EIO\): run "kubectl delete pod x-0" to try/],
+  ])("is not promoted if it has %s", (_, report, overrides, remedy) => {
+    expect(prepare(report, overrides)).toMatchObject({
+      step: { kind: "Wait" },
+      reason: "RecoveryBlocked",
+      message: expect.stringMatching(remedy),
+    });
+  });
+});
+
+test.each([
+  ["a voter runs", pod(0), {}, []],
+  ["only a learner runs", pod(0, { process: running(0, { isLearner: true }) }), {}, ["x-1"]],
+  [
+    "a member refuses to start",
+    pod(0, { process: { kind: "Starting", memberId: "m0", refusesToStart: true } }),
+    {},
+    ["x-1"],
+  ],
+  ["the joining member starts", pod(0, { process: { kind: "Starting", memberId: "new" } }), {}, ["x-1"]],
+  ["a volume has lost its data", waiting(0, "Lost"), {}, ["x-1"]],
+  ["the site is a standby", waiting(0, "Empty"), { partner: partner("Standby") }, []],
+  ["its pod is stopping", undefined, { pods: [waiting(0, "Empty"), { ...copyPod(1), terminating: true }] }, []],
+  ["it has no member's data", undefined, { pods: [waiting(0, "Empty"), waiting(1, "Foreign")] }, []],
+])("an earlier copy can be promoted only if no voter may be left: %s", (_, first, overrides, names) => {
+  const recorded = { oldCopyUid: "c1", operation: { memberId: "new" } };
+  const observation = observed(2, { members: undefined, recorded, pods: [first, copyPod(1)], ...overrides });
+  expect(promotableCopies(observation).map(({ name }) => name)).toEqual(names);
 });

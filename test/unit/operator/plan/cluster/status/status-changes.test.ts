@@ -96,3 +96,160 @@ test.each([
     expect(statusOf(observed(1, { pods })).members[0].volumeFreeBytes).toBe(shown);
   },
 );
+
+const having = (type, status, reason?, fields = {}) => ({ conditions: [{ type, status, reason }], ...fields });
+const rowWith = (fields) => ({ members: [{ name: "x-0", ...fields }] });
+const [QUORUM, NO_QUORUM] = [having("QuorumHealthy", "True"), having("QuorumHealthy", "False", "QuorumLost")];
+const IMPAIRED = rowWith({ impairment: "WalStalled" });
+const damageSince = (since) => rowWith({ damage: { since, findings: [{ file: "f", reason: "r" }] } });
+
+test.each([
+  ["MajorityColocated", {}, having("MajorityColocated", "True", "SameNode")],
+  ["NodeUnreachable", having("Degraded", "True", "MemberUnhealthy"), having("Degraded", "True", "NodeUnreachable")],
+  ["NodeGone", having("Degraded", "True", "NodeUnreachable"), having("Degraded", "True", "NodeGone")],
+  ["DataDamaged", {}, damageSince("1")],
+  ["DataDamaged", damageSince("1"), damageSince("2")],
+  ["MemberImpaired", QUORUM, { ...QUORUM, ...IMPAIRED }],
+  ["TlsChanged", { tls: { notice: "a" } }, { tls: { notice: "b" } }],
+  ["QuorumLost", QUORUM, NO_QUORUM],
+  ["QuorumLost", having("QuorumHealthy", "False", "RolloutInProgress"), NO_QUORUM],
+  ["QuorumRestored", NO_QUORUM, QUORUM],
+  ["ClusterAvailable", {}, having("Available", "True")],
+  ["Unpaused", having("Paused", "True"), having("Paused", "False")],
+  ["MemberRemoved", rowWith({ id: "m0", role: "Follower" }), {}],
+  ["MemberRemoved", { ...rowWith({ id: "m0" }), operation: { phase: "RemoveMember", target: "x-0" } }, rowWith({})],
+  ["MemberAdded", rowWith({ id: "m0", role: "Learner" }), rowWith({ id: "m0", role: "Follower" })],
+  ["MemberAdded", rowWith({ id: "m0", role: "Learner" }), rowWith({ id: "m1", role: "Follower" })],
+  ["MemberReplaced", rowWith({ id: "m0", role: "Follower" }), rowWith({ id: "m1", role: "Follower" })],
+  ["RolloutCompleted", { operation: { type: "Rollout" } }, {}],
+])("%s is announced once (%#)", (event, before, after) => {
+  expect([eventsOf(before, after), eventsOf(after, after)]).toEqual([[event], []]);
+});
+
+test.each([
+  ["an impairment without a quorum", NO_QUORUM, { ...NO_QUORUM, ...IMPAIRED }],
+  ["a notice that has ended", { tls: { notice: "a" } }, { tls: {} }],
+  ["the first quorum", having("QuorumHealthy", "False", "NotFounded"), QUORUM],
+  ["a quorum in an unknown state", QUORUM, having("QuorumHealthy", "Unknown", "MembersUnreachable")],
+  ["a planned stop", QUORUM, having("QuorumHealthy", "False", "Hibernating")],
+  ["a standby without its primary", QUORUM, having("QuorumHealthy", "False", "PartnerUnreachable")],
+  ["a standby that has diverged", QUORUM, having("QuorumHealthy", "False", "PartnerDiverged")],
+  ["a condition that is false from the start", {}, having("Paused", "False")],
+  ["a resumption", having("Available", "False", "Resuming"), having("Available", "False", "Starting")],
+  ["an ID that only a volume had", { ...rowWith({ id: "m0" }), operation: { phase: "Wait", target: "x-0" } }, {}],
+  ["such an ID during another removal", { ...rowWith({ id: "m0" }), operation: { phase: "RemoveMember" } }, {}],
+  [
+    "a successor that is still a learner",
+    rowWith({ id: "m0", role: "Leader" }),
+    rowWith({ id: "m1", role: "Learner" }),
+  ],
+])("%s causes no event", (_, before, after) => {
+  expect(eventsOf(before, after)).toEqual([]);
+});
+
+const versioned = (ordinal, version, etcdVersion, storageVersion?) =>
+  pod(ordinal, { process: running(ordinal, { version, etcdVersion, storageVersion }) });
+const TAKING_OVER = { takeOver: { goal: "Hold", hasBegun: true }, members: [{ id: "e", name: "e", isLearner: false }] };
+const [RENEWAL, EXPIRY] = ["2027-01-01T00:00:00Z", "2028-01-01T00:00:00Z"];
+
+test.each([
+  [
+    "the oldest releases, and the newest storage version",
+    {
+      pods: [
+        versioned(0, "0.10.0", "3.7.0", "3.7.0"),
+        versioned(1, "0.9.1", "3.6.16", "3.6.0"),
+        versioned(2, "", "3.6.9"),
+      ],
+    },
+    {},
+    { version: "0.9.1", etcdVersion: "3.6.9", storageVersion: "3.7.0" },
+  ],
+  [
+    "the last versions while no member runs",
+    { pods: [] },
+    { version: "1", etcdVersion: "2", storageVersion: "3" },
+    { version: "1", etcdVersion: "2", storageVersion: "3" },
+  ],
+  ["no leader once the quorum is lost", { members: undefined }, { leader: "x-0" }, { leader: "" }],
+  ["no leader before there was one", { members: undefined }, {}, { leader: undefined }],
+  ["a running member's revision as the highest", {}, { highestRevision: 6 }, { highestRevision: 7 }],
+  ["the revision of a member that is gone", {}, { members: [{ name: "x-9", revision: 8 }] }, { highestRevision: 8 }],
+  ["no revision before a member has run", { pods: [] }, {}, { highestRevision: undefined }],
+  ["no old copy once its claim is gone", {}, { oldCopyUID: "c9" }, { oldCopyUID: undefined }],
+  ["the old copy during a failover", {}, { oldCopyUID: "c9", restoring: {} }, { oldCopyUID: "c9" }],
+  [
+    "the old copy while it exists",
+    { members: [voter(0)], recorded: { clusterId: "c1", oldCopyUid: "c1" } },
+    { oldCopyUID: "c1" },
+    { oldCopyUID: "c1" },
+  ],
+  [
+    "the defaults of a new cluster",
+    { statefulSet: undefined },
+    { valueFiles: true },
+    { protectSurvivors: true, valueFiles: true },
+  ],
+  [
+    "no new defaults for a bootstrapped cluster",
+    { statefulSet: undefined },
+    { clusterID: "c1" },
+    { protectSurvivors: undefined },
+  ],
+  [
+    "no new defaults beside a StatefulSet",
+    {},
+    {},
+    { protectSurvivors: undefined, valueFiles: false, restricted: undefined },
+  ],
+  [
+    "the last authentication while it is unknown",
+    { cluster: { auth: {} } },
+    { auth: { enabled: true } },
+    { auth: { enabled: true } },
+  ],
+  [
+    "the observed authentication",
+    { cluster: { auth: { isEnabled: false, isFromStandby: true } } },
+    { auth: { enabled: true } },
+    { auth: { enabled: false }, authFromStandby: true },
+  ],
+  [
+    "no authentication if it is not observed",
+    {},
+    { auth: { enabled: true }, authFromStandby: true },
+    { auth: undefined, authFromStandby: undefined },
+  ],
+  [
+    "the settings in force",
+    { cluster: { defragment: "Auto", isRestricted: true } },
+    {},
+    { maintenance: { defragment: "Auto" }, restricted: true },
+  ],
+  [
+    "the phase of a takeover",
+    TAKING_OVER,
+    { takeOver: { clusterID: "c1" } },
+    { takeOver: { clusterID: "c1", phase: "Joining" } },
+  ],
+  ["no takeover that has not been recorded", TAKING_OVER, {}, { takeOver: undefined }],
+  [
+    "the state of TLS",
+    {
+      cluster: {
+        tls: {
+          mode: "Required",
+          renewalMs: Date.parse(RENEWAL),
+          expiryMs: Date.parse(EXPIRY),
+          authorityChange: "Trusting",
+          notice: "n",
+        },
+      },
+    },
+    {},
+    { tls: { mode: "Required", renewalAt: RENEWAL, expiresAt: EXPIRY, authorityChange: "Trusting", notice: "n" } },
+  ],
+])("the status shows %s", (_, overrides, previous, fields) => {
+  const status = statusOf(observed(3, overrides), previous);
+  expect(Object.fromEntries(Object.keys(fields).map((name) => [name, status[name]]))).toEqual(fields);
+});

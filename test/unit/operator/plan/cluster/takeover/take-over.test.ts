@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { takeOver as planTakeOver } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
 
@@ -188,4 +189,84 @@ describe("a cluster that is deleted during a takeover", () => {
   ])("%s", (_, goal, source, overrides, step, reason) => {
     expect(plan(joined(goal, source, { cluster, ...overrides }))).toMatchObject({ step, reason });
   });
+});
+
+test.each([
+  ["GiveBack", 3, { step: { kind: "None" }, reason: "GivenBack", message: saying("goal to Hold") }],
+  ["Hold", 0, undefined],
+])("a takeover does not begin with the goal %s and %d replicas", (goal, desired, decision) => {
+  const observation = joined(goal, [etcd(0)], { takeOver: { hasBegun: false }, cluster: { desired }, own: [] });
+  expect(planTakeOver(observation)).toEqual(decision);
+});
+
+const damaged = (ordinal) =>
+  pod(ordinal, { process: running(ordinal, { isLeader: ordinal === 0, damage: [{ file: "f", reason: "r" }] }) });
+const silentFor = (ageMs) => ({
+  recorded: { clusterId: "c1", operation: { type: "ScaleDown", target: "member e1", startedMs: NOW_MS - ageMs } },
+});
+
+const leading = (goal, source, overrides = {}) =>
+  planTakeOver(joined(goal, source, { pods: [pod(0), pod(1), pod(2)], ...overrides }));
+
+describe("once this cluster leads", () => {
+  const STOPPED = [etcd(1, SILENT)];
+
+  test.each([
+    ["Hold", { step: { kind: "None" }, takeOverPhase: "Holding" }],
+    ["Finish", { step: WAIT, takeOverPhase: "Finishing", message: saying("stop etcd-1, etcd-2,") }],
+  ])("the etcd's running members stay with the goal %s", (goal, decision) => {
+    expect(leading(goal, [etcd(1), etcd(2)])).toMatchObject(decision);
+  });
+
+  test.each([
+    [14_999, WAIT],
+    [15_000, { kind: "RemoveMember", memberId: "e1" }],
+  ])("a stopped one is removed after 15 s: %d ms", (ageMs, step) => {
+    expect(leading("Finish", STOPPED, silentFor(ageMs))).toMatchObject({ step, takeOverPhase: "Finishing" });
+  });
+
+  test("it is removed even if only one of this cluster's members is intact", () => {
+    const pods = [damaged(0), damaged(1), pod(2)];
+    expect(leading("Finish", STOPPED, { ...silentFor(15_000), pods }).step.memberId).toBe("e1");
+  });
+
+  test.each([
+    ["the goal is Hold", "Hold", STOPPED, {}, "None"],
+    ["it only refuses the login", "Finish", [etcd(1, { kind: "Unusable", message: "refuses" })], {}, "Wait"],
+    [
+      "the quorum depends on the etcd",
+      "Finish",
+      [...STOPPED, etcd(2)],
+      { pods: [pod(0), pod(1), unreachable(2)] },
+      "Wait",
+    ],
+  ])("it stays if %s", (_, goal, source, overrides, kind) => {
+    expect(leading(goal, source, { ...silentFor(15_000), ...overrides }).step.kind).toBe(kind);
+  });
+
+  test("it stays while it may have the only intact data, and giving back remains possible", () => {
+    const overrides = { ...silentFor(15_000), pods: [0, 1, 2].map((ordinal) => damaged(ordinal)) };
+    expect(leading("Finish", STOPPED, overrides)).toMatchObject({ step: WAIT, message: saying("goal to Hold") });
+    expect(leading("GiveBack", [etcd(1)], overrides).takeOverPhase).toBe("GivingBack");
+    expect(leading("Finish", [etcd(1)], { ...overrides, cluster: { desired: 0 } }).takeOverPhase).toBe("GivingBack");
+  });
+
+  test("the cluster must still outnumber the etcd", () => {
+    expect(leading("Hold", [etcd(1), etcd(2), etcd(3)])).toMatchObject({ step: WAIT, message: saying("at least 4") });
+  });
+
+  test("nothing changes without a quorum", () => {
+    expect(leading("Finish", [], { members: undefined })).toMatchObject({ step: WAIT, reason: "TakeOverBlocked" });
+  });
+});
+
+test.each([
+  ["another tool", {}, true],
+  ["the operator", { recorded: { clusterId: "c1", operation: { type: "Replace", target: "x-2" } } }, false],
+  ["another tool, and its claim is deleted", { claims: [claim(0), claim(1), claim(2, { terminating: true })] }, false],
+  ["another tool, and its pod is deleted", { pods: [pod(0), pod(1), pod(2, { terminating: true })] }, false],
+  ["a scale-down", { cluster: { desired: 2 } }, false],
+])("a member is kept from rejoining only after a removal by another tool: removed by %s", (_, overrides, isBlocked) => {
+  const { message } = planTakeOver(joined("Hold", [etcd(0)], { own: [voter(0), voter(1)], ...overrides }));
+  expect(/removed x-2 .*delete the PVC data-x-2/.test(message)).toBe(isBlocked);
 });
