@@ -104,6 +104,8 @@ export class WalCollector {
   readonly #entries: Entry[] = [];
   readonly #snapshots: WalSnapshot[] = [];
   #isMarkerFound = false;
+  /** The term that the log has at the snapshot's index so far, if it has one. */
+  #termAtSnapshot: Term | undefined;
   /** The index of the last entry or of the last snapshot, whichever is higher. A new segment starts after it. */
   lastIndex: Index = 0;
 
@@ -139,16 +141,21 @@ export class WalCollector {
         file,
         offset,
       );
+    // A received snapshot replaces a log that disagrees with it.
+    if (this.#termAtSnapshot !== undefined && this.#termAtSnapshot !== snapshot.term) this.#entries.length = 0;
+    this.#termAtSnapshot = snapshot.term;
     this.#isMarkerFound = true;
   }
 
   #addEntry(entry: Entry, file: string, offset: number): void {
     this.lastIndex = entry.index;
     const position = entry.index - this.#from.index - 1;
-    if (position < 0) return;
     if (position > this.#entries.length) throw new WalError(`entry ${entry.index} follows a gap`, file, offset);
-    this.#entries.length = position;
-    this.#entries.push(entry);
+    // An entry that the snapshot covers replaces later ones too. If they returned, the log would end with an old term,
+    // and the member could vote for a candidate that lacks committed entries.
+    this.#entries.length = Math.max(0, position);
+    if (position >= 0) this.#entries.push(entry);
+    else this.#termAtSnapshot = entry.index === this.#from.index ? entry.term : undefined;
   }
 
   /** Validates and returns the contents after all records have been read. `folder` is used in error messages. */
