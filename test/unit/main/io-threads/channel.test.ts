@@ -1,12 +1,12 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Channel } from "../../../../server/main/io-threads/channel.ts";
 import { allocateRing, Ring } from "../../../../server/main/io-threads/ring.ts";
 
 /** Both ends of a channel on one thread. `received` has a line for each signal and message, and for each run of data. */
-function connect(ringBytes: number) {
+function connect(ringBytes: number, defer = setImmediate) {
   const [there, back, { port1, port2 }] = [allocateRing(ringBytes), allocateRing(ringBytes), new MessageChannel()];
   const received: string[] = [];
   const receiver = {
@@ -15,7 +15,7 @@ function connect(ringBytes: number) {
     onSignal: (...values) => received.push(`signal ${values.join(" ")}`),
     onMessage: (message) => received.push(`message ${message}`),
   };
-  const sender = new Channel({ incoming: back, outgoing: there, port: port1 }, receiver, setImmediate);
+  const sender = new Channel({ incoming: back, outgoing: there, port: port1 }, receiver, defer);
   void new Channel({ incoming: there, outgoing: back, port: port2 }, receiver, setImmediate);
   return { sender, received, [Symbol.dispose]: () => port1.close() };
 }
@@ -80,4 +80,62 @@ test("a ring keeps working when its positions overflow 32 bits", () => {
     );
   }
   expect(count).toBe(Math.ceil((2 ** 32 + ringBytes) / length));
+});
+
+test("all records until the reader is woken share one wake-up", () => {
+  const wakeUps = [];
+  using link = connect(1024, (wake) => wakeUps.push(wake));
+  for (const signal of [1, 2, 3]) link.sender.sendSignal(1, signal);
+  expect(wakeUps).toHaveLength(1);
+  wakeUps[0]();
+  link.sender.sendSignal(1, 4);
+  expect(wakeUps).toHaveLength(2);
+});
+
+test.each([
+  [48, true],
+  [49, false],
+])(
+  "%i bytes are copied at once into a ring of 64: %s, and otherwise their sender is told later",
+  async (length, fits) => {
+    using link = connect(64);
+    const onCopied = vi.fn();
+    expect(link.sender.sendData(1, [Buffer.alloc(length)], onCopied)).toBe(fits);
+    link.sender.sendSignal(1, 1);
+    while (link.received.length < 2) await nextIteration();
+    expect(onCopied).toHaveBeenCalledTimes(fits ? 0 : 1);
+  },
+);
+
+test("a ring's reader takes no more records than it asks for, and none that arrive meanwhile", () => {
+  const memory = allocateRing(1024);
+  const [writer, reader] = [new Ring(memory), new Ring(memory)];
+  for (const value of [1, 2, 3]) writer.commit(1, 0, value, 0);
+  const reads = [2, 10, 10].map((maxRecords) => {
+    const values = [];
+    reader.read(maxRecords, expect.unreachable, ({ value }) => {
+      values.push(value);
+      if (value === 3) writer.commit(1, 0, 4, 0);
+    });
+    return values;
+  });
+  expect(reads).toEqual([[1, 2], [3], [4]]);
+});
+
+test("a writer sleeps while the ring is full, and a reader while it is empty", async () => {
+  const memory = allocateRing(64);
+  const [writer, reader, woken] = [new Ring(memory), new Ring(memory), []];
+  reader.whenReadable(() => woken.push("reader"));
+  for (let round = 0; round < 3; round++) await nextIteration();
+  expect(woken).toEqual([]);
+  writer.commit(1, 0, 0, 32);
+  writer.whenFree(() => woken.push("writer"));
+  writer.wakeReader();
+  await expect.poll(() => woken).toEqual(["reader"]);
+  reader.read(
+    1,
+    (length) => Buffer.alloc(length),
+    () => undefined,
+  );
+  await expect.poll(() => woken).toEqual(["reader", "writer"]);
 });
