@@ -1,12 +1,13 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { rowKey } from "../../../server/backend/revision.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
-import { HistoryEvents } from "../../../server/mvcc/history-events.ts";
+import { HistoryEvents, sharedRevisionCopy } from "../../../server/mvcc/history-events.ts";
 import { decodeRecord, encodeRecord } from "../../../server/mvcc/record-codec.ts";
 import { WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { encodeWatchResponse, putEventOf } from "../../../server/proto/watch-codec.ts";
-import { bytes } from "../../support/storage/test-machine.ts";
+import { bytes, text } from "../../support/storage/test-machine.ts";
 
 test("an event does not keep the buffer in memory into which a scan has read its record", () => {
   const value = new Uint8Array(3000).fill(7);
@@ -34,4 +35,79 @@ test("an event that is built from a record is sent as the generated codec would 
   );
   const response = create(WatchResponseSchema, { header: { revision: 300n }, events });
   expect(encodeWatchResponse(response)).toEqual(toBinary(WatchResponseSchema, response));
+});
+
+function rowOf(main, sub, key, isTombstone = false) {
+  const metadata = { createRevision: 2, modRevision: main, version: 1, lease: 0n };
+  return [rowKey({ main, sub, isTombstone }), encodeRecord(bytes(key), bytes("v"), metadata)];
+}
+
+function readerOf({ key, end = "", noPut = false, noDelete = false, minRevision = 1 }) {
+  return { key: bytes(key), rangeEnd: bytes(end), noPut, noDelete, minRevision, lists: [] };
+}
+
+const deliver = (reader, events, revision) => reader.lists.push({ revision, events });
+
+/** Delivers batches of rows to the readers' `lists`, and returns the number of pauses. */
+function replay(readers, batches) {
+  const history = new HistoryEvents(readers, deliver, expect.unreachable);
+  return [...batches.flatMap((rows) => [...history.addRows(rows)]), ...history.finish()].length;
+}
+
+test("each reader gets its own events from its first revision on, in one list per revision", () => {
+  const key = fc.constantFrom("a", "b", "c");
+  const revisions = fc.array(fc.array(fc.tuple(key, fc.boolean()), { minLength: 1, maxLength: 3 }), { maxLength: 5 });
+  const end = fc.constantFrom("", "c");
+  const targets = fc.array(
+    fc.record({
+      key: fc.constantFrom("a", "b"),
+      end,
+      noPut: fc.boolean(),
+      noDelete: fc.boolean(),
+      minRevision: fc.nat(6),
+    }),
+  );
+  fc.assert(
+    fc.property(revisions, targets, fc.nat(15), (changes, watches, split) => {
+      const rows = changes.flatMap((list, n) => list.map((change, sub) => rowOf(n + 2, sub, ...change)));
+      const readers = watches.map(readerOf);
+      replay(readers, [rows.slice(0, split), rows.slice(split)]);
+      const received = readers.map(({ lists }) =>
+        lists.map(({ revision, events }) => [revision, events.map(({ kv, type }) => [text(kv.key), type === 1])]),
+      );
+      expect(received).toEqual(watches.map((watch) => expectedLists(changes, watch)));
+    }),
+  );
+});
+
+function expectedLists(changes, { key, end, noPut, noDelete, minRevision }) {
+  const matches = ([name, isDelete]) =>
+    (end ? name >= key && name < end : name === key) && !(isDelete ? noDelete : noPut);
+  return changes
+    .map((list, n) => [n + 2, list.filter(matches)])
+    .filter(([revision, list]) => revision >= minRevision && list.length > 0);
+}
+
+test("the lists of one revision share their events, whose size counts once", () => {
+  const readers = [{ key: "a", end: "c" }, { key: "a", end: "c" }, { key: "a" }].map(readerOf);
+  const rows = [rowOf(2, 0, "a"), rowOf(2, 1, "b"), rowOf(2, 2, "z"), rowOf(3, 0, "b"), rowOf(4, 0, "a")];
+  replay(readers, [rows]);
+  const [range, sameRange, single] = readers.map(({ lists }) => lists.map(({ events }) => events));
+  const recordBytes = rows[0][1].length;
+  expect([range[0] === sameRange[0], range[0][0] === single[0][0]]).toEqual([true, true]);
+  expect(range.map(sharedRevisionCopy)).toEqual([
+    { eventCount: 2, bytes: 2 * recordBytes },
+    undefined,
+    { eventCount: 1, bytes: recordBytes },
+  ]);
+});
+
+test.each([
+  ["1,249 rows without a reader", 0, 1249, 0],
+  ["2,500 rows without a reader", 0, 2500, 2],
+  ["1,250 readers that begin", 1250, 1, 1],
+  ["a list of 1,000 events for each of 45 readers", 45, 1000, 3],
+])("the work between two pauses is bounded: %s", (_, readerCount, rowCount, pauses) => {
+  const readers = Array.from({ length: readerCount }, () => readerOf({ key: "a" }));
+  expect(replay(readers, [Array.from({ length: rowCount }, (_row, sub) => rowOf(2, sub, "a"))])).toBe(pauses);
 });

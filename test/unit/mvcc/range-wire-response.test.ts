@@ -1,11 +1,14 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { isBorrowedBuffer, MAX_POOLED_BYTES } from "../../../server/base/buffer-pool.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
+import { SMALL_RESPONSE_BYTES } from "../../../server/memory/limits.ts";
+import { RECORD_OVERHEAD_BYTES } from "../../../server/mvcc/key-version.ts";
 import { RangeResponseBuffer } from "../../../server/mvcc/range-response-buffer.ts";
-import { RangeWireResponse, readRange } from "../../../server/mvcc/range-wire-response.ts";
+import { buildRangeResponse, RangeWireResponse, readRange } from "../../../server/mvcc/range-wire-response.ts";
 import { decodeRecord, encodeRecord, withoutValue } from "../../../server/mvcc/record-codec.ts";
-import { wireResponseEncoder } from "../../../server/mvcc/wire-response.ts";
+import { SLICE_BYTES, wireResponseEncoder } from "../../../server/mvcc/wire-response.ts";
 import type { RangeFrame } from "../../../server/mvcc/range-plan.ts";
 import { RangeRequestSchema, RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { BATCH_BYTES } from "../../../server/mvcc/fetching.ts";
@@ -136,4 +139,96 @@ test.each([
   }
   expect(step.value.kvs.map(({ key, value }) => text(key) + text(value))).toEqual(keys);
   expect([reservations[0], reservations.length]).toEqual([BATCH_BYTES, reservationCount]);
+});
+
+const PLAIN_FRAME = { header: undefined, count: 0, more: false, strip: undefined, sortAndLimit: undefined };
+const METADATA = { createRevision: 1, modRevision: 1, version: 1, lease: 0n };
+
+function recordsOf(count, valueBytes) {
+  return Array.from({ length: count }, (_, n) =>
+    encodeRecord(utf8(String(10_000 + n)), new Uint8Array(valueBytes), METADATA),
+  );
+}
+
+/** Builds a response from records that are all cached, or all fetched. Also returns the memory that it has reserved. */
+function build(records, frameFields = {}, isCached = true) {
+  const neededVersions = records.map(({ length }, main) => ({ main, sub: 0, rowBytes: 17 + length }));
+  const lookUp = ({ main }) => (isCached ? records[main] : undefined);
+  const cache = { record: lookUp, peek: lookUp, countLookups() {}, admitsLargeRead: () => false, cacheFetched() {} };
+  const building = buildRangeResponse(cache, { neededVersions, frame: { ...PLAIN_FRAME, ...frameFields } });
+  const reservations = [];
+  let step = building.next();
+  for (; !step.done; step = building.next(step.value?.map?.(({ main }) => records[main])))
+    if (typeof step.value === "number") reservations.push(step.value);
+  return { response: step.value, reservations };
+}
+
+function* lastThree(records) {
+  yield;
+  return records.slice(-3).toReversed();
+}
+
+describe.each([
+  ["a few fetched records", 31, 10, false],
+  ["many fetched records", 600, 10, false],
+  ["many cached records", 600, 10, true],
+  ["more than one batch of values", 3, BATCH_BYTES / 2, false],
+])("a response of %s", (_, count, valueBytes, isCached) => {
+  test.each([
+    ["unchanged", {}],
+    ["without values", { strip: withoutValue }],
+    ["sorted and limited", { sortAndLimit: lastThree }],
+    ["sorted and limited, without values", { strip: withoutValue, sortAndLimit: lastThree }],
+  ])("has the bytes of the generated codec with its records %s", (_name, fields) => {
+    const records = recordsOf(count, valueBytes);
+    const selected = fields.sortAndLimit ? records.slice(-3).toReversed() : records;
+    const kvs = selected.map((bytes) => ({ ...decodeRecord(bytes), ...(fields.strip && { value: new Uint8Array() }) }));
+    const expected = toBinary(RangeResponseSchema, create(RangeResponseSchema, { kvs, more: true, count: 7n }));
+    for (const isInPlace of [undefined, false, true]) {
+      const { response } = build(records, { ...fields, more: true, count: 7 }, isCached);
+      if (isInPlace !== undefined) runToCompletion(response.encode(isInPlace));
+      expect([response.byteLength, Buffer.compare(response.takeEncoded(), expected)]).toEqual([expected.length, 0]);
+    }
+  });
+});
+
+test.each([
+  [31, 3000, false, false],
+  [32, 3000, false, true],
+  [32, 3000, true, false],
+  [8191, 1, true, false],
+  [8192, 1, true, true],
+  [2, MAX_POOLED_BYTES / 2, true, true],
+])(
+  "a response of %i values of %i bytes (cached: %s) needs no second copy: %s",
+  (count, valueBytes, isCached, isInPlace) => {
+    const { response } = build(recordsOf(count, valueBytes), {}, isCached);
+    expect([...response.encode(true)].length === 0).toBe(isInPlace);
+    expect(isBorrowedBuffer(response.takeEncoded())).toBe(true);
+  },
+);
+
+test.each([
+  [SMALL_RESPONSE_BYTES - 1, []],
+  [SMALL_RESPONSE_BYTES, [SMALL_RESPONSE_BYTES]],
+])("records or a message of %i bytes reserve %j", (bytes, expected) => {
+  expect(build([new Uint8Array(bytes - 17 - RECORD_OVERHEAD_BYTES)]).reservations).toEqual(expected);
+  expect([...new RangeWireResponse(PLAIN_FRAME, [new Uint8Array(bytes - 4)]).encode()]).toEqual(expected);
+});
+
+test.each([
+  ["five records of half a slice", () => new RangeWireResponse(PLAIN_FRAME, recordsOf(5, SLICE_BYTES / 2)), 2],
+  ["a buffer of more than two slices", () => build(recordsOf(32, SLICE_BYTES / 16), {}, false).response, 2],
+  ["1,999 keys", () => build(recordsOf(1999, 1), { strip: withoutValue }).response, 0],
+  ["2,000 keys, which are stripped and written", () => build(recordsOf(2000, 1), { strip: withoutValue }).response, 2],
+])("encoding pauses in proportion to its work: %s", (_, createResponse, pauses) => {
+  expect([...createResponse().encode()].filter((step) => step === undefined)).toHaveLength(pauses);
+});
+
+test("a buffered response can be decoded until it is sent, and never afterwards", () => {
+  const records = recordsOf(32, 10);
+  const [read, sent] = [build(records, {}, false).response, build(records, {}, false).response];
+  expect(read.kvs).toEqual(records.map((bytes) => decodeRecord(new Uint8Array(bytes))));
+  sent.takeEncoded();
+  expect(() => sent.kvs).toThrow("a response is not read after it was sent");
 });

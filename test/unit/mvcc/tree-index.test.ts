@@ -1,3 +1,4 @@
+import { deepStrictEqual } from "node:assert";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyUnits } from "../../../server/base/pace.ts";
@@ -53,7 +54,7 @@ class IndexPair {
     this.revision += leap;
     const previous = this.naive.history(key).at(-1);
     const existing = this.index.get(key);
-    expect(existing?.newest()).toEqual(previous);
+    deepStrictEqual(existing?.newest(), previous);
     const isNew = previous === undefined || previous.isTombstone;
     const version: KeyVersion = {
       main: this.revision,
@@ -108,18 +109,17 @@ class IndexPair {
     for (const key of expected) this.checkHistory(this.index.get(key), key);
   }
 
+  /** Uses Node's assertion, because `expect` would take most of the time of these tests. */
   checkHistory(history: KeyIndex | undefined, key: string): void {
     const versions = this.naive.history(key);
-    expect(history?.newest()).toEqual(versions.at(-1));
-    expect(history?.isAlive).toBe(versions.at(-1)?.isTombstone === false);
-    expect([history?.version, history?.createRevision]).toEqual([
-      versions.at(-1)?.version,
-      versions.at(-1)?.createRevision,
-    ]);
+    const newest = versions.at(-1);
+    deepStrictEqual(
+      [history?.newest(), history?.isAlive, history?.version, history?.createRevision],
+      [newest, newest?.isTombstone === false, newest?.version, newest?.createRevision],
+    );
     for (const revision of [0, ...versions.flatMap(({ main }) => [main - 1, main]), this.revision]) {
       const visible = versions.findLast(({ main }) => main <= revision);
-      expect(history?.at(revision)).toEqual(visible);
-      expect(history?.isAliveAt(revision)).toBe(visible?.isTombstone === false);
+      deepStrictEqual([history?.at(revision), history?.isAliveAt(revision)], [visible, visible?.isTombstone === false]);
     }
   }
 }
