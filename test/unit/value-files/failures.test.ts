@@ -1,10 +1,20 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { encodePointer } from "../../../server/backend/value-pointer.ts";
 import { crc32c } from "../../../server/base/crc32c.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { readSurvivingRecords } from "../../../server/value-files/read-surviving-records.ts";
 import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
-import { FOLDER, put, record, recordKey, remove, revisionsUpTo, settle, StoreMachine } from "./store-machine.ts";
+import {
+  FOLDER,
+  put,
+  record,
+  recordKey,
+  RECORDS,
+  remove,
+  revisionsUpTo,
+  settle,
+  StoreMachine,
+} from "./store-machine.ts";
 
 const FIRST_FILE = `${FOLDER}/000001.val`;
 const FAILURE = new DiskError("use", FIRST_FILE, new Error("EIO"));
@@ -95,4 +105,72 @@ test("a salvage gets what is left of each record, with the checksum of those tha
   ]);
   machine.beforeIo = () => Promise.reject(FAILURE);
   await expect(read(pointer(1, 0, first))).rejects.toBe(FAILURE);
+});
+
+/** Makes each call to the disk or the rows last one iteration. Lists the calls that have begun and not ended. */
+function slowDown(machine) {
+  const running = [];
+  machine.beforeIo = async (operation, path) => {
+    running.push(`${operation} ${path}`);
+    await settle();
+    running.splice(running.indexOf(`${operation} ${path}`), 1);
+  };
+  return running;
+}
+
+test("a start, a synced batch and a close each end only after all their calls to the disk", async () => {
+  const { machine, store: first } = await fullFile();
+  await first.close();
+  await spoilByte(machine, 3000);
+  await machine.disk.open(`${FOLDER}/000009.val`, "create");
+  const running = slowDown(machine);
+  const store = await machine.open();
+  expect([running, machine.valueFiles()]).toEqual([[], new Map([[FIRST_FILE, 2400]])]);
+  await put(store, revisionsUpTo(40).slice(8));
+  expect(running).toEqual([]);
+  await store.close();
+  expect(running).toEqual([]);
+});
+
+test("a synced batch first syncs a file that has grown, and the folder of a new file", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  const syncs = [];
+  machine.beforeIo = (operation) => void (/sync/i.test(operation) && syncs.push(operation));
+  await store.write([{ key: recordKey(1), value: record(1) }], { sync: false });
+  const results = [syncs.splice(0)];
+  for (const [revision, length] of [
+    [2, 10],
+    [3, 300],
+    [4, 10],
+  ]) {
+    await put(store, [revision], length);
+    results.push(syncs.splice(0));
+  }
+  expect(results).toEqual([[], ["datasync", "syncFolder", "synced"], ["datasync", "synced"], ["synced"]]);
+});
+
+test("a start that cannot open a value file fails with that error, and closes its reader", async () => {
+  const { machine, store } = await fullFile();
+  await store.close();
+  machine.beforeIo = (operation) => (operation === "open" ? Promise.reject(FAILURE) : undefined);
+  const close = vi.fn();
+  await expect(machine.open({ rangeReader: { close } })).rejects.toBe(FAILURE);
+  expect(close).toHaveBeenCalledOnce();
+});
+
+test.each([
+  [undefined, 8, [300, 1200]],
+  [undefined, 4, [300]],
+  [{ part: "records", at: 2 }, 5, [300, 1200]],
+  [{ part: "records", at: 3 }, 8, [1200]],
+  [{ part: "wal", at: 0 }, 8, []],
+])("a verification from %j to revision %i finds the damage at %j", async (from, lastRevision, offsets) => {
+  const { machine, store } = await fullFile();
+  for (const offset of [300, 1499]) await spoilByte(machine, offset);
+  const steps = await Array.fromAsync(store.verify({ from, lastRevision }));
+  expect(steps.flatMap(({ damage }) => damage).map(({ revision }) => 300 * (revision - 1))).toEqual(offsets);
+  await remove(store, revisionsUpTo(8));
+  await store.compact(RECORDS);
+  expect(machine.valueBytes()).toBe(0);
 });
