@@ -142,3 +142,12 @@ test.each([
     expect(group.node(3n).basicStatus().leader).toBe(leader);
   },
 );
+
+test("a sole voter that leads already sends heartbeats while its peers may still dial it", () => {
+  const group = new RawNodeGroup({ voters: [1n], learners: [2n] });
+  const start = { selfId: 1n, peers: [], isFirstStart: false, log: { hardState: { term: 1, vote: 0n } } };
+  const timing = { electionTicks: ELECTION_TICKS, peerDialWindowTicks: PEER_DIAL_WINDOW_TICKS, preVote: true };
+  new FirstElection(start, group.elect(1n), timing, { hasAllLogEnds: true }).tick();
+  group.settle();
+  expect(group.sent.filter(({ type }) => type === MessageType.Heartbeat)).toMatchObject([{ to: 2n }]);
+});

@@ -203,4 +203,12 @@ describe("ReadBarrier", () => {
     await nextIteration();
     expect([outcomes, refuse.mock.calls.length]).toEqual([Array(3).fill("redirected"), 3]);
   });
+
+  test("sends no request for readers that have failed before the end of their iteration", async () => {
+    const rejected = expect(barrier.wait()).rejects.toThrow("stopped");
+    barrier.fail("stopped");
+    await nextIteration();
+    await rejected;
+    expect(requests).toEqual([]);
+  });
 });

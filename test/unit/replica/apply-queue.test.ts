@@ -1,5 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import type { Outcome } from "../../../server/apply/outcome.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { DamageError } from "../../../server/ports/damage-error.ts";
@@ -88,7 +88,7 @@ describe("the apply queue", () => {
         events.push("flushed");
         flusher.isOverfull = false;
       },
-      onApplied: () => undefined,
+      onApplied: vi.fn(),
     };
     queue = new ApplyQueue({
       clock,
@@ -130,6 +130,7 @@ describe("the apply queue", () => {
     expect(applied.value).toBe(3);
     expect(settled.map(([id, outcome]) => [id, outcome.index])).toEqual([[7n, 3]]);
     expect(events).toEqual(["done", "batch"]);
+    expect(flusher.onApplied).toHaveBeenCalledTimes(1);
   });
 
   test("fetches the value that a compare needs before it applies any later entry", async () => {

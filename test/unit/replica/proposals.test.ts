@@ -25,12 +25,14 @@ describe("proposals", () => {
   let lag: number;
   let wakeUpCount: number;
   let abandonedCount: number;
+  let durations;
 
   beforeEach(() => {
     clock = new ManualClock();
     lag = 0;
     wakeUpCount = 0;
     abandonedCount = 0;
+    durations = [];
     let id = 0n;
     proposals = new Proposals({
       clock,
@@ -38,6 +40,7 @@ describe("proposals", () => {
       maxRequestBytes: 2_000_000,
       timeoutMs: 1000,
       prefersRevocations: true,
+      durations: { observe: (...observation) => durations.push(observation) },
       applyLag: () => lag,
       onQueued: () => void wakeUpCount++,
       onAbandoned: () => void abandonedCount++,
@@ -282,5 +285,19 @@ describe("proposals", () => {
     expect([offerBatch("accepted", 2), wakeUpCount]).toEqual([[1n], 1]);
     proposals.onTermApplied(3);
     expect(wakeUpCount).toBe(2);
+  });
+
+  test("each proposal's duration is recorded once, as a success only if it was applied", async () => {
+    const outcomes = Promise.allSettled([put(), put()]);
+    offerBatch();
+    clock.advance(30);
+    proposals.settle(1n, OUTCOME);
+    clock.advance(2000);
+    proposals.settle(2n, OUTCOME);
+    await outcomes;
+    expect(durations).toEqual([
+      ["unknown", true, 30],
+      ["unknown", false, 1000],
+    ]);
   });
 });

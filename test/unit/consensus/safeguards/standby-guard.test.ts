@@ -153,3 +153,12 @@ test("a leader is compared again after a restart, and three ticks after a refusa
   clock.advance(1);
   expect(await acceptsLeader()).toBe(true);
 });
+
+test("a standby compares at most 32 peers at a time, and keeps at most 256 messages for each", async () => {
+  const { guard, fetchHistory } = standbyOf(["same"]);
+  const deliver = vi.fn();
+  for (let i = 0; i < 300; i++) guard.offer({ type: MessageType.Heartbeat, from: 1n, term: 3 }, deliver);
+  for (let from = 2n; from < 50n; from++) guard.offer({ type: MessageType.Heartbeat, from, term: 3 }, deliver);
+  await nextIteration();
+  expect([fetchHistory.mock.calls.length, deliver.mock.calls.length]).toEqual([32, 256]);
+});

@@ -15,7 +15,6 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unreachable = (): Promise<never> => Promise.reject(new Error("cannot be reached"));
 
 function peerVersion(etcdserver: string, kvorum?: string): PeerVersion {
@@ -59,9 +58,10 @@ function monitorWith(
   const clock = new ManualClock();
   const log = new MemoryStorage();
   const read = async (after: number, maxBytes: number) => entriesAfter(log, after, maxBytes);
+  const logger = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const options = { selfId: 1n, replica, leadership, log: { read }, calls, clock, logger, propose };
   const monitor = new VersionMonitor(options);
-  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions, calls };
+  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions, calls, logger };
 }
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
@@ -229,4 +229,15 @@ test("a follower polls its peers at a leader change and every four seconds, one 
   expect(await pollsAfter(() => leadership.update(2n, false, 0))).toBe(1);
   expect(await pollsAfter(() => clock.advance(12_000))).toBe(2);
   expect(await pollsAfter(() => [monitor.stop(), clock.advance(12_000)])).toBe(2);
+});
+
+test("a change of the storage version is logged once", async () => {
+  const { monitor, machine, logger } = monitorWith([]);
+  machine.storageVersion.load("3.6.0");
+  machine.membership.setClusterVersion("3.5.0");
+  for (const count of [2, 2]) {
+    await monitor.updateStorage();
+    expect(logger.info).toHaveBeenCalledTimes(count);
+  }
+  expect(logger.info).toHaveBeenLastCalledWith("updated storage version", { "new-storage-version": "3.5.0" });
 });

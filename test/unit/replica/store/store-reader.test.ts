@@ -109,3 +109,10 @@ test("a read runs to completion if it is not canceled or has no request context"
   ).toBe("done");
   expect(await reader.run(slices(5, () => undefined))).toBe("done");
 });
+
+test("a read holds its pin through all of its slices", async () => {
+  const { reader, unpin } = setUp();
+  const unpinsAtSlice = [];
+  await reader.run(slices(4, () => unpinsAtSlice.push(unpin.mock.calls.length)));
+  expect([unpinsAtSlice, unpin.mock.calls.length]).toEqual([[0, 0, 0, 0], 1]);
+});
