@@ -123,3 +123,14 @@ test("a range response keeps its keys after its buffer is reused for the next on
 test("records that are shorter than their indexed size cause an error instead of leaking old buffer contents", () => {
   expect(() => createPrefixReader(1)("a").takeEncoded()).toThrow("records are as long as the index says");
 });
+
+test.each([
+  [2048, 0],
+  [2049, 1],
+  [4097, 2],
+])("a read of %i cached records pauses %i times", (count, pauses) => {
+  const record = Uint8Array.of(1);
+  const cache = { ...NO_CACHE, record: () => record, peek: () => record };
+  const wanted = Array.from({ length: count }, (_, main) => ({ main, sub: 0 }));
+  expect([...fetchRecords(cache, wanted)]).toEqual(Array(pauses).fill(undefined));
+});

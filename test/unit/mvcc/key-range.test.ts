@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { KeyRangeMap } from "../../../server/mvcc/key-range-map.ts";
 import { isUnderPrefix, isWithin, keyRange } from "../../../server/mvcc/key-range.ts";
 
 const rangeOf = (key, end) => keyRange(Buffer.from(key), Buffer.from(end));
@@ -22,4 +23,15 @@ test.each([
   ["\0", "\0", "", true],
 ])("the range from %j to %j is under the prefix %j: %s", (key, end, prefix, expected) => {
   expect(isUnderPrefix(rangeOf(key, end), prefix)).toBe(expected);
+});
+
+test.each([
+  [0, [1]],
+  [1, [0]],
+])("a map holds a key and the equal range apart: without the entry %i, it finds %j", (removed, expected) => {
+  const [map, ranges, found] = [new KeyRangeMap(), [rangeOf("b", ""), rangeOf("b", "b\0")], []];
+  for (const [value, range] of ranges.entries()) map.add(range, value);
+  map.remove(ranges[removed]);
+  map.forEachContaining("b", (value) => found.push(value));
+  expect([found, map.get(ranges[removed])]).toEqual([expected, undefined]);
 });

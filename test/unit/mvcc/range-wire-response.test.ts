@@ -232,3 +232,9 @@ test("a buffered response can be decoded until it is sent, and never afterwards"
   sent.takeEncoded();
   expect(() => sent.kvs).toThrow("a response is not read after it was sent");
 });
+
+test("a response hands its encoded buffer over only once", () => {
+  const response = new RangeWireResponse(PLAIN_FRAME, recordsOf(2, 10));
+  runToCompletion(response.encode());
+  expect(response.takeEncoded()).not.toBe(response.takeEncoded());
+});

@@ -63,3 +63,30 @@ test.each([
   change(index);
   expect(index.generation !== generation).toBe(isInvalid);
 });
+
+function liveKeys(index) {
+  const keys = [];
+  index.scan({ from: "", to: undefined }, Infinity, (history) => keys.push(history.key));
+  return keys;
+}
+
+test("keys that arrive out of order survive the splits and merges of their blocks", () => {
+  const index = new TreeIndex();
+  const names = Array.from({ length: 1000 }, (_, n) => registryName(n));
+  for (const n of names.keys()) index.add(names[(n * 919) % 1000], undefined, FIRST_VERSION);
+  expect(liveKeys(index)).toEqual(names);
+  removeKeys(index, 1000, (n) => n % 8 !== 0);
+  expect([liveKeys(index), index.aliveCount]).toEqual([names.filter((_, n) => n % 8 === 0), 125]);
+});
+
+test.each([
+  [2, [], [2, 3]],
+  [3, [2], [3]],
+  [4, [2, 3], undefined],
+])("a compaction at %i of a key deleted at 3 drops %j, and leaves %j", (revision, expectedDropped, left) => {
+  const [index, dropped, key] = [indexOfSortedKeys(1), [], registryName(0)];
+  index.add(key, index.get(key), { ...FIRST_VERSION, main: 3, isTombstone: true });
+  index.compact("", revision, 10, dropped);
+  const versions = index.get(key)?.versionsBetween(0, Infinity);
+  expect([dropped, versions].map((list) => list?.map(({ main }) => main))).toEqual([expectedDropped, left]);
+});

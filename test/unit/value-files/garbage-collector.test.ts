@@ -181,3 +181,14 @@ test("a closed store refuses writes, and finishes those that it has accepted", a
   await Promise.all([accepted, closing]);
   expect(await (await machine.open()).getMany([17, 18].map(recordKey))).toEqual([record(17), undefined]);
 });
+
+test("small and large records of one batch each keep their own bytes, and small ones leave no garbage", async () => {
+  const machine = new StoreMachine();
+  const store = await machine.open();
+  const values = [10, 300, 99, 100].map((length, n) => record(n + 1, length));
+  await store.write(
+    values.map((value, n) => ({ key: recordKey(n + 1), value })),
+    { sync: true },
+  );
+  expect([await store.getMany(revisionsUpTo(4).map(recordKey)), machine.valueBytes()]).toEqual([values, 400]);
+});

@@ -127,3 +127,27 @@ test("the size from an entry counts a share of its own segment, and all later on
   expect([wal.sizeFrom(2), wal.retainedBytes]).toEqual([undefined, 0]);
   await wal.close();
 });
+
+test("a cursor closes each segment that it has read", async () => {
+  const { disk, wal } = await newLog();
+  for (const index of [1, 2])
+    await wal.append({ entries: [entry(index, 5000)], hardState: { ...hardState, commit: index }, sync: true });
+  await append(wal, 3, 10);
+  await nextIteration();
+  const { calls } = slowDown(disk);
+  expect(await wal.cursor(1).read(2, Infinity)).toHaveLength(2);
+  expect(calls.filter((call) => call === "open" || call === "close")).toEqual(["open", "close", "open", "close"]);
+  await wal.close();
+});
+
+test.each([
+  ["was preallocated", [3000, 3000], false],
+  ["had to be created at once", [5000], true],
+])("a segment that %s after appends of %j bytes is filled with zeros ahead: %s", async (_, lengths, isFilled) => {
+  const { disk, wal } = await newLog();
+  for (const [n, length] of lengths.entries()) await append(wal, n + 1, length);
+  const { calls } = slowDown(disk);
+  await append(wal, lengths.length + 1, 10);
+  await wal.close();
+  expect(calls.includes("fillHole")).toBe(isFilled);
+});
