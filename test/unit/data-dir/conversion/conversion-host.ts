@@ -157,10 +157,10 @@ export class ConversionHost {
   }
 
   /** Converts as `etcdutl convert-to-etcd` does. Returns false if the process died. */
-  toEtcd(): Promise<boolean> {
+  toEtcd(target?): Promise<boolean> {
     return this.#run(async (options) => {
       await finishInterruptedConversion(options.disk, this.folder);
-      if (!(await isEtcdDataDir(options.disk, this.folder))) await convertToEtcd(options);
+      if (!(await isEtcdDataDir(options.disk, this.folder))) await convertToEtcd({ ...options, target });
     });
   }
 

@@ -92,3 +92,10 @@ test.each([
   await writeDurableFile(host.disk, `${host.folder.member}/${name}`, "{}");
   await expect(host.toEtcd()).rejects.toThrow(reason);
 });
+
+test("the member stays Kvorum's if its database would exceed the quota of the etcd that takes over", async () => {
+  const host = await killedMember([PUT]);
+  await expect(host.toEtcd({ quotaBytes: 1 })).rejects.toThrow("--quota-backend-bytes");
+  expect((await host.kvorumData()).entries).toEqual(["5/2"]);
+  expect(await host.toEtcd({ quotaBytes: 2 ** 30 })).toBe(true);
+});

@@ -1,6 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { validatePermit } from "../../../../server/data-dir/permits/validate-permit.ts";
-import { decideVolumeAction, type VolumeContents } from "../../../../server/data-dir/permits/volume-verdict.ts";
+import {
+  adoptableOwner,
+  decideVolumeAction,
+  type VolumeContents,
+} from "../../../../server/data-dir/permits/volume-verdict.ts";
 import {
   ADOPT_PERMIT,
   DATA_STATES,
@@ -165,4 +169,10 @@ test.each([
   const rejection = validatePermit(NEW_PERMIT, TARGET_POD, EMPTY, NOW_MS + 1000 * ageSeconds);
   if (isValid) expect(rejection).toBeUndefined();
   else expect(rejection).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");
+});
+
+test("a leftover volume is offered for adoption only to the pod with its former name", () => {
+  const contents = { owner: OWNERS["left-behind"], data: "whole", restored: MARKERS["none"] };
+  expect(adoptableOwner(TARGET_POD, contents)).toEqual(contents.owner.content);
+  expect(adoptableOwner({ ...TARGET_POD, podName: "other-0" }, contents)).toBeUndefined();
 });

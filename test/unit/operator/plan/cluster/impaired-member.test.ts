@@ -21,3 +21,11 @@ test("a scale-down does not count on an impaired member", () => {
   const observation = observed(3, { cluster: { desired: 2 }, pods: [pod(0), pod(1, { process }), pod(2)] });
   expect(plan(observation)).toMatchObject({ step: { kind: "Wait" }, reason: "MembershipBlocked" });
 });
+
+test.each([
+  ["has not restarted yet", { type: "Rollout", phase: "MoveLeader", target: "x-1" }],
+  ["is not at", { type: "Rollout", phase: "DeletePod", target: "x-2" }],
+  ["is no cause for", { type: "Replace", phase: "DeletePod", target: "x-1" }],
+])("an impaired member that the rollout %s is left running", (_, operation) => {
+  expect(plan(observed(3, { pods: outdated, recorded: { clusterId: "c1", operation } })).step.kind).toBe("Wait");
+});

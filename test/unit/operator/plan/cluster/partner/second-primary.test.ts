@@ -164,3 +164,11 @@ test.each([
   const observation = { ...adopting({}, [partnerPod(0, {})]), claims: [...retained, claim(2)] };
   expect(unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason: "ForeignVolume" }).reason).toBe(reason);
 });
+
+test.each([
+  ["Primary", "Wait"],
+  ["Standby", "ScaleStatefulSet"],
+])("the mark of a successor keeps only a primary from starting its pods: a site with the role %s", (role, kind) => {
+  const observation = stoppedPrimary(REPLACED, undefined, { partner: partner(role) });
+  expect(unlessSecondPrimary(observation, { step: RESUME, reason: "Resuming" }).step.kind).toBe(kind);
+});

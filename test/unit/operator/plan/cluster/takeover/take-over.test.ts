@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { noDataMessage } from "../../../../../../operator/plan/cluster/takeover/give-back.ts";
 import { takeOver as planTakeOver } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
@@ -269,4 +270,18 @@ test.each([
 ])("a member is kept from rejoining only after a removal by another tool: removed by %s", (_, overrides, isBlocked) => {
   const { message } = planTakeOver(joined("Hold", [etcd(0)], { own: [voter(0), voter(1)], ...overrides }));
   expect(/removed x-2 .*delete the PVC data-x-2/.test(message)).toBe(isBlocked);
+});
+
+test.each([
+  ["a takeover without claims", { hasBegun: false }, [], true],
+  [
+    "a takeover whose claims are deleted or foreign",
+    {},
+    [claim(0, { terminating: true }), claim(1, { isOwned: false })],
+    true,
+  ],
+  ["a takeover with a claim", {}, [claim(0)], false],
+  ["any other cluster without claims", undefined, [], false],
+])("a deletion skips the final backup only after giving back: %s", (_, takeOver, claims, isSkipped) => {
+  expect(noDataMessage(observed(0, { takeOver, claims })) !== undefined).toBe(isSkipped);
 });
