@@ -56,13 +56,16 @@ async function run(): Promise<void> {
 }
 
 function named(all: readonly GeneratedMutant[], names: readonly string[]): readonly GeneratedMutant[] {
-  const namesOf = ({ id, site }: GeneratedMutant): readonly string[] => [id, site.file, `${site.file}:${site.line}`];
   const unknown = names.find((name) => !all.some((mutant) => namesOf(mutant).includes(name)));
   if (unknown !== undefined)
     command.error(
       `There is no mutant "${unknown}". Its code may have changed, or lie outside ${GUARDED_MODULES.join(", ")}.`,
     );
   return all.filter((mutant) => namesOf(mutant).some((name) => names.includes(name)));
+}
+
+function namesOf({ id, site }: GeneratedMutant): readonly string[] {
+  return [id, site.file, `${site.file}:${site.line}`];
 }
 
 function nameOf({ id, kind, site }: GeneratedMutant): string {

@@ -49,8 +49,10 @@ export class SourceCopy {
       rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
     });
     for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-    const filter = (path: string): boolean => ![...LINKED, ".git"].includes(basename(path));
-    cpSync(repositoryRoot, this.root, { recursive: true, filter });
+    cpSync(repositoryRoot, this.root, {
+      recursive: true,
+      filter: (path) => ![...LINKED, ".git"].includes(basename(path)),
+    });
     for (const name of LINKED) symlinkSync(join(repositoryRoot, name), join(this.root, name));
   }
 

@@ -5,11 +5,12 @@ import type { Site } from "./find-sites.ts";
 const PROBE = "test/mutants/generated/probe.ts";
 const SETUP_FILE = "test/support/harness/seed-properties.ts";
 
+const insert = (file: string, at: number, replace: string): Edit => ({ file, start: at, end: at, replace });
+const imports = (file: string, names: string): string =>
+  `import { ${names} } from "${relative(dirname(file), PROBE)}";`;
+
 /** Returns the edits after which each site reports its index to `probe.ts` when it runs. They add no line. */
 export function probeEdits(sites: readonly Site[]): readonly Edit[] {
-  const insert = (file: string, at: number, replace: string): Edit => ({ file, start: at, end: at, replace });
-  const imports = (file: string, names: string): string =>
-    `import { ${names} } from "${relative(dirname(file), PROBE)}";`;
   const openings = sites.map(({ file, form, start }, index) =>
     form === "block"
       ? insert(file, start + 1, `$hit(${index});`)

@@ -55,8 +55,9 @@ const manyMutants = (count, prefix = "") =>
     findSites(FILE, `function f() {${prefix}${Array.from({ length: count }, (_, n) => `await g${n}();`).join("")}}`),
   );
 
+const ids = (mutants, seed) => drawSample(mutants, 20, seed).map(({ id }) => id);
+
 test("a sample depends on its seed, has no overlaps, and survives a change elsewhere", () => {
-  const ids = (mutants, seed) => drawSample(mutants, 20, seed).map(({ id }) => id);
   const sample = drawSample(manyMutants(40), 20, 1);
   expect(sample.filter((a) => sample.some((b) => a !== b && overlap(a.site, b.site)))).toEqual([]);
   expect(ids(manyMutants(40), 2)).not.toEqual(ids(manyMutants(40), 1));
