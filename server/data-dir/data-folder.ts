@@ -120,9 +120,10 @@ export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<v
     return;
   }
   if (folder.member !== restoringFolder(folder.root) && (await disk.exists(restoringFolder(folder.root)))) {
+    const separateWal = folder.wal === join(folder.member, "wal") ? "" : ` and ${folder.wal}`;
     throw new DataFolderError(
       `data directory ${folder.root}: a restore into it did not finish. Run "etcdutl snapshot restore" ` +
-        "again, or empty the directory to start without the snapshot",
+        `again, or empty the directory${separateWal} to start without the snapshot`,
     );
   }
   if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcdMessage(folder));

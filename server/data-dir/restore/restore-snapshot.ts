@@ -29,7 +29,13 @@ import { importDatabase } from "../store/import-database.ts";
 import { ImportLoader } from "../store/import-loader.ts";
 import { saveFirstIndex } from "../store/index-pages.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../store/saved-index.ts";
-import { newLogIdentity, writeLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";
+import {
+  newLogIdentity,
+  readLogIdentity,
+  readStoreIdentity,
+  writeLogIdentity,
+  writeStoreIdentity,
+} from "../safeguards/identity-marker.ts";
 import { bumpRows, initialPosition, newClusterRows } from "./new-cluster-rows.ts";
 import { downgradeVersionRow, isNewerVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";
@@ -151,9 +157,30 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasSepa
       throw new RestoreError(`data-dir ${JSON.stringify(folder.root)} not empty or could not be read`);
     }
   }
-  if (hasSeparateWalFolder && (await disk.exists(folder.wal))) {
+  if (hasSeparateWalFolder && (await disk.exists(folder.wal)) && !(await isWalOfUnfinishedRestore(disk, folder))) {
     throw new RestoreError(`wal-dir ${JSON.stringify(folder.wal)} exists`);
   }
+}
+
+/** A separate WAL gets its final name before the member folder does. No member can have run on it in between. */
+async function isWalOfUnfinishedRestore(disk: Disk, folder: DataFolder): Promise<boolean> {
+  const store = storeFolder({ ...folder, member: restoringFolder(folder.root) }, 0);
+  const ofStore = await readStoreIdentity(disk, store).catch(() => undefined);
+  const ofLog = ofStore && (await readLogIdentity(disk, folder.wal).catch(() => undefined));
+  return ofLog !== undefined && ofLog.logId === ofStore?.logId;
+}
+
+/** Removes a restore's files. The renames come first, so that a crash leaves no partial folder under a final name. */
+async function removeRestore(
+  { disk, folder, hasSeparateWalFolder }: RestoreTarget,
+  temporary: DataFolder,
+): Promise<void> {
+  if (hasSeparateWalFolder && (await isWalOfUnfinishedRestore(disk, folder))) {
+    await disk.rename(folder.wal, temporary.wal);
+    await disk.syncFolder(dirname(folder.wal));
+  }
+  await disk.remove(temporary.member);
+  await disk.remove(temporary.wal);
 }
 
 /**
@@ -198,11 +225,9 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
   const lock = await disk.lock(lockFolder);
   const wal = hasSeparateWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
   const temporaryFolder: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
-  let isWalInPlace = false;
   let isMemberInPlace = false;
   try {
-    await disk.remove(member);
-    await disk.remove(wal);
+    await removeRestore(options, temporaryFolder);
     await prepareDataFolder(disk, temporaryFolder);
     const staging = { ...options, folder: temporaryFolder };
     await chooseFormat(staging);
@@ -216,21 +241,20 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
     });
     await makeWal(disk, wal, identity);
     await writeLogIdentity(disk, wal, logIdentity);
+    await disk.syncFolder(member);
     if (hasSeparateWalFolder) {
       await disk.rename(wal, folder.wal);
-      isWalInPlace = true;
       await disk.syncFolder(dirname(folder.wal));
     }
-    await disk.syncFolder(member);
     await disk.rename(member, folder.member);
     isMemberInPlace = true;
     await disk.syncFolder(folder.root);
   } catch (error) {
-    // A crash during the removal must not leave a partial folder under the name that a member starts from.
-    if (isMemberInPlace) await disk.rename(folder.member, member);
-    await disk.remove(member);
-    await disk.remove(wal);
-    if (isWalInPlace) await disk.remove(folder.wal);
+    if (isMemberInPlace) {
+      await disk.rename(folder.member, member);
+      await disk.syncFolder(folder.root);
+    }
+    await removeRestore(options, temporaryFolder);
     throw error;
   } finally {
     await lock.release();

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { seededRandom } from "../../../../server/base/prng.ts";
 import { CLUSTER, META } from "../../../../server/backend/buckets.ts";
-import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { checkDataFolder, dataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
 import {
   checkRestoreTarget,
@@ -21,6 +22,7 @@ const WRONG_HASH = /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/;
 /** The hash of a database of this size is checked during the import. */
 const LARGE_BYTES = 4 * 1024 * 1024;
 const failList = (operation) => (operation === "list" ? Promise.reject(new Error("EACCES")) : undefined);
+const restoreInto = (options) => restoreRows(options, slicesOf([putRow(2, "k", bytes("v"))]), "rows");
 const wrongHash = async () => new Uint8Array(32);
 const slowWrongHash = () => new Promise(setImmediate).then(wrongHash);
 
@@ -108,6 +110,16 @@ describe("the destination", () => {
     await expect(check(["/data"], { isListable: false })).rejects.toThrow(NOT_EMPTY);
   });
 
+  test("is refused if a separate WAL folder belongs to another member than the unfinished restore", async () => {
+    const folder = dataFolder("/data", "/wal");
+    const other = restoreTarget(undefined, { folder: dataFolder("/other", "/wal"), hasSeparateWalFolder: true });
+    await restoreInto(other);
+    await restoreInto(restoreTarget(other.disk, { folder: dataFolder("/data"), random: other.random }));
+    await other.disk.rename(folder.member, `${folder.member}.restoring`);
+    await expect(checkRestoreTarget(other.disk, folder, true)).rejects.toThrow('wal-dir "/wal" exists');
+    await expect(checkDataFolder(other.disk, folder)).rejects.toThrow("empty the directory and /wal");
+  });
+
   test("is refused if a separate WAL folder exists", async () => {
     await expect(check(["/wal"])).rejects.toThrow('wal-dir "/wal" exists');
     await expect(check(["/wal"], { hasSeparateWal: false })).resolves.toBeUndefined();
@@ -130,7 +142,7 @@ describe.each([
   async function target() {
     const options = restoreTarget(undefined, { folder: dataFolder("/a/data", wal), hasSeparateWalFolder: !!wal });
     for (const path of mounts) await makeDurableFolder(options.disk, path);
-    return { ...options, restore: () => restoreRows(options, slicesOf([putRow(2, "k", bytes("v"))]), "rows") };
+    return { ...options, restore: () => restoreInto(options) };
   }
 
   test("survives a power failure, and leaves nothing of its own or an earlier attempt", async () => {
@@ -179,5 +191,40 @@ test.each([
     ];
     await restoreRows(options, slicesOf(version ? rows : []), "rows");
     expect(await readKeptCompatibility(options.disk, options.folder)).toBe(mode);
+  },
+);
+
+test.each(["kill", "power failure"])(
+  "a restore with a separate WAL can be repeated after a %s, also twice",
+  async (fault) => {
+    const fields = { folder: dataFolder("/a/data", "/b/wal"), hasSeparateWalFolder: true, random: seededRandom(1) };
+    /** Stops at a change from the first rename of the WAL on. Returns no disk if the restore was complete by then. */
+    async function interrupt(disk, stopAt) {
+      const options = restoreTarget(disk, fields);
+      let changes = -1;
+      options.disk.hook = (operation, path) => {
+        if (
+          changes >= 0
+            ? /sync|rename|remove/.test(operation)
+            : operation === "rename" && /wal(?:\.restoring)?$/.test(path)
+        )
+          changes++;
+        return changes >= stopAt ? Promise.reject(new Error("gone")) : undefined;
+      };
+      await restoreInto(options).catch(() => {});
+      options.disk.hook = undefined;
+      const after = fault === "kill" ? options.disk : options.disk.cutPower();
+      return (await after.exists(fields.folder.member)) ? undefined : after;
+    }
+    for (let first = 0; ; first++) {
+      for (const second of fault === "kill" ? [0, 1, 2, 3] : [first]) {
+        const once = await interrupt(undefined, first);
+        if (!once) return expect(first).toBeGreaterThan(2);
+        const options = restoreTarget(await interrupt(once, second), fields);
+        await checkRestoreTarget(options.disk, fields.folder, true);
+        await restoreInto(options);
+        expect((await inspectData(options.disk.cutPower(), fields.folder)).kind, `${first}, ${second}`).toBe("resume");
+      }
+    }
   },
 );
