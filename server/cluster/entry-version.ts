@@ -1,6 +1,6 @@
 import { isOlderVersion, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
-import { decodeEntryRequest } from "../proto/nested-requests.ts";
-import { EntryType, type Entry } from "../proto/raft-message.ts";
+import { requestOfEntry } from "../proto/entry-request.ts";
+import type { Entry } from "../proto/raft-message.ts";
 
 /**
  * The protobuf tag of `downgradeVersionTest`, the only request field that etcd 3.6 added. An entry is decoded only if
@@ -20,9 +20,9 @@ export function newestVersionIn(entries: readonly Entry[]): MinorVersion | undef
 }
 
 /** Returns the release that an entry needs, or undefined if 3.5 can read it. */
-export function versionNeeded({ type, data }: Entry): MinorVersion | undefined {
-  if (type !== EntryType.Normal || data === undefined || !hasTag(data)) return undefined;
-  const { downgradeVersionTest } = decodeEntryRequest(data);
+export function versionNeeded(entry: Entry): MinorVersion | undefined {
+  if (entry.data === undefined || !hasTag(entry.data)) return undefined;
+  const downgradeVersionTest = requestOfEntry(entry)?.downgradeVersionTest;
   if (downgradeVersionTest === undefined) return undefined;
   return newerOf(STORAGE_VERSION_SINCE, parseStoredVersion(downgradeVersionTest.ver));
 }

@@ -1,7 +1,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { hexId } from "../../base/ids.ts";
 import { utf8Text } from "../../base/utf8-text.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
+import { requestOfEntry } from "../../proto/entry-request.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../../proto/raft-codec-confchange.ts";
 import {
   ConfChangeTransition,
@@ -16,7 +16,7 @@ import {
 export function describeEntry(entry: Entry): { readonly type: string; readonly json: string } {
   switch (entry.type) {
     case EntryType.Normal:
-      return describeRequest(entry.data);
+      return describeRequest(entry);
     case EntryType.ConfChange: {
       const { id, type, nodeId, context } = decodeConfChange(entry.data);
       const change = { id: hexId(id), change: changeName(type), node: hexId(nodeId), context: contextToJson(context) };
@@ -37,10 +37,12 @@ export function describeEntry(entry: Entry): { readonly type: string; readonly j
   }
 }
 
-function describeRequest(data: Uint8Array | undefined): { readonly type: string; readonly json: string } {
+function describeRequest(entry: Entry): { readonly type: string; readonly json: string } {
+  const { data } = entry;
   // A new leader begins its term with an empty entry.
   if (data === undefined || data.length === 0) return { type: "empty", json: "{}" };
-  return { type: "request", json: JSON.stringify(decodeEntryRequest(data), jsonReplacer) };
+  const request = requestOfEntry(entry);
+  return { type: request ? "request" : "undecodable", json: JSON.stringify(request ?? { data }, jsonReplacer) };
 }
 
 /** Omits default values, as protobuf does, and shows byte strings as text if they are printable. */

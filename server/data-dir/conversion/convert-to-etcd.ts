@@ -1,6 +1,7 @@
 import { StateMachine } from "../../apply/state-machine.ts";
 import type { Store } from "../../backend/store.ts";
 import { runToCompletion } from "../../base/slices.ts";
+import { isUndecodable } from "../../proto/entry-request.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import { confStateAfter } from "../../raft/change-members.ts";
@@ -139,6 +140,14 @@ async function loadForEtcd(
   if (position.kind === "refuse") throw cannotReturn(folder, position.reason);
   const tail = await readLogTail(disk, folder.wal, state.index);
   const storedLog = continuedLog(folder, found.log.contents, state, tail);
+  const undecodable = storedLog.entries.find(isUndecodable);
+  if (undecodable) {
+    throw cannotReturn(
+      folder,
+      `etcd would crash on entry ${String(undecodable.index)}, which cannot be decoded: start the member with Kvorum, ` +
+        "wait until it has caught up, stop it, and convert again",
+    );
+  }
   if (findEtcdObstacle(machine, storedLog) === undefined) return storedLog;
   const log = await applyMembershipChanges(store, machine, storedLog);
   const obstacle = findEtcdObstacle(machine, log);

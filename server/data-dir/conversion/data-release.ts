@@ -3,8 +3,8 @@ import { operationOf } from "../../apply/operation.ts";
 import { COMPATIBILITIES } from "../../base/compatibility.ts";
 import { formatMinorVersion, isOlderVersion, parseStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
 import { newerOf } from "../../cluster/entry-version.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { requestOfEntry } from "../../proto/entry-request.ts";
+import type { Entry } from "../../proto/raft-message.ts";
 
 /** The cluster version while the versions of some members are unknown. */
 const UNDECIDED: MinorVersion = { major: 3, minor: 0 };
@@ -34,8 +34,8 @@ export function isCompatibilityName(name: string): boolean {
   return Object.hasOwn(COMPATIBILITIES, name);
 }
 
-function clusterVersionIn({ type, data }: Entry): string | undefined {
-  if (type !== EntryType.Normal || !data || data.length === 0) return undefined;
-  const operation = operationOf(decodeEntryRequest(data));
-  return operation.kind === "cluster-version" ? operation.request.ver : undefined;
+function clusterVersionIn(entry: Entry): string | undefined {
+  const request = requestOfEntry(entry);
+  const operation = request && operationOf(request);
+  return operation?.kind === "cluster-version" ? operation.request.ver : undefined;
 }

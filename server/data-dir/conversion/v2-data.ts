@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { operationOf } from "../../apply/operation.ts";
 import { hasV2Content } from "../../cluster/v2-store.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { requestOfEntry } from "../../proto/entry-request.ts";
+import type { Entry } from "../../proto/raft-message.ts";
 import { snapFileName } from "../../snapshot/snap-file.ts";
 import { readWal } from "../../wal/wal-contents.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";
@@ -36,8 +36,7 @@ async function checkSnapFile(files: EtcdFiles, marker: WalMarker): Promise<void>
 }
 
 /** Checks for any v2 request but the two that etcd 3.5 writes for its own use. */
-function isV2Request({ type, data }: Entry): boolean {
-  if (type !== EntryType.Normal || !data || data.length === 0) return false;
-  const request = decodeEntryRequest(data);
-  return request.v2 !== undefined && operationOf(request).kind === "none";
+function isV2Request(entry: Entry): boolean {
+  const request = requestOfEntry(entry);
+  return request?.v2 !== undefined && operationOf(request).kind === "none";
 }

@@ -6,7 +6,7 @@ import { must } from "../../base/assert.ts";
 import { LargeMap } from "../../base/large-map.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { isWithin } from "../../mvcc/key-range.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
+import { requestOfEntry } from "../../proto/entry-request.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../../proto/raft-codec-confchange.ts";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
@@ -39,7 +39,7 @@ export async function replayEntries(options: ReplayOptions, entries: readonly En
   };
   let applied = 0;
   for (const entry of entries) {
-    const request = requestOf(entry);
+    const request = requestOfEntry(entry);
     if (request && dependsOnLostData(options, operationOf(request))) break;
     const isApplied = await applyEntry(options, entry, request).catch((error: unknown) => {
       if (error instanceof EntryFailure) return false;
@@ -53,15 +53,6 @@ export async function replayEntries(options: ReplayOptions, entries: readonly En
   const changed = new LargeMap<true>();
   for (const entry of entries.slice(applied)) addChangedKeys(options.survivors, entry, changed);
   return changed;
-}
-
-/** A member skips an entry that it cannot decode, so such an entry counts as empty. */
-function requestOf({ type, data }: Entry): InternalRaftRequest | undefined {
-  try {
-    return type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Even a plain write counts if its key is lost, because its version or the later revisions would come out wrong. */
@@ -103,7 +94,7 @@ async function applyEntry(
 }
 
 function addChangedKeys({ machine }: Survivors, entry: Entry, changed: LargeMap<true>): void {
-  const request = requestOf(entry);
+  const request = requestOfEntry(entry);
   const operation = request && operationOf(request);
   if (!operation) return;
   if (operation.kind === "auth" && changesAuth(request)) {

@@ -26,6 +26,7 @@ test.each([
   ["a downgrade", entry({ downgradeInfoSet: { enabled: true, ver: "3.5.0" } }), undefined],
   ["an empty entry", { ...entry({}), data: undefined }, undefined],
   ["a configuration change that contains the tag bytes", { ...entry({}, EntryType.ConfChange), data: tag }, undefined],
+  ["an undecodable entry with the tag bytes", { ...entry({}), data: tag }, undefined],
   ["a 3.6 request", entry({ downgradeVersionTest: { ver: "3.6.0" } }), { major: 3, minor: 6 }],
   [
     "a 3.6 request that names an older version",

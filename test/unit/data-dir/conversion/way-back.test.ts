@@ -75,6 +75,12 @@ test.each([
   ["a replacement", [addLearner({ replaces: 3n })], [], /learner 4 is about to replace a voter.*promote or remove/],
   ["an uncommitted joint change", [addLearner({})], [SWAP], /entry 6 is a membership change.*start the member/],
   ["an uncommitted replacement", [], [addLearner({ replaces: 3n })], /entry 5 is a membership change/],
+  [
+    "an undecodable entry",
+    [{ ...PUT, data: Uint8Array.of(0xff) }, addLearner({})],
+    [],
+    /crash on entry 5.*start the member/,
+  ],
   ["an uncommitted standby", [], [addLearner({ isStandby: true })], /entry 5 is a membership change/],
 ])("a member with %s is refused, and Kvorum still has every entry", async (_, committed, uncommitted, reason) => {
   const host = await killedMember(committed, uncommitted);
